@@ -21,6 +21,7 @@
 #include "little_raft.hpp"
 #include "random.hpp"
 #include "schedule.hpp"
+#include "subject.hpp"
 
 namespace little_raft::testing {
 
