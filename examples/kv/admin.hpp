@@ -21,6 +21,7 @@ struct ServerOptions {
     std::string metrics_bind = "127.0.0.1";
     std::uint16_t metrics_port = 0;  ///< 0: there are none.
     std::string password;            ///< Empty: none is asked for.
+    ClientTlsOptions tls;
     std::size_t clients_max = 10'000;
     std::size_t request_bytes_max = 16 * 1024 * 1024;
     std::size_t pipeline_max = 100'000;                  ///< Unanswered requests of one client.
@@ -38,6 +39,7 @@ struct ServerFigures {
     std::size_t clients = 0;            ///< Connected now.
     std::uint64_t clients_seen = 0;     ///< Connected so far: the last one's number.
     std::uint64_t clients_refused = 0;  ///< ... because there were too many.
+    std::uint64_t tls_failures = 0;     ///< Of clients.
     std::size_t buffered = 0;           ///< Bytes in all clients' buffers.
     std::size_t waiting_writes = 0, waiting_reads = 0;
     std::uint64_t writes_ended[4] = {};  ///< By Outcome.
@@ -118,7 +120,7 @@ class Admin {
 
     void on_reset(Client& client, const Words&) {
         client.name.clear();
-        client.in_transaction = false;
+        client.transaction = {};
         client.protocol = Protocol::resp2;
         client.authenticated = options_.password.empty();
         reply_simple(reply_, "RESET");
@@ -319,9 +321,9 @@ class Admin {
         reply_integer(reply_, spec.arity);
         bool denied = spec.grows;
         reply_set(reply_, protocol, denied ? 2 : 1);
-        reply_simple(reply_, spec.kind == Kind::write  ? "write"
-                             : spec.kind == Kind::read ? "readonly"
-                                                       : "fast");
+        reply_simple(reply_, spec.kind == Kind::write || spec.kind == Kind::script ? "write"
+                             : spec.kind == Kind::read                             ? "readonly"
+                                                                                   : "fast");
         if (denied) reply_simple(reply_, "denyoom");
         reply_integer(reply_, spec.first_key);
         reply_integer(reply_, spec.last_key);
@@ -408,6 +410,7 @@ class Admin {
         return {{"connected_clients", to_text(figures_.clients)},
                 {"maxclients", to_text(options_.clients_max)},
                 {"rejected_connections", to_text(figures_.clients_refused)},
+                {"client_tls_failures", to_text(figures_.tls_failures)},
                 {"client_buffers", to_text(figures_.buffered)},
                 {"waiting_writes", to_text(figures_.waiting_writes)},
                 {"waiting_reads", to_text(figures_.waiting_reads)}};

@@ -4,6 +4,8 @@
 
 #include <deque>
 
+#include "client_tls.hpp"
+#include "transactions.hpp"
 #include "transport.hpp"
 
 namespace kv {
@@ -21,7 +23,8 @@ class Client {
     std::uint64_t id;
     std::string name;
     bool authenticated = false;
-    bool in_transaction = false;  ///< Between MULTI and EXEC or DISCARD.
+    Transaction transaction;
+    std::unique_ptr<ClientTls> tls;  ///< None: the connection is not encrypted.
     Protocol protocol = Protocol::resp2;
 
     // ----- Requests ------------------------------------------------------------------------------
@@ -34,6 +37,8 @@ class Client {
     std::uint64_t kept_bytes = 0;  ///< Of reads that wait until it takes the replies to others.
     bool waits = false;            ///< Its next request has to wait; meanwhile nothing is read.
     bool closes = false;           ///< Nothing more is taken; it is hung up on when all is said.
+    /// A reply that changes `transaction`. Further requests wait for it.
+    enum class Awaits { nothing, watch, exec } awaits = Awaits::nothing;
     bool is_open = true;
 
     // ----- Replies -------------------------------------------------------------------------------
@@ -62,6 +67,7 @@ class Client {
     std::size_t open_slots() const { return slots_.size(); }
     /// Whether the reply to all that was asked before is known.
     bool is_next(std::uint64_t slot) const { return slot == first_; }
+    bool is_last(std::uint64_t slot) const { return slot + 1 == first_ + slots_.size(); }
     bool owes_nothing() const { return slots_.empty() && ready() == 0; }
     /// Bytes of replies that leave as soon as it takes them.
     std::size_t ready() const { return out.size() + leaving.size(); }
@@ -70,13 +76,15 @@ class Client {
     /// What it takes in memory, about.
     std::size_t bytes() const {
         return in.capacity() + parser.bytes_kept() + name.capacity() + out.capacity() +
-               leaving.capacity() + held_ + slots_.size() * sizeof(Slot) + kept_bytes;
+               leaving.capacity() + held_ + slots_.size() * sizeof(Slot) + kept_bytes +
+               transaction.bytes;
     }
 
     /// Of one that is hung up on: requests of its that are under way may hold on to it for long.
     void forget() {
         release(in);
         release(out);
+        transaction = {};
         slots_ = {};
         parser = RequestParser();
         held_ = 0;

@@ -11,6 +11,8 @@
 #include <cctype>
 #include <cerrno>
 #include <chrono>
+#include <cmath>
+#include <cstdio>
 #include <cstdlib>
 #include <limits>
 
@@ -19,19 +21,25 @@
 namespace kv {
 
 /// `write` changes the store, `read` looks at it, `server` is about this server or this connection.
-enum class Kind { write, read, server };
+/// For `script` see scripts.hpp, for `transaction` transactions.hpp.
+enum class Kind { write, read, server, script, transaction };
 
 /// One row of the table of commands.
 struct CommandSpec {
     std::string_view name;
     int arity;  ///< Words, the name included; negative: at least so many.
     Kind kind;
-    void (*run)(Store&, const Words&, std::string& reply) = nullptr;  ///< None for `server`.
+    void (*run)(Store&, const Words&, std::string& reply) = nullptr;  ///< To write or read.
     /// Which words are keys, as COMMAND tells: the first, the last (negative: from the end) and how
     /// far apart; 0 where there are none.
     int first_key = 0, last_key = 0, key_step = 0;
-    bool grows = false;  ///< It may take more memory, so it is refused where there is none left.
+    bool grows = false;   ///< It may take more memory, so it is refused where there is none left.
+    bool is_new = false;  ///< It goes into the log, and version 0.1.0 cannot apply it.
 };
+
+/// What a transaction or a script may take. Safety: it decides what the log's entries do, so it is
+/// no option.
+inline constexpr std::uint64_t steps_max = 5'000'000;
 
 // ===== Words =====================================================================================
 
@@ -86,6 +94,10 @@ namespace commands {
 
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view syntax_error = "ERR syntax error";
+inline constexpr std::string_view too_long =
+    "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+inline constexpr std::string_view out_of_memory =
+    "OOM command not allowed when used memory > 'maxmemory'.";
 /// The longest value that APPEND makes, and the most values that MGET replies with; in Redis, the
 /// first.
 inline constexpr std::size_t value_bytes_max = 512 * 1024 * 1024;
@@ -214,6 +226,7 @@ inline std::int64_t time_to_live(const Store& store, std::string_view key) {
     const Store::Value* value = store.find(key);
     if (!value) return -2;
     if (value->expires == 0) return -1;
+    if (store.hides_wall_clock()) return static_cast<std::int64_t>(value->expires - store.time());
     using namespace std::chrono;
     auto wall = duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
     auto now = std::max(wall, static_cast<std::int64_t>(store.time()));
@@ -226,6 +239,13 @@ inline void ttl(Store& store, const Words& words, std::string& reply) {
 }
 inline void pttl(Store& store, const Words& words, std::string& reply) {
     reply_integer(reply, time_to_live(store, words[1]));
+}
+
+template <std::uint64_t Unit>
+void expiretime(Store& store, const Words& words, std::string& reply) {
+    const Store::Value* value = store.find(words[1]);
+    if (!value || value->expires == 0) return reply_integer(reply, value ? -1 : -2);
+    reply_integer(reply, static_cast<std::int64_t>((value->expires + Unit / 2) / Unit));
 }
 
 // ----- Values ------------------------------------------------------------------------------------
@@ -332,6 +352,76 @@ inline void getdel(Store& store, const Words& words, std::string& reply) {
     store.erase(words[1]);
 }
 
+inline void getex(Store& store, const Words& words, std::string& reply) {
+    SetOptions options;
+    bool persists = false;
+    for (std::size_t i = 2; i < words.size(); ++i) {
+        if (equals_nocase(words[i], "persist") && !options.clock)
+            persists = true;
+        else if (i + 1 == words.size() || persists || !options.set_clock(words[i]))
+            return reply_error(reply, syntax_error);
+        else
+            options.when = words[++i];
+    }
+    const Store::Value* value = store.find(words[1]);
+    if (!value) return reply_nil(reply);
+    std::optional<std::int64_t> when;
+    if (options.clock && !(when = set_expiry(store, options, words[0], reply))) return;
+    reply_value(reply, value);
+    if (persists && value->expires != 0) store.set_expiry(words[1], 0);
+    if (when) expire_at(store, words[1], *when);
+}
+
+inline void getrange(Store& store, const Words& words, std::string& reply) {
+    auto first = to_integer(words[2]), last = to_integer(words[3]);
+    if (!first || !last) return reply_error(reply, not_an_integer);
+    const Store::Value* value = store.find(words[1]);
+    if (!value || (*first < 0 && *first > *last)) return reply_bulk(reply, "");
+    std::string_view text = Store::view(value->text);
+    auto place = [&](std::int64_t at) {
+        return static_cast<std::size_t>(at < 0 ? std::max<std::int64_t>(at + std::ssize(text), 0)
+                                               : at);
+    };
+    text = text.substr(0, place(*last) + 1)
+               .substr(std::min({place(*first), place(*last) + 1, text.size()}));
+    reply_bulk(reply, text);
+}
+
+/// With its expiry. Precondition: `from` is there.
+inline void copy_value(Store& store, std::string_view from, std::string_view to) {
+    Store::Value value = *store.find(from);  // To add a key may move it.
+    store.set(to, Store::view(value.text), value.expires);
+}
+
+template <bool Replaces>
+void rename(Store& store, const Words& words, std::string& reply) {
+    if (!store.find(words[1])) return reply_error(reply, "ERR no such key");
+    bool moves = words[1] != words[2] && (Replaces || !store.find(words[2]));
+    if (moves) {
+        copy_value(store, words[1], words[2]);
+        store.erase(words[1]);
+    }
+    if (Replaces) return reply_ok(reply);
+    reply_integer(reply, moves ? 1 : 0);
+}
+
+inline void copy(Store& store, const Words& words, std::string& reply) {
+    bool replaces = false;
+    for (std::size_t i = 3; i < words.size(); ++i) {
+        if (equals_nocase(words[i], "replace"))
+            replaces = true;
+        else if (!equals_nocase(words[i], "db") || ++i == words.size())
+            return reply_error(reply, syntax_error);
+        else if (auto database = to_integer(words[i]); database != 0)
+            return reply_error(reply, database ? "ERR DB index is out of range" : not_an_integer);
+    }
+    if (words[1] == words[2])
+        return reply_error(reply, "ERR source and destination objects are the same");
+    bool copies = store.find(words[1]) && (replaces || !store.find(words[2]));
+    if (copies) copy_value(store, words[1], words[2]);
+    reply_integer(reply, copies ? 1 : 0);
+}
+
 inline void del(Store& store, const Words& words, std::string& reply) {
     std::int64_t count = 0;
     for (std::size_t i = 1; i < words.size(); ++i) count += store.erase(words[i]) ? 1 : 0;
@@ -377,16 +467,61 @@ inline void decrby(Store& store, const Words& words, std::string& reply) {
     add(store, words[1], -*summand, reply);
 }
 
+/// The largest long double has fewer digits.
+inline constexpr std::size_t float_bytes_max = 5120;
+
+inline std::optional<long double> to_float(std::string_view word) {
+    if (word.empty() || word.size() >= float_bytes_max ||
+        std::isspace(static_cast<unsigned char>(word[0])))
+        return std::nullopt;
+    std::string text(word);
+    char* end = nullptr;
+    errno = 0;
+    long double value = std::strtold(text.c_str(), &end);
+    bool is_out_of_range = errno == ERANGE && (std::isinf(value) || value == 0);
+    if (end != text.data() + text.size() || is_out_of_range || std::isnan(value))
+        return std::nullopt;
+    return value;
+}
+
+inline void incrbyfloat(Store& store, const Words& words, std::string& reply) {
+    const Store::Value* old = store.find(words[1]);
+    auto value = to_float(old ? Store::view(old->text) : "0"), summand = to_float(words[2]);
+    if (!value || !summand) return reply_error(reply, "ERR value is not a valid float");
+    long double sum = *value + *summand;
+    if (!std::isfinite(sum))
+        return reply_error(reply, "ERR increment would produce NaN or Infinity");
+    char digits[float_bytes_max];
+    std::snprintf(digits, sizeof(digits), "%.17Lf", sum);
+    std::string_view text = digits;
+    store.spend(4 * text.size());
+    while (text.ends_with('0')) text.remove_suffix(1);
+    if (text.ends_with('.')) text.remove_suffix(1);
+    if (text == "-0") text = "0";
+    store.set(words[1], text, old ? old->expires : 0);
+    reply_bulk(reply, text);
+}
+
 inline void append(Store& store, const Words& words, std::string& reply) {
     const Store::Value* old = store.find(words[1]);
     if (old && old->text.size() + words[2].size() > value_bytes_max)
-        return reply_error(reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+        return reply_error(reply, too_long);
     reply_integer(reply, static_cast<std::int64_t>(store.append(words[1], words[2])));
 }
 
 inline void strlen(Store& store, const Words& words, std::string& reply) {
     const Store::Value* value = store.find(words[1]);
     reply_integer(reply, value ? static_cast<std::int64_t>(value->text.size()) : 0);
+}
+
+inline void setrange(Store& store, const Words& words, std::string& reply) {
+    auto offset = to_integer(words[2]);
+    if (!offset) return reply_error(reply, not_an_integer);
+    if (*offset < 0) return reply_error(reply, "ERR offset is out of range");
+    if (words[3].empty()) return strlen(store, words, reply);
+    auto at = static_cast<std::size_t>(*offset);
+    if (at + words[3].size() > value_bytes_max) return reply_error(reply, too_long);
+    reply_integer(reply, static_cast<std::int64_t>(store.overwrite(words[1], at, words[3])));
 }
 
 inline void mget(Store& store, const Words& words, std::string& reply) {
@@ -433,11 +568,23 @@ inline void reply_keys(std::string& reply, const std::vector<std::string_view>& 
     for (std::string_view key : keys) reply_bulk(reply, key);
 }
 
+/// Store::scan() for the keys that match. Safety: the order within a slot depends on a replica's
+/// past, so a batch gets them sorted.
+inline std::size_t find_keys(Store& store, std::size_t cursor, std::size_t count,
+                             std::string_view pattern, std::vector<std::string_view>& found) {
+    std::size_t next = store.scan(cursor, count, [&](std::string_view key) {
+        store.spend(16 + key.size() * pattern.size() / 16);
+        bool is_given_up = store.is_in_batch() && store.steps() > steps_max;
+        if (!is_given_up && matches(pattern, key)) found.push_back(key);
+    });
+    store.spend(next == 0 ? 2000 : next - cursor);  // Empty slots take time, too.
+    if (store.is_in_batch()) std::ranges::sort(found);
+    return next;
+}
+
 inline void keys(Store& store, const Words& words, std::string& reply) {
     std::vector<std::string_view> found;
-    store.scan(0, std::numeric_limits<std::size_t>::max(), [&](std::string_view key) {
-        if (matches(words[1], key)) found.push_back(key);
-    });
+    find_keys(store, 0, std::numeric_limits<std::size_t>::max(), words[1], found);
     reply_keys(reply, found);
 }
 
@@ -466,9 +613,8 @@ inline void scan(Store& store, const Words& words, std::string& reply) {
         }
     }
     std::vector<std::string_view> found;
-    cursor = store.scan(cursor, static_cast<std::size_t>(count), [&](std::string_view key) {
-        if (strings && matches(pattern, key)) found.push_back(key);
-    });
+    cursor = find_keys(store, cursor, static_cast<std::size_t>(count), pattern, found);
+    if (!strings) found.clear();
     reply_array(reply, 2);
     reply_bulk(reply, std::to_string(cursor));
     reply_keys(reply, found);
@@ -486,30 +632,43 @@ inline constexpr CommandSpec command_table[] = {
     {"cluster", -2, Kind::server},
     {"command", -1, Kind::server},
     {"config", -2, Kind::server},
+    {"copy", -3, Kind::write, commands::copy, 1, 2, 1, true, true},
     {"dbsize", 1, Kind::read, commands::dbsize},
     {"decr", 2, Kind::write, commands::decr, 1, 1, 1, true},
     {"decrby", 3, Kind::write, commands::decrby, 1, 1, 1, true},
     {"del", -2, Kind::write, commands::del, 1, -1, 1},
+    {"discard", 1, Kind::transaction},
     {"echo", 2, Kind::server},
+    {"eval", -3, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"eval_ro", -3, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"evalsha", -3, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"evalsha_ro", -3, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"exec", -1, Kind::transaction},
     {"exists", -2, Kind::read, commands::exists, 1, -1, 1},
     {"expire", -3, Kind::write, commands::expire, 1, 1, 1},
     {"expireat", -3, Kind::write, commands::expireat, 1, 1, 1},
+    {"expiretime", 2, Kind::read, commands::expiretime<1000>, 1, 1, 1},
     {"flushall", -1, Kind::write, commands::flushall},
     {"flushdb", -1, Kind::write, commands::flushall},
     {"get", 2, Kind::read, commands::get, 1, 1, 1},
     {"getdel", 2, Kind::write, commands::getdel, 1, 1, 1},
+    {"getex", -2, Kind::write, commands::getex, 1, 1, 1, false, true},
+    {"getrange", 4, Kind::read, commands::getrange, 1, 1, 1},
     {"getset", 3, Kind::write, commands::getset, 1, 1, 1, true},
     {"hello", -1, Kind::server},
     {"incr", 2, Kind::write, commands::incr, 1, 1, 1, true},
     {"incrby", 3, Kind::write, commands::incrby, 1, 1, 1, true},
+    {"incrbyfloat", 3, Kind::write, commands::incrbyfloat, 1, 1, 1, true, true},
     {"info", -1, Kind::server},
     {"keys", 2, Kind::read, commands::keys},
     {"mget", -2, Kind::read, commands::mget, 1, -1, 1},
     {"mset", -3, Kind::write, commands::mset, 1, -1, 2, true},
     {"msetnx", -3, Kind::write, commands::msetnx, 1, -1, 2, true},
+    {"multi", 1, Kind::transaction},
     {"persist", 2, Kind::write, commands::persist, 1, 1, 1},
     {"pexpire", -3, Kind::write, commands::pexpire, 1, 1, 1},
     {"pexpireat", -3, Kind::write, commands::pexpireat, 1, 1, 1},
+    {"pexpiretime", 2, Kind::read, commands::expiretime<1>, 1, 1, 1},
     {"ping", -1, Kind::server},
     {"psetex", 4, Kind::write, commands::psetex, 1, 1, 1, true},
     {"pttl", 2, Kind::read, commands::pttl, 1, 1, 1},
@@ -517,16 +676,23 @@ inline constexpr CommandSpec command_table[] = {
     {"raft", -2, Kind::server},
     {"readonly", 1, Kind::server},
     {"readwrite", 1, Kind::server},
+    {"rename", 3, Kind::write, commands::rename<true>, 1, 2, 1, false, true},
+    {"renamenx", 3, Kind::write, commands::rename<false>, 1, 2, 1, false, true},
     {"reset", 1, Kind::server},
     {"scan", -2, Kind::read, commands::scan},
+    {"script", -2, Kind::script, nullptr, 0, 0, 0, false, true},
     {"select", 2, Kind::server},
     {"set", -3, Kind::write, commands::set, 1, 1, 1, true},
     {"setex", 4, Kind::write, commands::setex, 1, 1, 1, true},
     {"setnx", 3, Kind::write, commands::setnx, 1, 1, 1, true},
+    {"setrange", 4, Kind::write, commands::setrange, 1, 1, 1, true, true},
     {"strlen", 2, Kind::read, commands::strlen, 1, 1, 1},
+    {"touch", -2, Kind::read, commands::exists, 1, -1, 1},
     {"ttl", 2, Kind::read, commands::ttl, 1, 1, 1},
     {"type", 2, Kind::read, commands::type, 1, 1, 1},
     {"unlink", -2, Kind::write, commands::del, 1, -1, 1},
+    {"unwatch", 1, Kind::transaction},
+    {"watch", -2, Kind::transaction, nullptr, 1, -1, 1, false, true},
 };
 static_assert(std::ranges::is_sorted(command_table, {}, &CommandSpec::name));
 
@@ -544,6 +710,32 @@ inline const CommandSpec* find_command(std::string_view name) {
 inline bool fits(const CommandSpec& spec, std::size_t words) {
     auto count = static_cast<int>(words);
     return spec.arity >= 0 ? count == spec.arity : count >= -spec.arity;
+}
+
+/// The slot of the command's first key; 0 if it has none.
+inline std::size_t slot_of(const CommandSpec& spec, const Words& words) {
+    if (spec.first_key > 0) return cluster_slot(words[1]);
+    bool has_keys = spec.name.starts_with("eval") && words.size() > 3 && words[2] != "0";
+    return has_keys ? cluster_slot(words[3]) : 0;
+}
+
+/// By how many bytes a write may make the store grow, beyond those of its own words.
+inline std::uint64_t growth_of(const CommandSpec& spec, const Store& store, const Words& words) {
+    if (spec.run != commands::copy && spec.run != commands::setrange) return 0;
+    const Store::Value* value = store.find(words[1]);
+    std::uint64_t size = value ? value->text.size() : 0;
+    if (spec.run == commands::copy) return size;
+    auto offset = static_cast<std::uint64_t>(to_integer(words[2]).value_or(0));
+    return offset > size && offset < commands::value_bytes_max ? offset - size : 0;
+}
+
+/// Runs a command of a transaction or a script, and counts its steps.
+inline void run_in_batch(const CommandSpec& spec, Store& store, const Words& words,
+                         std::string& reply) {
+    std::size_t before = reply.size();
+    spec.run(store, words, reply);
+    store.spend(20);
+    store.spend_on_bytes(reply.size() - before);
 }
 
 /// As Redis tells of a command that it does not know.

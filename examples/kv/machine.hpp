@@ -6,7 +6,7 @@
 
 #include <functional>
 
-#include "commands.hpp"
+#include "batches.hpp"
 #include "handshake.hpp"
 #include "little_raft.hpp"
 #include "storage.hpp"
@@ -22,7 +22,7 @@ class Machine {
     using Transition = Command;
     using SnapshotData = SharedBytes;
     struct Read {
-        const CommandSpec* spec;
+        const CommandSpec* spec;  ///< That of EXEC for a Batch.
         std::uint64_t ticket;
         std::string body;  ///< The request's words, packed.
     };
@@ -96,7 +96,9 @@ class Machine {
         if (words_.empty()) return;
         if (words_[0] == identity_word) return take_identity();
         if (words_[0] == clock_word) return store_.set_clock(*time);
+        if (auto batch = Batch::parse(words_)) return run_logged(*batch);
         const CommandSpec* spec = find_command(words_[0]);
+        if (spec && spec->name == "watch") return watch();
         bool known = spec && spec->kind == Kind::write && fits(*spec, words_.size());
         known ? spec->run(store_, words_, reply_) : reply_unknown_command(reply_, words_);
     }
@@ -131,7 +133,10 @@ class Machine {
         if (takes_read_back_(read)) return;
         reply_.clear();
         unpack_command(read.body, words_);
-        read.spec->run(store_, words_, reply_);
+        if (auto batch = Batch::parse(words_))
+            batches_.run(*batch, reply_);
+        else
+            read.spec->run(store_, words_, reply_);
         read_ended_(read.ticket, Outcome::done, reply_);
     }
     void abandon_read(const Read& read) { read_ended_(read.ticket, Outcome::not_leader, {}); }
@@ -176,6 +181,18 @@ class Machine {
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
 
+    void run_logged(const Batch& batch) {
+        store_.hide_wall_clock(true);
+        batches_.run(batch, reply_);
+        store_.hide_wall_clock(false);
+    }
+
+    /// The reply is for the server: the stamp, in digits.
+    void watch() {
+        for (std::size_t i = 1; i < words_.size(); ++i)
+            reply_ = std::to_string(store_.watch(words_[i]));
+    }
+
     /// The first one in the log counts. Two leaders may have proposed one each.
     void take_identity() {
         bool sound = words_.size() == 2 && words_[1].size() == identity_size;
@@ -204,6 +221,7 @@ class Machine {
     Ended write_ended_, read_ended_;
     TakesBack takes_read_back_;
     Store store_;
+    Batches batches_{store_};
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.

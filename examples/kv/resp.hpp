@@ -84,10 +84,10 @@ inline std::string to_resp3(std::string_view reply) {
     out.reserve(reply.size());
     while (!reply.empty()) {
         std::size_t size = reply.find('\n') + 1, length = 0;
-        if (reply.starts_with("$-1")) {
+        if (reply.starts_with("$-1") || reply.starts_with("*-1")) {
             out += "_\r\n";
         } else {
-            if (reply[0] == '$') {
+            if (reply[0] == '$' || reply[0] == '=') {
                 std::from_chars(reply.data() + 1, reply.data() + size, length);
                 size += length + 2;
             }
@@ -96,6 +96,19 @@ inline std::string to_resp3(std::string_view reply) {
         reply.remove_prefix(size);
     }
     return out;
+}
+
+/// Takes the first of some replies that this server has written in RESP2.
+inline std::string_view take_reply(std::string_view& replies) {
+    std::string_view all = replies;
+    for (std::int64_t left = 1; left > 0; --left) {
+        std::size_t size = replies.find('\n') + 1;
+        std::int64_t count = to_integer(replies.substr(1, size - 3)).value_or(-1);
+        if (replies[0] == '*' && count > 0) left += count;
+        if (replies[0] == '$' && count >= 0) size += static_cast<std::size_t>(count) + 2;
+        replies.remove_prefix(size);
+    }
+    return all.substr(0, all.size() - replies.size());
 }
 
 /// The text begins with the kind of error, as in "ERR syntax error". Line breaks in it, which a

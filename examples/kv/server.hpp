@@ -78,6 +78,7 @@ class Server {
         std::size_t key_slot = 0;  // Of Redis Cluster's, which MOVED names.
         std::uint64_t bytes = 0;   // Of the request, about.
         Time deadline = {};
+        bool runs_script = false;
         bool waits = true;
     };
     struct KeptRead {
@@ -89,9 +90,11 @@ class Server {
         std::deque<Waiter> waiters;
         std::uint64_t first = 1;
         std::uint64_t bytes = 0;  // Of all that wait.
+        std::size_t scripts = 0;  // How many of them run one.
 
         std::uint64_t add(Waiter waiter) {
             bytes += waiter.bytes;
+            if (waiter.runs_script) ++scripts;
             waiter.waits = true;
             waiters.push_back(std::move(waiter));
             return first + waiters.size() - 1;
@@ -106,6 +109,7 @@ class Server {
             Waiter& waiter = waiters[ticket - first];
             waiter.waits = false;
             bytes -= waiter.bytes;
+            if (waiter.runs_script) --scripts;
             Waiter taken = std::move(waiter);
             while (!waiters.empty() && !waiters.front().waits) {
                 waiters.pop_front();
@@ -330,12 +334,15 @@ class Server {
         if (!error) socket.set_option(asio::socket_base::keep_alive(true), error);
         if (error) return;
         if (clients_.size() >= options_.clients_max) {
-            socket.write_some(asio::buffer("-ERR max number of clients reached\r\n", 36), error);
+            if (!tls_)
+                socket.write_some(asio::buffer("-ERR max number of clients reached\r\n", 36),
+                                  error);
             ++figures_.clients_refused;
             return;
         }
         auto client = std::make_shared<Client>(std::move(socket), ++figures_.clients_seen);
         client->authenticated = options_.password.empty();
+        if (tls_) client->tls = std::make_unique<ClientTls>(*tls_);
         clients_.emplace(client->id, client);
         wait_for(client);
     }
@@ -356,7 +363,10 @@ class Server {
         if (client->closes) return;
         if (error) return hang_up(*client);
         std::string_view bytes(arrived_.data(), count);
-        if (client->in.empty()) {
+        if (client->tls) {
+            decrypt(client, bytes);
+            take_requests_kept(client);
+        } else if (client->in.empty()) {
             std::size_t taken = take_requests(client, bytes);
             client->in = bytes.substr(taken);
         } else {
@@ -366,8 +376,19 @@ class Server {
         go_on(client);
     }
 
+    void decrypt(const std::shared_ptr<Client>& client, std::string_view bytes) {
+        client->tls->decrypt(bytes, client->in);
+        mark_dirty(client);
+        if (client->tls->error().empty()) return;
+        ++figures_.tls_failures;
+        if (time() < tls_failure_logged_ + std::chrono::seconds(1)) return;
+        tls_failure_logged_ = time();
+        spdlog::warn("client {}: TLS failed: {}", client->id, client->tls->error());
+    }
+
     /// After requests were taken: reads on, unless the next one has to wait or all is said.
     void go_on(const std::shared_ptr<Client>& client) {
+        if (client->tls && client->tls->has_ended() && !client->waits) client->closes = true;
         count_bytes(*client);
         if (client->is_open && !client->waits && !client->closes) wait_for(client);
     }
@@ -426,6 +447,8 @@ class Server {
 
     void flush(const std::shared_ptr<Client>& client) {
         if (!client->leaving.empty()) return;
+        bool is_last = client->closes && client->open_slots() == 0;
+        if (client->tls) client->out = client->tls->encrypt(client->out, is_last);
         std::error_code error;
         std::size_t sent = 0;
         if (!client->out.empty())
@@ -433,7 +456,7 @@ class Server {
         if (error && error != asio::error::would_block) return hang_up(*client);
         if (sent == client->out.size()) {
             client->out.capacity() > idle_max ? release(client->out) : client->out.clear();
-            if (client->closes && client->open_slots() == 0) hang_up(*client);
+            if (is_last) hang_up(*client);
             return count_bytes(*client);
         }
         client->leaving = client->out.substr(sent);
@@ -464,9 +487,9 @@ class Server {
         spdlog::warn("client {}: hung up on, because {}", client.id, why);
         // Where a reply is due, it would be taken for that.
         std::error_code ignored;
-        if (client.owes_nothing())
-            client.socket.write_some(
-                asio::buffer("-ERR client buffers take too much memory\r\n", 42), ignored);
+        std::string error = "-ERR client buffers take too much memory\r\n";
+        if (client.tls) error = client.tls->encrypt(error, true);
+        if (client.owes_nothing()) client.socket.write_some(asio::buffer(error), ignored);
         hang_up(client);
     }
 
@@ -496,6 +519,7 @@ class Server {
 
     /// False: not yet. The order of the checks is that of Redis.
     bool take_request(const std::shared_ptr<Client>& client, const Words& words) {
+        if (client->awaits != Client::Awaits::nothing) return false;
         if (client->open_slots() >= options_.pipeline_max) {
             answer_now(client, "ERR pipeline too deep: " + std::to_string(options_.pipeline_max) +
                                    " requests are unanswered; nothing was done from this one on");
@@ -503,7 +527,6 @@ class Server {
             return true;
         }
         const CommandSpec* spec = find_command(words[0]);
-        if (!spec) spec = find_transaction_command(words[0]);
         reply_.clear();
         if (!spec && is_http(words[0])) {
             client->closes = true;
@@ -516,22 +539,34 @@ class Server {
             commands::reply_arity(reply_, words[0]);
         else if (!client->authenticated && !Admin::is_for_all(spec->name))
             reply_error(reply_, "NOAUTH Authentication required.");
-        else if (refuse_transaction(client->in_transaction, spec->name, reply_))
-            return answer_now(client), true;
-        else if (spec->kind == Kind::write)
-            return take_write(client, *spec, words);
-        else if (spec->kind == Kind::read)
-            return take_read(client, *spec, words);
-        else if (spec->name == "raft" &&
-                 (MemberChanges::is_change(words) || Handover::is_asked(words)))
-            return ask_leader(client, words), true;
-        else if (spec->name == "raft" && Backup::is_asked(words))
-            return client->reads + client->writes == 0 && (take_backup(client), true);
-        else if (Admin::sets_protocol(spec->name) && client->reads + client->writes > 0)
-            return false;  // The replies to these are still in the old one.
+        else if (client->transaction.is_open && !Transaction::is_never_queued(spec->name))
+            queue(client->transaction, *spec, words);
         else
-            ask_admin(*client, spec->name, words);
+            return take_command(client, *spec, words);
+        if (client->transaction.is_open && reply_.starts_with('-'))
+            client->transaction.is_spoiled = true;
         answer_now(client);
+        return true;
+    }
+
+    bool take_command(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                      const Words& words) {
+        if (spec.kind == Kind::write) return take_write(client, words, needs_of(spec, words));
+        if (spec.kind == Kind::read) return take_read(client, spec, words);
+        if (spec.kind == Kind::script) return take_script(client, spec, words);
+        if (spec.kind == Kind::transaction) return take_transaction_command(client, spec, words);
+        bool is_idle = client->reads + client->writes == 0;
+        if (spec.name == "raft" && (MemberChanges::is_change(words) || Handover::is_asked(words))) {
+            ask_leader(client, words);
+        } else if (spec.name == "raft" && Backup::is_asked(words)) {
+            if (!is_idle) return false;
+            take_backup(client);
+        } else {
+            // The replies to what is under way are still in the old protocol.
+            if (Admin::sets_protocol(spec.name) && !is_idle) return false;
+            ask_admin(*client, spec.name, words);
+            answer_now(client);
+        }
         return true;
     }
 
@@ -589,25 +624,70 @@ class Server {
         return http;
     }
 
-    bool take_write(const std::shared_ptr<Client>& client, const CommandSpec& spec,
-                    const Words& words) {
-        if (is_leader() && (client->reads > 0 || has_enough(writes_))) return false;
-        std::size_t key_slot = spec.first_key > 0 ? cluster_slot(words[1]) : 0;
+    /// What decides whether a write is taken.
+    struct Needs {
+        std::size_t key_slot = 0;
+        bool grows = false, is_new = false, runs_script = false;
+        std::uint64_t growth = 0;
+    };
+
+    Needs needs_of(const CommandSpec& spec, const Words& words) const {
+        return {slot_of(spec, words), spec.grows, spec.is_new, spec.kind == Kind::script,
+                growth_of(spec, machine_.store(), words)};
+    }
+
+    /// Safety: version 0.1.0 skips entries that it does not know. It takes part in no first start,
+    /// and in no cluster that has an identity.
+    bool may_have_old_members() const {
+        return storage_.identity().empty() && !storage_.is_marked();
+    }
+
+    bool has_to_wait(const Client& client, const Needs& needs) const {
+        if (!is_leader()) return false;
+        // The identity is on its way through the log.
+        if (needs.is_new && may_have_old_members() && transport_.all_know_identities()) return true;
+        // Liveness: one poll may apply all scripts that are under way, and each may use all of its
+        // steps. A client with a long pipeline leaves room for others.
+        std::size_t scripts_max = client.writes > 0 ? 2 : 4;
+        if (needs.runs_script && writes_.scripts >= scripts_max) return true;
+        return client.reads > 0 || has_enough(writes_);
+    }
+
+    /// If so, the reason stands in reply_.
+    bool refuses(const Needs& needs) {
         reply_.clear();
         if (!is_leader())
-            reply_not_leader(reply_, id_, transport_, key_slot);
-        else if (spec.grows && is_full())
-            reply_error(reply_, "OOM command not allowed when used memory > 'maxmemory'.");
-        if (!reply_.empty()) return answer_now(client), true;
+            reply_not_leader(reply_, id_, transport_, needs.key_slot);
+        else if (needs.is_new && may_have_old_members())
+            reply_error(reply_,
+                        "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
+                        "and start all members; nothing was written");
+        else if (needs.grows && is_full())
+            reply_error(reply_, commands::out_of_memory);
+        return !reply_.empty();
+    }
+
+    bool take_write(const std::shared_ptr<Client>& client, const Words& words, const Needs& needs) {
+        if (has_to_wait(*client, needs)) return false;
+        if (refuses(needs)) return answer_now(client), true;
         std::uint64_t wall = wall_clock();
         if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
         Time deadline = time() + options_.write_timeout;
         std::uint64_t ticket =
-            writes_.add({client, client->open_slot(), key_slot, bytes_of(words), deadline});
+            writes_.add({client, client->open_slot(), needs.key_slot,
+                         bytes_of(words) + needs.growth, deadline, needs.runs_script});
         machine_.write(ticket, wall, words);
         news_ = true;
         ++client->writes;
         return true;
+    }
+
+    bool take_script(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                     const Words& words) {
+        Needs needs = needs_of(spec, words);
+        if (has_to_wait(*client, needs)) return false;
+        std::string packed = pack_command(0, words);
+        return take_write(client, Batch{false, is_full(), {}, {packed}}.words(), needs);
     }
 
     bool take_read(const std::shared_ptr<Client>& client, const CommandSpec& spec,
@@ -693,6 +773,11 @@ class Server {
 
     void answer(const Waiter& waiter, std::string_view reply) {
         Client& client = *waiter.client;
+        std::string completed;
+        if (client.awaits != Client::Awaits::nothing && client.is_last(waiter.slot)) {
+            completed = complete(client, std::string(reply));
+            reply = completed;
+        }
         client.protocol == Protocol::resp2 ? client.fill(waiter.slot, reply)
                                            : client.fill(waiter.slot, to_resp3(reply));
         mark_dirty(waiter.client);
@@ -714,6 +799,115 @@ class Server {
         }
     }
 
+    // ===== Transactions ==========================================================================
+
+    static constexpr std::string_view too_large =
+        "ERR the transaction is larger than --request-bytes-max";
+
+    bool has_room(const Transaction& transaction, const Words& words) const {
+        return transaction.bytes + bytes_of(words) + 5 * words.size() <= options_.request_bytes_max;
+    }
+
+    /// The reply goes into reply_. As in Redis Cluster, a write is sent to the leader at once.
+    void queue(Transaction& transaction, const CommandSpec& spec, const Words& words) {
+        if (spec.name == "raft" || spec.name == "hello")
+            return reply_error(reply_, "ERR Command not allowed inside a transaction");
+        if (!has_room(transaction, words)) return reply_error(reply_, too_large);
+        if (needs_leader(spec) && refuses({slot_of(spec, words), spec.grows})) return;
+        transaction.queue(spec, words);
+        reply_simple(reply_, "QUEUED");
+    }
+
+    static bool needs_leader(const CommandSpec& spec) {
+        return spec.kind == Kind::write || spec.kind == Kind::script;
+    }
+
+    bool take_transaction_command(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                                  const Words& words) {
+        Transaction& transaction = client->transaction;
+        if (spec.name == "exec") return take_exec(client, spec, words);
+        if (spec.name == "watch" && !transaction.is_open) return take_watch(client, spec, words);
+        if (spec.name == "watch") {
+            reply_error(reply_, "ERR WATCH inside MULTI is not allowed");
+        } else if (spec.name == "multi" && transaction.is_open) {
+            reply_error(reply_, "ERR MULTI calls can not be nested");
+        } else if (spec.name == "discard" && !transaction.is_open) {
+            reply_error(reply_, "ERR DISCARD without MULTI");
+        } else {
+            if (spec.name != "multi") transaction = {};
+            transaction.is_open = spec.name == "multi";
+            reply_ok(reply_);
+        }
+        answer_now(client);
+        return true;
+    }
+
+    /// WATCH goes through the log, so that every replica can tell later whether EXEC succeeds.
+    bool take_watch(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                    const Words& words) {
+        if (!has_room(client->transaction, words)) {
+            client->transaction.is_spoiled = true;
+            return answer_now(client, too_large), true;
+        }
+        std::uint64_t before = client->writes;
+        if (!take_write(client, words, needs_of(spec, words))) return false;
+        client->transaction.begin_watch(std::span(words).subspan(1));
+        if (client->writes > before) client->awaits = Client::Awaits::watch;
+        return true;
+    }
+
+    bool take_exec(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                   const Words& words) {
+        Transaction& transaction = client->transaction;
+        std::uint64_t before = client->reads + client->writes;
+        if (words.size() > 1)
+            answer_now(client,
+                       "EXECABORT Transaction discarded because of: wrong number of arguments for "
+                       "'exec' command");
+        else if (!transaction.is_open)
+            return answer_now(client, "ERR EXEC without MULTI"), true;
+        else if (transaction.is_spoiled)
+            answer_now(client, "EXECABORT Transaction discarded because of previous errors.");
+        else if (!take_batch(client, spec))
+            return false;
+        if (client->reads + client->writes > before && transaction.has(Transaction::is_local))
+            client->awaits = Client::Awaits::exec;
+        else
+            transaction = {};
+        return true;
+    }
+
+    /// A transaction that only reads is a read, which any replica answers.
+    bool take_batch(const std::shared_ptr<Client>& client, const CommandSpec& exec) {
+        const Transaction& transaction = client->transaction;
+        std::string buffer;
+        Words words = transaction.to_batch(is_full(), buffer).words();
+        if (!transaction.has(needs_leader)) return take_read(client, exec, words);
+        return take_write(
+            client, words,
+            {.key_slot = transaction.key_slot,
+             .grows = transaction.has([](const CommandSpec& spec) { return spec.grows; }),
+             .is_new = true,
+             .runs_script = transaction.has(
+                 [](const CommandSpec& spec) { return spec.kind == Kind::script; })});
+    }
+
+    /// What the client is told, once the reply that it awaits has come.
+    std::string complete(Client& client, const std::string& reply) {
+        if (std::exchange(client.awaits, Client::Awaits::nothing) == Client::Awaits::watch) {
+            auto stamp = to_integer(reply);
+            client.transaction.end_watch(static_cast<std::uint64_t>(stamp.value_or(0)));
+            return stamp ? "+OK\r\n" : reply;
+        }
+        auto serve = [&](const CommandSpec& spec, const Words& words) -> std::string_view {
+            if (spec.name == "unwatch") return "+OK\r\n";
+            reply_.clear();
+            ask_admin(client, spec.name, words);
+            return reply_;
+        };
+        return std::exchange(client.transaction, {}).complete(reply, serve);
+    }
+
     // =============================================================================================
 
     static constexpr std::size_t unread_max = 1024 * 1024;
@@ -726,6 +920,7 @@ class Server {
     Transport transport_;
     Machine machine_;
     Replica replica_;
+    std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
     tcp::acceptor acceptor_;
     asio::steady_timer timer_, accept_timer_{io_};
     asio::signal_set signals_{io_, SIGTERM, SIGINT};
@@ -734,7 +929,7 @@ class Server {
     Time due_ = {};             // When the replica wants to be polled,
     bool news_ = false;         // ... or sooner, since something was put where it looks.
     Time armed_ = Time::max();  // When the timer will fire.
-    Time expire_waiters_at_ = {};
+    Time expire_waiters_at_ = {}, tls_failure_logged_ = {};
     std::optional<Time> stopping_;   // Told to stop: when that is to end.
     std::optional<ReplicaId> heir_;  // It led then, and hands over.
     bool ended_ = false;

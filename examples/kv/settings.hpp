@@ -144,13 +144,20 @@ inline void add_security(CLI::App& app, Settings& s) {
     app.add_option("--tls-cert", s.transport.tls_certificate, "This replica's certificate (PEM)");
     app.add_option("--tls-key", s.transport.tls_key, "... and its private key (PEM)");
     app.add_option("--requirepass", s.server.password, "The password that clients must give");
+    app.add_option("--client-tls-cert", s.server.tls.certificate,
+                   "The certificate that clients are shown (PEM); with it they must use TLS");
+    app.add_option("--client-tls-key", s.server.tls.key, "... and its private key (PEM)");
+    app.add_option(
+        "--client-tls-ca", s.server.tls.ca,
+        "The authority whose certificates clients must have (PEM); otherwise they need none");
 }
 
 inline void add_limits(CLI::App& app, Settings& s) {
     ServerOptions& server = s.server;
     add_number(app, "--clients-max", server.clients_max, "Clients at a time")
         ->capture_default_str();
-    add_number(app, "--request-bytes-max", server.request_bytes_max, "Bytes of one request")
+    add_number(app, "--request-bytes-max", server.request_bytes_max,
+               "Bytes of one request, or of one transaction")
         ->capture_default_str()
         ->check(CLI::Range(std::size_t{1024}, std::size_t{48} << 20));
     add_number(app, "--pipeline-max", server.pipeline_max,
@@ -364,6 +371,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (some != all) refuse("--tls-ca, --tls-cert and --tls-key go together");
     try {
         make_tls_context(s.transport);
+        s.server.tls.make_context();
     } catch (const std::exception& wrong) {
         refuse(wrong.what());
     }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "packed.hpp"
+#include "recent.hpp"
 #include "resp.hpp"
 
 namespace kv {
@@ -107,6 +108,9 @@ inline constexpr std::size_t identity_size = 16;
 /// would hold up the replica, and SCAN has a cursor that means the same on all replicas. There are
 /// as many as fit the processor's cache.
 class Store {
+    struct Slot;
+    using Slots = std::vector<Slot>;
+
  public:
     /// Up to 23 bytes lie in it: a std::string of g++ holds 15, and is larger by a third.
     using Text = boost::container::string;
@@ -134,6 +138,10 @@ class Store {
     /// Moves the clock, back as well. What has expired stays away.
     void set_clock(std::uint64_t time) { time_ = time; }
 
+    /// Safety: a read within an entry of the log must not see the replica's own clock.
+    void hide_wall_clock(bool hides) { hides_wall_clock_ = hides; }
+    bool hides_wall_clock() const { return hides_wall_clock_; }
+
     /// Moves the clock, never back, and drops what has expired by then.
     void advance(std::uint64_t time) {
         if (time > time_) time_ = time;
@@ -151,6 +159,7 @@ class Store {
     void set(std::string_view key, std::string_view text, std::uint64_t expires) {
         Value& value = value_of(key);
         used_bytes_ += text.size() - value.text.size();
+        spend_on_bytes(text.size());
         value.text = Text(text.data(), text.size());
         expire(key, value, expires);
     }
@@ -163,11 +172,24 @@ class Store {
         return value.text.size();
     }
 
+    /// The same from an offset on. A value that is shorter is filled up with zeros.
+    std::size_t overwrite(std::string_view key, std::size_t offset, std::string_view text) {
+        Value& value = value_of(key);
+        if (std::size_t end = offset + text.size(); end > value.text.size()) {
+            used_bytes_ += end - value.text.size();
+            spend_on_bytes(end - value.text.size());
+            value.text.resize(end, '\0');
+        }
+        text.copy(value.text.data() + offset, text.size());
+        return value.text.size();
+    }
+
     /// False if there is no such key. 0: it no longer expires.
     bool set_expiry(std::string_view key, std::uint64_t expires) {
         Slot& slot = slots_[crc16(key) % slots];
         auto found = slot.find(key);
         if (found == slot.end()) return false;
+        before_change(key);
         expire(key, found.value(), expires);
         return true;
     }
@@ -176,6 +198,7 @@ class Store {
         Slot& slot = slots_[crc16(key) % slots];
         auto found = slot.find(key);
         if (found == slot.end()) return false;
+        before_change(key);
         expire(key, found.value(), 0);
         used_bytes_ -= overhead + key.size() + found->second.text.size();
         --size_;
@@ -202,7 +225,11 @@ class Store {
 
     void clear() {
         expiries_.clear();
-        for (Slot& slot : slots_) slot = {};
+        spend(4 * slots + 16 * watched_.erase_if([this](const auto& key) { return find(key); }));
+        auto old = std::make_shared<const Slots>(std::exchange(slots_, Slots(slots)));
+        if (undo_ && !undo_->cleared) undo_->cleared = old;
+        for (const auto& copy : std::exchange(copies_, {}))
+            if (auto unfinished = copy.lock()) unfinished->cleared_ = old;
         size_ = 0;
         used_bytes_ = 0;
     }
@@ -220,25 +247,117 @@ class Store {
         return cursor < slots ? cursor : 0;
     }
 
-    /// The whole state as bytes: a snapshot.
-    std::string save() const {
-        std::string out;
-        make_room(out, used_bytes_);
-        Writer writer(out);
-        writer.number(time_).number(used_ids_.size());
-        for (std::uint64_t replica : used_ids_) writer.number(replica);
-        writer.number(size_);
-        for (const Slot& slot : slots_)
-            for (const auto& [key, value] : slot)
-                writer.bytes(view(key)).bytes(view(value.text)).number(value.expires);
-        // Version 0.1.0 knows of none, and must be able to read the state until there is one.
-        if (!identity_.empty()) writer.bytes(identity_);
-        return out;
+    // ----- Transactions and scripts --------------------------------------------------------------
+
+    /// By their SHA-1. To clear the keys leaves them.
+    Recent& scripts() { return scripts_; }
+
+    /// Returns a stamp, which counts up. A key is watched until it changes, or until too many
+    /// others are watched; so a client that goes away leaves nothing to clean up.
+    std::uint64_t watch(std::string_view key) { return watched_.use(key); }
+    bool is_unchanged(std::string_view key, std::uint64_t since_stamp) const {
+        const Recent::Item* watched = watched_.find(key);
+        return watched && watched->first_use <= since_stamp;
     }
+
+    /// From here on, changes of keys can be undone.
+    void begin_batch() {
+        undo_ = Undo{{}, nullptr};
+        steps_ = 0;
+    }
+    bool is_in_batch() const { return undo_.has_value(); }
+    void end_batch() { undo_.reset(); }
+    void undo_batch() {
+        Undo undo = *std::exchange(undo_, std::nullopt);
+        if (undo.cleared) {
+            clear();
+            for (const Slot& slot : *undo.cleared)
+                for (const auto& [key, value] : slot)
+                    set(view(key), view(value.text), value.expires);
+        }
+        for (const auto& [key, value] : undo.values) {
+            erase(key);
+            if (value) set(key, view(value->text), value->expires);
+        }
+    }
+
+    /// The work since the batch began, counted alike on all replicas.
+    std::uint64_t steps() const { return steps_; }
+    void spend(std::uint64_t steps) { steps_ += steps; }
+    void spend_on_bytes(std::size_t bytes) { steps_ += bytes / 32; }
+
+    // ----- Snapshots -----------------------------------------------------------------------------
+
+    /// The state of one moment as bytes, which are written bit by bit while the store goes on. A
+    /// key that is about to change before its turn is written at once.
+    class Copy {
+     public:
+        explicit Copy(const Store& store) : store_(store) {
+            Writer tail(tail_);
+            // Version 0.1.0 must be able to read the state as long as none of these is there.
+            bool has_tables = store.scripts_.was_used() || store.watched_.was_used();
+            if (has_tables || !store.identity_.empty()) tail.bytes(store.identity_);
+            if (has_tables) {
+                store.scripts_.save(tail);
+                store.watched_.save(tail);
+            }
+            make_room(bytes_, store.used_bytes_ + tail_.size());
+            Writer head(bytes_);
+            head.number(store.time_).number(store.used_ids_.size());
+            for (std::uint64_t replica : store.used_ids_) head.number(replica);
+            head.number(store.size_);
+        }
+
+        bool is_whole() const { return next_ == slots; }
+
+        /// Writes the next slot. Precondition: it is not whole.
+        void advance() {
+            auto written = early_.extract(next_);
+            for (const auto& [key, value] : (cleared_ ? *cleared_ : store_.slots_)[next_])
+                if (!written || !written.mapped().contains(view(key))) write(view(key), value);
+            if (++next_ == slots) bytes_ += tail_;
+        }
+
+        /// Writes what is left, and gives the bytes away.
+        std::string finish() {
+            while (!is_whole()) advance();
+            return std::move(bytes_);
+        }
+
+     private:
+        friend Store;
+
+        void before_change(std::string_view key) {
+            std::size_t slot = crc16(key) % slots;
+            if (slot < next_ || !early_[slot].emplace(key).second) return;
+            if (const Value* value = store_.find(key)) write(key, *value);
+        }
+        void write(std::string_view key, const Value& value) {
+            Writer(bytes_).bytes(key).bytes(view(value.text)).number(value.expires);
+        }
+
+        const Store& store_;
+        std::shared_ptr<const Slots> cleared_;  // The store's, if it was cleared meanwhile.
+        std::size_t next_ = 0;                  // The slot whose turn it is.
+        std::map<std::size_t, std::set<std::string, std::less<>>> early_;  // Changed keys, by slot.
+        std::string bytes_, tail_;
+    };
+
+    /// The store must outlive it.
+    std::shared_ptr<Copy> begin_copy() {
+        std::erase_if(copies_, [](const auto& copy) { return copy.expired(); });
+        auto copy = std::make_shared<Copy>(*this);
+        copies_.push_back(copy);
+        return copy;
+    }
+
+    /// The whole state as bytes, at once.
+    std::string save() const { return Copy(*this).finish(); }
 
     /// Replaces the state by one that was saved. False, and an empty store, if these bytes are
     /// none.
     bool load(std::string_view saved) {
+        clear();  // Copies that are under way keep the old keys.
         *this = {};
         Reader reader(saved);
         time_ = reader.number();
@@ -254,6 +373,10 @@ class Store {
             if (!reader.failed()) set(key, text, expires);
         }
         if (reader.remaining() > 0) identity_ = reader.bytes(identity_size);
+        if (reader.remaining() > 0) {
+            scripts_.load(reader);
+            watched_.load(reader);
+        }
         if (reader.complete()) return true;
         *this = {};
         return false;
@@ -283,8 +406,25 @@ class Store {
     static constexpr std::size_t slots = 4096;
     static constexpr std::uint64_t overhead = 140;  // Of a key, about, here and in expiries_.
 
+    struct Undo {
+        std::map<std::string, std::optional<Value>, std::less<>>
+            values;                            // Before the first change.
+        std::shared_ptr<const Slots> cleared;  // Before the first clear(); `values` ends there.
+    };
+
+    void before_change(std::string_view key) {
+        watched_.erase(key);
+        for (const auto& copy : copies_)
+            if (auto unfinished = copy.lock()) unfinished->before_change(key);
+        if (!undo_ || undo_->cleared || undo_->values.contains(key)) return;
+        const Value* old = find(key);
+        undo_->values.emplace(key, old ? std::optional(*old) : std::nullopt);
+        if (old) spend_on_bytes(old->text.size());
+    }
+
     /// Made, and empty, if there is none.
     Value& value_of(std::string_view key) {
+        before_change(key);
         Slot& slot = slots_[crc16(key) % slots];
         auto found = slot.find(key);
         if (found == slot.end()) {
@@ -306,13 +446,18 @@ class Store {
         used_bytes_ += overhead + key.size();
     }
 
-    std::vector<Slot> slots_ = std::vector<Slot>(slots);
+    Slots slots_ = Slots(slots);
     std::set<std::pair<std::uint64_t, std::string>> expiries_;
     std::set<std::uint64_t> used_ids_;
     std::string identity_;
     std::uint64_t time_ = 0;
+    bool hides_wall_clock_ = false;
     std::size_t size_ = 0;
     std::uint64_t used_bytes_ = 0;
+    Recent scripts_, watched_;
+    std::optional<Undo> undo_;  // Of the batch that runs.
+    std::uint64_t steps_ = 0;
+    std::vector<std::weak_ptr<Copy>> copies_;
 };
 
 }  // namespace kv

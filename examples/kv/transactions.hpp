@@ -1,48 +1,114 @@
-// MULTI, EXEC and what comes between them. There are no transactions yet, so all of it is refused:
-// a client that is told that its transaction failed may send it again.
+// What a client has watched and queued, and the entry of the log that EXEC makes of it.
 #ifndef KV_TRANSACTIONS_HPP
 #define KV_TRANSACTIONS_HPP
+
+#include <span>
 
 #include "commands.hpp"
 
 namespace kv {
 
-/// Null for all other commands. These are not in the table, since COMMAND tells what can be used.
-inline const CommandSpec* find_transaction_command(std::string_view name) {
-    static constexpr CommandSpec table[] = {{"multi", 1, Kind::server},
-                                            {"exec", -1, Kind::server},  // It ends one anyhow.
-                                            {"discard", 1, Kind::server},
-                                            {"watch", -2, Kind::server}};
-    for (const CommandSpec& spec : table)
-        if (equals_nocase(spec.name, name)) return &spec;
-    return nullptr;
-}
+/// A transaction, or one command about scripts, as the log holds it. It views bytes of others.
+struct Batch {
+    bool is_transaction = false;
+    bool is_full = false;           ///< The leader had reached its --maxmemory.
+    std::string_view watched = {};  ///< Keys and their stamps, packed.
+    Words commands = {};            ///< Each by pack_command().
 
-/// Whether a command belongs to a transaction; then `reply` gets the answer. `open` is kept for
-/// each client: whether it is between MULTI and EXEC or DISCARD.
-///
-/// MULTI itself is answered as in Redis, since every client then sends EXEC or DISCARD. One that
-/// got an error might send neither, and could not use its connection any more.
-inline bool refuse_transaction(bool& open, std::string_view command, std::string& reply) {
-    if (command == "multi") {
-        open ? reply_error(reply, "ERR MULTI calls can not be nested") : reply_ok(reply);
-        open = true;
-    } else if (command == "exec") {
-        reply_error(reply, open ? "EXECABORT transactions are not supported; nothing was done"
-                                : "ERR EXEC without MULTI");
-        open = false;
-    } else if (command == "discard") {
-        open ? reply_ok(reply) : reply_error(reply, "ERR DISCARD without MULTI");
-        open = false;
-    } else if (command == "watch") {
-        reply_error(reply, "ERR transactions are not supported, so no key can be watched");
-    } else if (open && command != "quit" && command != "reset") {
-        reply_error(reply,
-                    "ERR transactions are not supported; this was not done, and nothing is until "
-                    "EXEC or DISCARD");
+    /// No client can send the first word, since find_command() does not know it.
+    Words words() const {
+        Words all{is_transaction ? "a transaction" : "a script", is_full ? "full" : "", watched};
+        all.insert(all.end(), commands.begin(), commands.end());
+        return all;
     }
-    return !reply.empty();
-}
+
+    static std::optional<Batch> parse(const Words& words) {
+        if (words.size() < 3 || (words[0] != "a transaction" && words[0] != "a script"))
+            return std::nullopt;
+        return Batch{words[0] == "a transaction", words[1] == "full", words[2],
+                     Words(words.begin() + 3, words.end())};
+    }
+};
+
+/// One client's, from WATCH or MULTI until EXEC or DISCARD.
+struct Transaction {
+    struct Queued {
+        const CommandSpec* spec;
+        std::string packed;
+    };
+
+    bool is_open = false;     ///< MULTI was said.
+    bool is_spoiled = false;  ///< A command was refused since then.
+    std::vector<Queued> queued = {};
+    /// By key, what Store::watch() returned. Safety: it is 0 where WATCH has failed, so that EXEC
+    /// fails, too, if the client sent it without waiting for the reply.
+    std::map<std::string, std::uint64_t> stamps = {};
+    std::vector<std::string> unstamped = {};  ///< The keys of the WATCH that is under way.
+    std::size_t bytes = 0;                    ///< Of all this, about.
+    std::size_t key_slot = 0;                 ///< For MOVED.
+
+    /// These are carried out at once, even after MULTI.
+    static bool is_never_queued(std::string_view name) {
+        return name == "multi" || name == "exec" || name == "discard" || name == "watch" ||
+               name == "quit" || name == "reset";
+    }
+
+    /// Whether the command is for this server alone, and stays out of the log.
+    static bool is_local(const CommandSpec& spec) {
+        return spec.kind == Kind::server || spec.kind == Kind::transaction;
+    }
+
+    bool has(auto condition) const {
+        return std::ranges::any_of(queued, [&](const Queued& one) { return condition(*one.spec); });
+    }
+
+    void queue(const CommandSpec& spec, const Words& words) {
+        queued.push_back({&spec, pack_command(0, words)});
+        bytes += sizeof(Queued) + queued.back().packed.size();
+        if (std::size_t slot = slot_of(spec, words)) key_slot = slot;
+    }
+
+    void begin_watch(std::span<const std::string_view> keys) {
+        unstamped.assign(keys.begin(), keys.end());
+        for (const std::string& key : unstamped)
+            if (stamps.try_emplace(key, 0).second) bytes += 80 + key.size();
+    }
+
+    /// A key that is watched twice counts from the first time.
+    void end_watch(std::uint64_t stamp) {
+        for (const std::string& key : std::exchange(unstamped, {}))
+            if (stamps[key] == 0) stamps[key] = stamp;
+    }
+
+    /// The result views this transaction and `buffer`.
+    Batch to_batch(bool is_full, std::string& buffer) const {
+        for (const auto& [key, stamp] : stamps) Writer(buffer).bytes(key).number(stamp);
+        Batch batch{true, is_full, buffer};
+        for (const Queued& command : queued)
+            if (!is_local(*command.spec)) batch.commands.push_back(command.packed);
+        return batch;
+    }
+
+    /// Puts the replies to local commands, which `serve` gives, between those of the batch.
+    std::string complete(std::string_view reply, auto serve) const {
+        if (!reply.starts_with('*') || reply.starts_with("*-1")) return std::string(reply);
+        reply.remove_prefix(reply.find('\n') + 1);
+        std::string whole;
+        reply_array(whole, queued.size());
+        Words words;
+        for (const auto& [spec, packed] : queued) {
+            if (!is_local(*spec)) {
+                whole += take_reply(reply);
+            } else if (whole.size() > commands::reply_bytes_max) {
+                reply_error(whole, "ERR the reply would be too large");
+            } else {
+                unpack_command(packed, words);
+                whole += serve(*spec, words);
+            }
+        }
+        return whole;
+    }
+};
 
 }  // namespace kv
 

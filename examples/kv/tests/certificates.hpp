@@ -28,9 +28,9 @@ class Authority {
                 "--tls-key",  path(name + ".key")};
     }
 
- private:
     std::string path(const std::string& name) const { return (directory_.path() / name).string(); }
 
+ private:
     static void openssl(std::vector<std::string> arguments) {
         arguments.insert(arguments.begin(), "openssl");
         Ran ran = run_command(arguments);

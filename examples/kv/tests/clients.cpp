@@ -2,6 +2,7 @@
 // that fails where something is not as it expects.
 #include <doctest/doctest.h>
 
+#include "certificates.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -98,6 +99,74 @@ TEST_CASE("clients") {
 
     MESSAGE(row({"client", "plain", "cluster mode", "after kill -9"}));
     for (const auto& cells : table) MESSAGE(row(cells));
+}
+
+/// All clients add to two counters by reading and writing them: to one under a lock, to the other
+/// one after WATCH. With each write they increment a witness, so an update that is lost would show.
+TEST_CASE("clients_locks") {
+    Cluster cluster({});
+    TemporaryDirectory files;
+    std::size_t leader = cluster.wait_for_leader(), other = (leader + 1) % cluster.size();
+    std::vector<Program> all = programs();
+    all.pop_back();  // hiredis has nothing of its own for this.
+    std::vector<Run> runs;
+    for (const Program& program : all) {
+        std::vector<std::string> words{"locks", "{n}" + program.name};
+        for (std::size_t i = 0; i < cluster.size(); ++i)
+            words.push_back(std::to_string(cluster.client_address(i).port));
+        runs.emplace_back(program, words, files.path() / program.name);
+    }
+    auto count = [&](const std::string& key) {
+        Reply reply = ask(cluster, other, {"GET", "{n}" + key});
+        return reply.is("nil") ? 0 : std::stoi(reply.text.substr(1));
+    };
+    auto all_go_on = [&] {
+        for (std::size_t i = 0; i < all.size(); ++i) {
+            int before = count(all[i].name);
+            bool counts = wait_until([&] { return count(all[i].name) > before + 3; });
+            REQUIRE_MESSAGE(counts, all[i].name, ": ", runs[i].text());
+        }
+    };
+    all_go_on();
+    cluster.process(leader).kill_now();
+    all_go_on();
+    REQUIRE(write(cluster, {"SET", "over", "yes"}).is("+OK"));
+    for (Run& run : runs) run.outcome();
+    CHECK(count("locked") == count("locked witness"));
+    CHECK(count("watched") == count("watched witness"));
+    MESSAGE(count("locked"), " additions under a lock, ", count("watched"), " after WATCH");
+}
+
+TEST_CASE("clients_tls") {
+    Authority authority, stranger;
+    for (const char* name : {"localhost", "client"}) authority.certify(name);
+    stranger.certify("client");
+    std::vector<std::string> arguments{"--client-tls-cert", authority.path("localhost.pem")};
+    Cluster cluster({.start = false});
+    auto refusal = [&] {
+        cluster.set_arguments(arguments);
+        cluster.start(0);
+        CHECK(cluster.process(0).reap(patience).value().code == 2);
+        return tail_of(cluster.log(0), 1);
+    };
+    CHECK(refusal().find("--client-tls-key") != std::string::npos);
+    arguments.insert(arguments.end(), {"--client-tls-key", authority.path("client.key")});
+    CHECK(refusal().find("client.key") != std::string::npos);
+    arguments.back() = authority.path("localhost.key");
+
+    std::vector<std::string> command{"/usr/bin/python3", KV_TESTS_DIRECTORY "/clients/tls.py",
+                                     authority.path(""), stranger.path("")};
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+        if (i == 1)
+            arguments.insert(arguments.end(), {"--client-tls-ca", authority.path("ca.pem")});
+        cluster.set_arguments(arguments);
+        cluster.start(i);
+        command.push_back(std::to_string(cluster.client_address(i).port));
+    }
+    for (std::size_t i = 0; i < cluster.size(); ++i) REQUIRE(log_says(cluster, i, " leads"));
+    Ran ran = run_command(command);
+    REQUIRE_MESSAGE(ran.code == 0, ran.output, cluster.logs());
+    CHECK(log_says(cluster, 1, "TLS failed: "));
 }
 
 /// Redis writes no brackets, and clients take what is behind the last colon for the port.

@@ -214,9 +214,10 @@ struct Redis {
 /// Words of which many a command is made, most of them wrong. Nothing expires within the test.
 std::vector<std::string> random_command(std::mt19937_64& random) {
     static const std::vector<std::string> names{
-        "GET",    "SET",    "SET",  "SET",    "DEL",    "EXISTS", "INCR",    "INCRBY",
-        "APPEND", "STRLEN", "MGET", "MSET",   "EXPIRE", "TTL",    "SCAN",    "PERSIST",
-        "PING",   "DBSIZE", "ECHO", "EXPIRE", "GETS",   "DBSIZE", "FLUSHALL"};
+        "GET",    "SET",      "SET",  "SET",    "DEL",        "EXISTS", "INCR",     "INCRBY",
+        "APPEND", "STRLEN",   "MGET", "MSET",   "EXPIRE",     "TTL",    "SCAN",     "PERSIST",
+        "PING",   "DBSIZE",   "ECHO", "EXPIRE", "GETS",       "DBSIZE", "FLUSHALL", "GETRANGE",
+        "RENAME", "RENAMENX", "COPY", "TOUCH",  "INCRBYFLOAT"};
     static const std::vector<std::string> others{
         "a",     "b",     "c",     "a",       "b",
         "1",     "-1",    "0",     "10000",   "9223372036854775807",

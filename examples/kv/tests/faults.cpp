@@ -120,7 +120,7 @@ void run_partitions(const std::vector<std::string>& arguments) {
     Cluster cluster({.wire = &wire, .arguments = arguments});
     cluster.wait_for_leader();
     std::mt19937_64 random(settings.seed);
-    Workload workload(cluster, settings.seed);
+    Workload workload(cluster, settings.seed, Workload::with_transactions);
     Nemesis(cluster, workload, network_faults(cluster, wire, random), settings.seed)
         .run(settings.length);
     workload.finish_and_check();
@@ -133,7 +133,7 @@ TEST_CASE("kills") {
     Cluster cluster({.arguments = by_index});
     cluster.wait_for_leader();
     std::mt19937_64 random(settings.seed);
-    Workload workload(cluster, settings.seed);
+    Workload workload(cluster, settings.seed, Workload::with_transactions);
     Nemesis(cluster, workload, process_faults(cluster, random), settings.seed).run(settings.length);
     workload.finish_and_check();
 }
@@ -190,7 +190,7 @@ TEST_CASE("chaos") {
     Cluster cluster({.wire = &wire, .arguments = by_index});
     cluster.wait_for_leader();
     std::mt19937_64 random(settings.seed);
-    Workload workload(cluster, settings.seed);
+    Workload workload(cluster, settings.seed, Workload::with_transactions);
     {
         RestlessLinks links(wire, cluster.size(), settings.seed);
         Nemesis(cluster, workload, process_faults(cluster, random), settings.seed)

@@ -71,7 +71,7 @@ void run(kv::Store& store, const Request& request, std::uint64_t time) {
         kv::reply_unknown_command(reply, words);
     } else if (!kv::fits(*spec, words.size())) {
         kv::commands::reply_arity(reply, spec->name);
-    } else if (spec->run) {
+    } else if (spec->run && kv::growth_of(*spec, store, words) < limits.bytes) {
         std::string body = kv::pack_command(time, words);
         kv::Words unpacked;
         EXPECT(kv::unpack_command(body, unpacked) == time && unpacked == words);

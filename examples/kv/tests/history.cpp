@@ -24,6 +24,24 @@ std::string name_of(Outcome outcome) {
     return names[outcome];
 }
 
+/// What EXEC answers. A transaction that does not get so far was not sent.
+Reply transact(Client& server, PairModel::Input& input) {
+    std::string key = PairModel::key(input.pair, input.which);
+    std::vector<std::vector<std::string>> commands{{"MULTI"}, PairModel::command(input)};
+    if (input.kind == PairModel::watched_set)
+        commands.insert(commands.begin(), {{"WATCH", key}, {"GET", key}});
+    else
+        commands.push_back(PairModel::command({.kind = PairModel::mget, .pair = input.pair}));
+    for (const auto& command : commands) {
+        Reply reply = server.call(command);
+        if (command[0] == "GET") input.other = reply.text;
+        if (!was_refused(reply) && !is_unknown(reply)) continue;
+        server.disconnect();
+        return was_refused(reply) ? reply : Reply{};
+    }
+    return server.call({"EXEC"});
+}
+
 }  // namespace
 
 PairModel::Input Workload::choose(std::mt19937_64& random, std::size_t client) {
@@ -34,7 +52,8 @@ PairModel::Input Workload::choose(std::mt19937_64& random, std::size_t client) {
     auto generation = static_cast<std::uint64_t>(age);
     if (draw(random, 5) == 0) generation = draw(random, generation + 1);
     PairModel::Input input;
-    input.kind = static_cast<PairModel::Kind>(draw(random, PairModel::del_both + 1));
+    std::size_t last = commands_ == plain ? PairModel::del_both : PairModel::watched_set;
+    input.kind = static_cast<PairModel::Kind>(draw(random, last + 1));
     // Deleting twice as seldom, reading more often than it comes by itself.
     if (input.kind == PairModel::del_both && draw(random, 2) == 0) input.kind = PairModel::get;
     input.which = draw(random, 2);
@@ -49,15 +68,15 @@ PairModel::Input Workload::choose(std::mt19937_64& random, std::size_t client) {
 }
 
 /// One attempt, at one server: to send a write again after a lost answer would be another write.
-Reply Workload::send(const std::vector<std::string>& command, bool is_read,
+Reply Workload::send(const std::function<Reply(Client&)>& call, bool is_read,
                      std::vector<Client>& servers, std::size_t& leader, std::mt19937_64& random) {
     std::size_t to = is_read ? draw(random, servers.size()) : leader;
-    Reply reply = servers[to].call(command);
+    Reply reply = call(servers[to]);
     for (int hops = 0; hops < 3; ++hops) {
         std::optional<std::size_t> moved = cluster_.moved_to(reply);
         if (!moved) break;
         leader = *moved;
-        reply = servers[leader].call(command);
+        reply = call(servers[leader]);
     }
     // Somebody else may know better, the next time.
     if (!is_read && (reply.state != Reply::answered || was_refused(reply) || is_unknown(reply))) {
@@ -81,7 +100,8 @@ void Workload::write_unique(std::size_t client, std::uint64_t number, std::vecto
                             std::size_t& leader, std::mt19937_64& random) {
     std::string key = "unique." + std::to_string(client) + "." + std::to_string(number);
     std::string value = std::to_string(random());
-    Reply reply = send({"SET", key, value}, false, servers, leader, random);
+    auto call = [&](Client& server) { return server.call({"SET", key, value}); };
+    Reply reply = send(call, false, servers, leader, random);
     note_write(reply);
     std::lock_guard lock(mutex_);
     if (!reply.is("+OK") && !was_refused(reply) && !is_unknown(reply)) {
@@ -103,7 +123,14 @@ void Workload::run(std::size_t client, std::uint64_t seed) {
         PairModel::Input input = choose(random, client);
         bool is_read = PairModel::only_reads(input);
         Operation<PairModel> operation{client, input, std::nullopt, time(), std::nullopt};
-        Reply reply = send(PairModel::command(input), is_read, servers, leader, random);
+        bool watches = input.kind == PairModel::watched_set;
+        auto call = [&](Client& server) {
+            return watches || input.kind == PairModel::transaction
+                       ? transact(server, operation.input)
+                       : server.call(PairModel::command(input));
+        };
+        Reply reply = send(call, is_read, servers, leader, random);
+        if (watches && reply.is("nil")) continue;  // It must have had no effect.
         if (!is_unknown(reply)) {
             operation.answered = time();
             operation.output = reply.text;

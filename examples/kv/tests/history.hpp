@@ -38,7 +38,10 @@ struct PairModel {
         strlen,
         mget,
         mset,
-        del_both
+        del_both,
+        transaction,  // Appends to one key, and reads both.
+        script,       // Sets one key, and moves its old value to the other one.
+        watched_set   // Sets a key that was watched and then read as `other`.
     };
     struct Input {
         Kind kind = get;
@@ -85,6 +88,17 @@ struct PairModel {
                 return "[" + show_value(state[0]) + ", " + show_value(state[1]) + "]";
             case mset:
                 return state = {input.argument, input.other}, "+OK";
+            case transaction: {
+                std::string length = apply(state, {append, input.which, input.argument});
+                return "[" + length + ", " + apply(state, {mget}) + "]";
+            }
+            case script:
+                state[1 - input.which] = value.value_or("");
+                return show_value(std::exchange(value, input.argument));
+            case watched_set:
+                if (show_value(value) != input.other) return "nil";
+                value = input.argument;
+                return "[+OK]";
             case del_both: {
                 int there = (state[0] ? 1 : 0) + (state[1] ? 1 : 0);
                 state = {};
@@ -137,6 +151,18 @@ struct PairModel {
                 return {"MSET", first, input.argument, second, input.other};
             case del_both:
                 return {"DEL", first, second};
+            case transaction:  // Of these two, the write within.
+                return {"APPEND", name, input.argument};
+            case watched_set:
+                return {"SET", name, input.argument, "KEEPTTL"};
+            case script:
+                return {"EVAL",
+                        "local old = redis.call('getset', KEYS[1], ARGV[1]) "
+                        "redis.call('set', KEYS[2], old or '') return old",
+                        "2",
+                        name,
+                        key(input.pair, 1 - input.which),
+                        input.argument};
         }
         return {};
     }
@@ -175,7 +201,11 @@ class Workload {
         std::uint64_t reads = 0;
     };
 
-    Workload(Cluster& cluster, std::uint64_t seed, std::size_t clients = 6) : cluster_(cluster) {
+    enum Commands { plain, with_transactions };
+
+    Workload(Cluster& cluster, std::uint64_t seed, Commands commands = plain)
+        : cluster_(cluster), commands_(commands) {
+        constexpr std::size_t clients = 6;
         for (std::size_t i = 0; i < clients; ++i) {
             threads_.emplace_back([this, i, seed] { run(i, seed * 1'000 + i); });
         }
@@ -222,8 +252,8 @@ class Workload {
 
     void run(std::size_t client, std::uint64_t seed);
     PairModel::Input choose(std::mt19937_64& random, std::size_t client);
-    Reply send(const std::vector<std::string>& command, bool is_read, std::vector<Client>& servers,
-               std::size_t& leader, std::mt19937_64& random);
+    Reply send(const std::function<Reply(Client&)>& call, bool is_read,
+               std::vector<Client>& servers, std::size_t& leader, std::mt19937_64& random);
     void write_unique(std::size_t client, std::uint64_t number, std::vector<Client>& servers,
                       std::size_t& leader, std::mt19937_64& random);
     void note_write(const Reply& reply);
@@ -239,6 +269,7 @@ class Workload {
     }
 
     Cluster& cluster_;
+    Commands commands_;
     const Clock::time_point begin_ = Clock::now();
     std::atomic<bool> stop_ = false;
     std::atomic<std::uint64_t> acknowledged_ = 0;  // Writes.

@@ -74,6 +74,20 @@ TEST_CASE("upgrade") {
         restart_with(i, settings.server);
         CHECK(identity_of(cluster, i).empty());
     }
+    // What the last old member could not apply is refused, and does not get into the log.
+    REQUIRE(wait_until([&] {
+        Client(cluster.client_address(cluster.wait_for_leader())).call({"RAFT", "TRANSFER", "1"});
+        return cluster.leader() == 0;
+    }));
+    const std::string refusal = "-ERR a member may still run version 0.1.0";
+    const std::vector<std::string> script{"EVAL", "return redis.call('setnx', 'new', 1)", "0"};
+    Client client(cluster.client_address(0));
+    CHECK(client.call({"MULTI"}).is("+OK"));
+    CHECK(client.call({"SET", "new", "1"}).is("+QUEUED"));
+    CHECK(client.call({"EXEC"}).starts_with(refusal));
+    CHECK(client.call(script).starts_with(refusal));
+    CHECK(client.call({"INCRBYFLOAT", "new", "1"}).starts_with(refusal));
+    CHECK(client.call({"WATCH", "new"}).starts_with(refusal));
     std::filesystem::path old = cluster.files() / "old";
     stop(cluster, 2);
     std::filesystem::copy(cluster.directory(2), old, std::filesystem::copy_options::recursive);
@@ -82,6 +96,7 @@ TEST_CASE("upgrade") {
                     cluster.logs());
     for (std::size_t i : {1u, 2u})
         CHECK(wait_until([&] { return identity_of(cluster, i) == identity_of(cluster, 0); }));
+    CHECK(write(cluster, script).is(":1"));
     // It is the same after a restart, from the log and from snapshots.
     std::string identity = identity_of(cluster, 0);
     REQUIRE(workload.writes_go_on());

@@ -33,7 +33,7 @@ TEST_CASE("restart") {
 
 TEST_CASE("restart_before_first_start") {
     Cluster cluster({.spares = 1, .start = false});
-    for (std::size_t i : {0, 3}) {
+    for (std::size_t i : {0u, 3u}) {
         cluster.start(i);
         REQUIRE(log_says(cluster, i, "data in"));
         cluster.process(i).kill_now();
@@ -70,8 +70,8 @@ TEST_CASE("silent_name") {
     CHECK(write(cluster, {"SET", "key", "other"}).is("+OK"));
     CHECK_MESSAGE(since(begin) < 7s, since(begin).count(), " ms", cluster.logs());
     begin = Clock::now();
-    for (std::size_t i : {1, 2}) cluster.process(i).signal(SIGTERM);
-    for (std::size_t i : {1, 2}) CHECK(cluster.process(i).reap(patience));
+    for (std::size_t i : {1u, 2u}) cluster.process(i).signal(SIGTERM);
+    for (std::size_t i : {1u, 2u}) CHECK(cluster.process(i).reap(patience));
     CHECK_MESSAGE(since(begin) < 2s, "to stop takes ", since(begin).count(), " ms");
 }
 
@@ -93,7 +93,7 @@ TEST_CASE("dialled_at_once") {
     close(port);
     Clock::time_point begin = Clock::now();
     cluster.start(2);
-    for (std::size_t i : {0, 1}) {
+    for (std::size_t i : {0u, 1u}) {
         std::string connected = "connected to replica 3";
         CHECK(wait_until([&] {
             std::string log = read_file(cluster.log(i));

@@ -1,5 +1,5 @@
-// Transactions do not exist yet. So a client that is told that one has failed may repeat it: no
-// part of it was carried out.
+// What a transaction does among several clients and replicas. commands.txt has what one client
+// sees.
 #include <doctest/doctest.h>
 
 #include "cluster.hpp"
@@ -23,42 +23,94 @@ std::vector<std::string> pipeline(RawConnection& connection,
 }  // namespace
 
 TEST_CASE("transactions") {
-    Cluster cluster({.replicas = 1});
+    Cluster cluster(
+        {.replicas = 1, .arguments = {"--request-bytes-max", "10000", "--maxmemory", "100000"}});
     Address address = cluster.client_address(cluster.wait_for_leader());
-    Client other(address);
-    auto is_refusal = [](const std::string& reply) {
-        return reply.starts_with("-ERR ") && reply.find("transactions") != std::string::npos;
+    Client client(address), other(address);
+    auto begin = [&] {
+        CHECK(client.call({"MULTI"}).is("+OK"));
+        CHECK(client.call({"INCR", "paid"}).is("+QUEUED"));
     };
+    auto index = [&] { return std::stoul(raft_field(cluster, 0, "last_log_index")); };
 
-    RawConnection pipelined(address);
-    auto replies = pipeline(
-        pipelined, {{"MULTI"}, {"INCR", "paid"}, {"get", "paid"}, {"PING"}, {"exec"}, {"PING"}});
-    CHECK(replies[0] == "+OK\r\n");
-    for (std::size_t i : {1, 2, 3}) CHECK_MESSAGE(is_refusal(replies[i]), printable(replies[i]));
-    CHECK_MESSAGE(replies[4].starts_with("-EXECABORT "), printable(replies[4]));
-    CHECK(replies[5] == "+PONG\r\n");
+    auto before = index();
+    begin();
+    CHECK(client.call({"INCR", "paid"}).is("+QUEUED"));
     CHECK(other.call({"GET", "paid"}).is("nil"));
+    CHECK(client.call({"EXEC"}).is("[:1, :2]"));
+    CHECK(index() == before + 1);
 
-    // One after the other, by a client that never ends it: that harms nobody else.
-    Client slow(address);
-    CHECK(slow.call({"Multi"}).is("+OK"));
-    for (int i = 0; i < 3; ++i) {
-        CHECK(is_refusal(slow.call({"INCR", "paid"}).text));
-        CHECK(other.call({"INCR", "others"}).is(":" + std::to_string(i + 1)));
+    for (const auto& refused : std::vector<std::vector<std::string>>{
+             {"RAFT", "REMOVE", "1"}, {"NOSUCH"}, {"SET", "a", std::string(9'900, 'x')}}) {
+        begin();
+        CHECK(client.call(refused).starts_with("-ERR "));
+        CHECK(client.call({"EXEC"}).starts_with("-EXECABORT "));
     }
-    for (const auto& command : std::vector<std::vector<std::string>>{
-             {"FLUSHALL"}, {"CLIENT", "SETNAME", "x"}, {"RAFT", "REMOVE", "1"}, {"WATCH", "paid"}})
-        CHECK_MESSAGE(is_refusal(slow.call(command).text), command[0]);
-    CHECK(slow.call({"MULTI"}).is("-ERR MULTI calls can not be nested"));
-    CHECK(is_refusal(slow.call({"INCR", "paid"}).text));
-    CHECK(slow.call({"DISCARD"}).is("+OK"));
-    CHECK(slow.call({"CLIENT", "GETNAME"}).is("nil"));
-    CHECK(slow.call({"INCR", "others"}).is(":4"));
-    CHECK(other.call({"GET", "paid"}).is("nil"));
+    begin();
+    CHECK(client.call({"CLIENT", "SETNAME", "x"}).is("+QUEUED"));
+    CHECK(client.call({"FLUSHALL"}).is("+QUEUED"));
+    CHECK(client.call({"EVAL", "while true do end", "0"}).is("+QUEUED"));
+    CHECK(client.call({"EXEC"}).starts_with("-EXECABORT the transaction takes more than"));
+    CHECK(client.call({"CLIENT", "GETNAME"}).is("nil"));
+    begin();
+    client.disconnect();
 
-    // Whoever watches a key counts on a transaction that will not come.
-    CHECK(is_refusal(slow.call({"WATCH", "others"}).text));
-    CHECK(slow.call({"COMMAND", "INFO", "MULTI", "EXEC"}).is("[nil, nil]"));
+    // A key that expires has changed.
+    RawConnection watcher(address);
+    pipeline(watcher, {{"SET", "brief", "1", "PX", "500"}, {"WATCH", "brief"}});
+    REQUIRE(wait_until([&] { return other.call({"GET", "brief"}).is("nil"); }));
+    CHECK(pipeline(watcher, {{"MULTI"}, {"INCR", "paid"}, {"EXEC"}}).back() == "*-1\r\n");
+
+    // Without memory nothing grows, but a lock can still be released.
+    begin();
+    CHECK(other.call({"SETRANGE", "large", "200000", "x"}).is(":200001"));
+    CHECK(client.call({"EXEC"}).starts_with("-OOM "));
+    CHECK(client.call({"EVAL", "return redis.call('incr', 'paid')", "0"}).starts_with("-OOM "));
+    CHECK(client.call({"EVAL", "return redis.call('del', 'large')", "0"}).is(":1"));
+    CHECK(other.call({"GET", "paid"}).is("$2"));
+}
+
+TEST_CASE("transactions_replicated") {
+    Cluster cluster({.arguments = {"--snapshot-every", "20", "--election-timeout", "1500"}});
+    std::size_t leader = cluster.wait_for_leader(), away = (leader + 1) % cluster.size();
+    CHECK(ask(cluster, away, {"GET", "a"}).is("nil"));
+    RawConnection follower(cluster.client_address(away));
+    auto replies = pipeline(follower, {{"MULTI"}, {"INCR", "a"}, {"EXEC"}});
+    CHECK(replies[1].starts_with("-MOVED 15495 "));
+    CHECK(replies[2].starts_with("-EXECABORT "));
+    CHECK(pipeline(follower, {{"MULTI"}, {"EXISTS", "a"}, {"EXEC"}}).back() == "*1\r\n:0\r\n");
+    replies = pipeline(follower, {{"WATCH", "a"}, {"MULTI"}, {"EXISTS", "a"}, {"EXEC"}});
+    CHECK(replies.front().starts_with("-MOVED "));
+    CHECK(replies.back() == "*-1\r\n");
+
+    // One replica knows only from a snapshot what is watched, what has changed, and the script.
+    cluster.process(away).kill_now();
+    RawConnection lucky(cluster.client_address(leader)), late(cluster.client_address(leader));
+    pipeline(late, {{"WATCH", "a"}});
+    pipeline(lucky, {{"SET", "a", "1"}, {"DEL", "a"}, {"WATCH", "a"}});
+    // Its result shows all that could differ between processes.
+    std::string sha = write(cluster, {"SCRIPT", "LOAD", R"(
+        local set, seen = {}, {tostring({}), tostring(pcall), redis.call('pttl', 'brief')}
+        for i = 1, 50 do set[{}], set['s' .. i], set[function() end] = i, i, i end
+        for _, i in pairs(set) do seen[#seen + 1] = i end
+        seen = redis.sha1hex(table.concat(seen, ' ') .. table.concat(redis.call('keys', '*')))
+        return redis.call('set', KEYS[1], seen))"})
+                          .text.substr(1);
+    CHECK(
+        write(cluster, {"EVAL", "for i = 1, 9000 do redis.call('set', i, i) end", "0"}).is("nil"));
+    for (int i = 0; i < 100; ++i) write(cluster, {"SET", "brief", "1", "EX", "1000"});
+    cluster.start(away);
+    REQUIRE(log_says(cluster, away, "snapshot received"));
+    CHECK(pipeline(late, {{"MULTI"}, {"SET", "late", "1"}, {"EXEC"}}).back() == "*-1\r\n");
+    CHECK(pipeline(lucky, {{"MULTI"}, {"EVALSHA", sha, "1", "lucky"}, {"EXEC"}}).back() ==
+          "*1\r\n+OK\r\n");
+    std::string expected = "[nil, " + ask(cluster, leader, {"GET", "lucky"}).text + "]";
+    for (bool restarts : {false, true}) {
+        if (restarts) cluster.kill_and_restart_all();
+        for (std::size_t i = 0; i < cluster.size(); ++i)
+            CHECK(ask(cluster, i, {"MGET", "late", "lucky"}).text == expected);
+    }
+    CHECK(write(cluster, {"SCRIPT", "EXISTS", sha}).is("[:1]"));
 }
 
 TEST_CASE("transactions_password") {

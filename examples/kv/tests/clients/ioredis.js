@@ -17,6 +17,7 @@ async function use(client) {
     for (let i = 0; i < 100; ++i) pipeline.set(`{io}${i}`, i);
     for (const [error, reply] of await pipeline.exec()) assert.equal(error ?? reply, 'OK');
     assert.deepEqual(await client.mget('{io}1', '{io}nothing'), ['1', null]);
+    assert.deepEqual(await client.multi().set('{io}t', 1).incr('{io}t').exec(), [[null, 'OK'], [null, 2]]);
 }
 
 async function plain(leader, follower) {
@@ -59,8 +60,36 @@ async function failover(key, ...ports) {
     console.log(`${(pause / 1000).toFixed(1)} s, ${errors} errors`);
 }
 
+const guarded = require('fs').readFileSync(`${__dirname}/guarded.lua`, 'utf8');
+const release = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
+const keys = ['{n}lock', '{n}locked', '{n}locked witness', '{n}writer'];
+
+async function locks(key, ...ports) {
+    const client = connect(ports);
+    client.defineCommand('release', { numberOfKeys: 1, lua: release });
+    for (let over = null, round = 0; !over; ++round) {
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        const token = `${key} ${round}`;
+        let own; // WATCH belongs to a connection, which must not be made anew behind its back.
+        try {
+            if (!(await client.set('{n}lock', token, 'PX', 2000, 'NX'))) continue;
+            await client.eval(guarded, 4, ...keys, token, Number(await client.get('{n}locked')) + 1);
+            await client.release('{n}lock', token);
+            const [[, , [host, port]]] = await client.cluster('SLOTS');
+            own = new Redis({ host, port, retryStrategy: null }).on('error', () => {});
+            await own.watch('{n}watched');
+            const value = Number(await own.get('{n}watched'));
+            await own.multi().set('{n}watched', value + 1).incr('{n}watched witness').incr(key).exec();
+            over = await client.get('over');
+        } catch (error) {
+            console.log(error.message);
+        }
+        own?.disconnect();
+    }
+}
+
 const [mode, ...words] = process.argv.slice(2);
-({ plain, cluster, failover })[mode](...words).then(
+({ plain, cluster, failover, locks })[mode](...words).then(
     () => process.exit(0),
     (error) => {
         console.log(error);

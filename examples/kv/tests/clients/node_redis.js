@@ -16,6 +16,7 @@ async function use(client) {
     const replies = await Promise.all([...Array(100).keys()].map((i) => client.set(`{node}${i}`, i)));
     assert(replies.every((reply) => reply === 'OK'));
     assert.deepEqual(await client.mGet(['{node}1', '{node}nothing']), ['1', null]);
+    assert.deepEqual(await client.multi().set('{node}t', 1).incr('{node}t').exec(), ['OK', 2]);
 }
 
 async function plain(leader, follower) {
@@ -48,14 +49,18 @@ async function cluster(...ports) {
     }
 }
 
-async function failover(key, ...ports) {
+function connectForGood(ports) {
     const client = connect(ports);
     // Version 5 waits until the leader that it knows is back; this has it ask the others.
     client.on('node-error', () => {
         client.destroy();
         setTimeout(() => client.connect().catch(() => {}), 100);
     });
-    await client.connect();
+    return client.connect();
+}
+
+async function failover(key, ...ports) {
+    const client = await connectForGood(ports);
     let over = null, errors = 0, pause = 0, last = Date.now();
     while (!over) {
         try {
@@ -71,8 +76,36 @@ async function failover(key, ...ports) {
     console.log(`${(pause / 1000).toFixed(1)} s, ${errors} errors`);
 }
 
+const guarded = require('fs').readFileSync(`${__dirname}/guarded.lua`, 'utf8');
+const release = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
+const keys = ['{n}lock', '{n}locked', '{n}locked witness', '{n}writer'];
+
+async function locks(key, ...ports) {
+    const client = await connectForGood(ports);
+    const sha = await client.scriptLoad(release);
+    for (let over = null, round = 0; !over; ++round) {
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        const token = `${key} ${round}`;
+        let own; // WATCH belongs to a connection, which must not be made anew behind its back.
+        try {
+            if (!(await client.set('{n}lock', token, { PX: 2000, NX: true }))) continue;
+            await client.eval(guarded, { keys, arguments: [token, `${Number(await client.get('{n}locked')) + 1}`] });
+            await client.evalSha(sha, { keys: ['{n}lock'], arguments: [token] });
+            const { host, port } = client.masters[0];
+            own = await createClient({ socket: { host, port, reconnectStrategy: false } }).on('error', () => {}).connect();
+            await own.watch('{n}watched');
+            const value = Number(await own.get('{n}watched'));
+            await own.multi().set('{n}watched', value + 1).incr('{n}watched witness').incr(key).exec();
+            over = await client.get('over');
+        } catch (error) {
+            console.log(error.message);
+        }
+        if (own?.isOpen) own.destroy();
+    }
+}
+
 const [mode, ...words] = process.argv.slice(2);
-({ plain, cluster, failover })[mode](...words).then(
+({ plain, cluster, failover, locks })[mode](...words).then(
     () => process.exit(0),
     (error) => {
         console.log(error);

@@ -3,10 +3,12 @@
     redis_py.py plain LEADER FOLLOWER    ports on this machine; prints the client's version
     redis_py.py cluster PORT...
     redis_py.py failover KEY PORT...     counts in that key until there is one called `over`; prints the longest pause
+    redis_py.py locks KEY PORT...        adds under a lock and after WATCH until then; counts its rounds in that key
 
 It fails where the server does not answer as Redis does.
 """
 import os
+import pathlib
 import sys
 import time
 
@@ -37,11 +39,17 @@ def use(client, pipeline):
     assert pipeline.execute() == [True] * 100
     assert client.mget("{py}a", "{py}nothing") == [b"\x00\r\n\xff", None]
     assert len(set(client.scan_iter("py*", count=20))) == 100
+    with client.lock("{py}lock", timeout=100) as lock:
+        assert lock.owned() and lock.extend(100) and client.ttl("{py}lock") > 100 and lock.reacquire()
+        assert not client.lock("{py}lock").acquire(blocking=False)
+    assert not lock.locked()
 
 
 def plain(leader, follower):
     client = redis.Redis(HOST, leader, client_name="tester")
     use(client, client.pipeline(transaction=False))
+    assert client.pipeline().set("{py}t", 1).incr("{py}t").get("{py}t").execute() == [True, 2, b"2"]
+    assert client.register_script("return redis.call('get', KEYS[1]) * ARGV[1]")(["{py}t"], [21]) == 42
     assert client.client_getname() == "tester"
     assert client.client_id() > 0
     info = client.info()
@@ -89,5 +97,28 @@ def failover(key, *ports):
     print(f"{pause:.1f} s, {errors} errors")
 
 
+GUARDED = (pathlib.Path(__file__).parent / "guarded.lua").read_text()
+
+
+def locks(key, *ports):
+    def add(pipe):
+        value = int(pipe.get("{n}watched") or 0)
+        pipe.multi()
+        pipe.set("{n}watched", value + 1).incr("{n}watched witness").incr(key)
+
+    client, over = connect(ports), None
+    while not over:
+        try:
+            with client.lock("{n}lock", timeout=2, sleep=0.01) as lock:
+                value = int(client.get("{n}locked") or 0)
+                client.eval(GUARDED, 4, "{n}lock", "{n}locked", "{n}locked witness", "{n}writer", lock.local.token, value + 1)
+            leader = client.get_node_from_key(key)  # This version has transactions only for one server.
+            redis.Redis(leader.host, leader.port).transaction(add, "{n}watched")
+            over = client.get("over")
+        except redis.RedisError as error:
+            print(repr(error), flush=True)
+        time.sleep(0.02)
+
+
 words = [int(word) if word.isdigit() else word for word in sys.argv[2:]]
-{"plain": plain, "cluster": cluster, "failover": failover}[sys.argv[1]](*words)
+{"plain": plain, "cluster": cluster, "failover": failover, "locks": locks}[sys.argv[1]](*words)
