@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-#include <deque>
 #include <new>
 #include <optional>
 #include <string>
@@ -17,6 +16,7 @@
 
 #include "little_raft.hpp"
 #include "sanitized.hpp"
+#include "support.hpp"
 #include "testing/inspect.hpp"
 
 namespace {
@@ -47,7 +47,6 @@ namespace lr = little_raft;
 using namespace std::chrono_literals;
 using lr::Index;
 using lr::ReplicaId;
-using lr::Role;
 using lr::Term;
 
 struct Put {
@@ -96,8 +95,8 @@ struct Machine {
 using Message = lr::MessageOf<Machine>;
 
 struct Wire {
-    std::vector<Message> inbox, outbox;
-    void send_message(ReplicaId, Message message) { outbox.push_back(std::move(message)); }
+    std::vector<Message> inbox, sent;
+    void send_message(ReplicaId, Message message) { sent.push_back(std::move(message)); }
     std::vector<Message> receive_messages() { return std::exchange(inbox, {}); }
     bool halt() const { return false; }
     void register_leader(std::optional<ReplicaId>) {}
@@ -118,7 +117,7 @@ struct Disk {
     }
 };
 
-using Replica = lr::Replica<Wire, Machine, Disk>;
+using Node = support::NodeOf<Machine, Disk, Wire>;
 
 constexpr std::size_t count = 5;
 constexpr lr::Options<Machine> options{.snapshot_delta = 200,
@@ -128,54 +127,35 @@ constexpr lr::Options<Machine> options{.snapshot_delta = 200,
                                        .inflight_bytes_max = 16'000,
                                        .uncommitted_entries_max = 300};
 
-struct Cluster {
-    lr::Time now{};
-    std::array<Wire, count> wires;
-    std::array<Machine, count> machines;
-    std::array<Disk, count> disks;
-    std::deque<Replica> replicas;  // They stay where they are.
+struct Cluster : support::GroupOf<Node> {
     std::array<lr::Time, count> deadlines{};
-    std::optional<std::size_t> cut_off;
     std::uint64_t proposed = 0;
 
-    Cluster() {
-        std::vector<ReplicaId> ids;
-        for (std::size_t i = 0; i < count; ++i) ids.push_back({i});
-        for (std::size_t i = 0; i < count; ++i)
-            replicas.emplace_back(ids[i], ids, wires[i], machines[i], disks[i], options);
-    }
-
-    std::size_t leader() const {
-        for (std::size_t i = 0; i < count; ++i)
-            if (i != cut_off && replicas[i].status().role == Role::leader) return i;
-        return count;
-    }
-
-    void poll(std::size_t i) {
-        deadlines[i] = replicas[i].poll(now);
-        for (Message& message : wires[i].outbox) {
-            std::size_t to = message.to.value;
-            if (i != cut_off && to != cut_off) wires[to].inbox.push_back(std::move(message));
-        }
-        wires[i].outbox.clear();
-    }
+    Cluster() : GroupOf(count, options) {}
 
     /// A millisecond, in which messages go back and forth a few times.
     void tick(bool proposes) {
-        now += 1ms;
-        for (std::size_t i = 0; proposes && i < count; ++i)
-            machines[i].pending.push_back({++proposed, std::string(proposed % 100, 'x')});
+        for (Node& node : nodes) {
+            node.now += 1ms;
+            if (proposes)
+                node.machine.pending.push_back({++proposed, std::string(proposed % 100, 'x')});
+        }
         for (int round = 0; round < 4; ++round) {
-            for (std::size_t i = 0; i < count; ++i) {
-                bool due = deadlines[i] <= now || !wires[i].inbox.empty();
-                if (due || (round == 0 && proposes)) poll(i);
+            for (Node& node : nodes) {
+                lr::Time& deadline = deadlines[node.id.value - 1];
+                bool due = deadline <= node.now || !node.wire.inbox.empty();
+                if (!due && !(round == 0 && proposes)) continue;
+                deadline = node.poll();
+                collect(node);
+                deliver();
             }
         }
     }
 
     bool agree() const {
-        return std::all_of(machines.begin(), machines.end(),
-                           [&](const Machine& machine) { return machine.sum == machines[0].sum; });
+        return std::all_of(nodes.begin(), nodes.end(), [&](const Node& node) {
+            return node.machine.sum == nodes[0].machine.sum;
+        });
     }
 };
 
@@ -185,17 +165,18 @@ TEST_CASE("nothing grows in 10^6 ticks of a partition and of a disk that hangs")
     constexpr std::uint64_t ticks = 1'000'000 / one_in;
     constexpr std::uint64_t samples = 20;
     Cluster cluster;
-    while (cluster.leader() == count) cluster.tick(false);
+    while (cluster.leader() == 0) cluster.tick(false);
     // The first leader is cut off for good, and another replica never gets to the end of a sync.
-    std::size_t first = cluster.leader();
-    std::size_t hung = (first + 1) % count;
+    std::uint64_t first = cluster.leader();
+    std::uint64_t hung = first % count + 1;
     for (int i = 0; i < 100; ++i) cluster.tick(true);
     REQUIRE(cluster.agree());
-    cluster.cut_off = first;
-    cluster.disks[hung].hangs = true;
+    cluster.isolate(first);
+    cluster[hung].disk.hangs = true;
     for (int i = 0; i < 20'000; ++i) cluster.tick(true);
-    std::size_t leader = cluster.leader();
-    REQUIRE(leader != count);
+    std::uint64_t leader = cluster.leader();
+    REQUIRE(leader != 0);
+    REQUIRE(leader != first);
 
     std::array<std::size_t, samples> most{};  // Bytes, at most in each part of the time.
     std::size_t waiting = 0, length = 0, inflight = 0;
@@ -203,7 +184,8 @@ TEST_CASE("nothing grows in 10^6 ticks of a partition and of a disk that hangs")
         cluster.tick(true);
         std::size_t& part = most[tick * samples / ticks];
         part = std::max(part, live_bytes);
-        for (const Replica& replica : cluster.replicas) {
+        for (const Node& node : cluster.nodes) {
+            const Node::Replica& replica = *node.replica;
             const lr::Status& status = replica.status();
             waiting = std::max(waiting, lr::Inspect::waiting(replica));
             length = std::max(length, status.last_log_index + 1 - status.first_log_index);
@@ -222,19 +204,19 @@ TEST_CASE("nothing grows in 10^6 ticks of a partition and of a disk that hangs")
 
     // It was not idle meanwhile, and what it held back was not lost.
     CHECK(cluster.leader() == leader);
-    CHECK(cluster.machines[leader].applied > ticks);
-    CHECK(cluster.machines[leader].snapshots > ticks / 300);
-    CHECK(cluster.machines[leader].reads > ticks);
-    CHECK(cluster.machines[first].abandoned > ticks);
-    CHECK(cluster.machines[first].reads_abandoned > ticks);
-    CHECK(cluster.disks[hung].asked > ticks / 50);
+    CHECK(cluster[leader].machine.applied > ticks);
+    CHECK(cluster[leader].machine.snapshots > ticks / 300);
+    CHECK(cluster[leader].machine.reads > ticks);
+    CHECK(cluster[first].machine.abandoned > ticks);
+    CHECK(cluster[first].machine.reads_abandoned > ticks);
+    CHECK(cluster[hung].disk.asked > ticks / 50);
     CHECK_FALSE(cluster.agree());
-    cluster.cut_off.reset();
-    cluster.disks[hung].hangs = false;
+    cluster.cut.clear();
+    cluster[hung].disk.hangs = false;
     for (int i = 0; i < 20'000 && !cluster.agree(); ++i) cluster.tick(false);
     CHECK(cluster.agree());
-    MESSAGE(cluster.proposed, " transitions proposed, ", cluster.machines[leader].applied,
-            " applied, ", cluster.machines[leader].snapshots, " snapshots; at most ", early,
+    MESSAGE(cluster.proposed, " transitions proposed, ", cluster[leader].machine.applied,
+            " applied, ", cluster[leader].machine.snapshots, " snapshots; at most ", early,
             " bytes in the first half and ", late, " in the second; at most ", waiting,
             " messages waited for a disk");
 }

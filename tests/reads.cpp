@@ -705,6 +705,22 @@ TEST_CASE("[PhD 6.4]: a follower asks its leader, and serves the read once it ha
     CHECK(node.machine.abandoned.empty());
 }
 
+TEST_CASE("an answer with an absurd commit index holds up reads only until the next heartbeat") {
+    for (std::uint64_t absurd : {1'000'000ULL, 1ULL << 62, ~0ULL}) {
+        CAPTURE(absurd);
+        Reader node = following();
+        const lr::LogPosition last{Term{1}, Index{2}};
+        node.poll({node.from(2, 1, AppendEntries{last, Index{absurd}, {}, {}, ask(node)})});
+        node.sent();
+        node.poll({node.from(2, 1, AppendEntries{last, Index{2}, {}})});
+        CHECK(node.machine.silent());  // A heartbeat is no answer, but the follower asks again.
+        Time question = question_in(node.sent());
+        REQUIRE(question != Time{});
+        node.poll({node.from(2, 1, AppendEntries{last, Index{2}, {}, {}, question})});
+        CHECK(node.machine.served == Served{{7, 2}});
+    }
+}
+
 TEST_CASE("what it says with its question it may say") {
     // It is an answer like any other: what it claims to hold is durable, and no more than is known.
     Reader node = following(2, 1);

@@ -1,7 +1,7 @@
 // Each case is named for what once went wrong here.
 #include <doctest/doctest.h>
 
-#include <deque>
+#include <algorithm>
 
 #include "support.hpp"
 #include "testing/inspect.hpp"
@@ -9,28 +9,18 @@
 using namespace support;
 
 namespace {
-/// Moves all nodes through time, one millisecond a step, every message taking one.
-template <class Nodes, class EachStep>
-void run(Nodes& nodes, int milliseconds, EachStep each_step) {
+/// Moves a group through time, with one poll of each replica in a millisecond.
+void run(GroupOf<Node>& group, int milliseconds, auto before_poll) {
     for (int ms = 0; ms < milliseconds; ++ms) {
-        for (Node* node : nodes) {
-            each_step(*node, ms);
-            node->advance(1ms);
+        for (Node& node : group.nodes) {
+            node.now += 1ms;
+            if (group.down.contains(node.id.value)) continue;
+            before_poll(node);
+            node.poll();
+            group.collect(node);
         }
-        for (Node* node : nodes) {
-            for (Message& message : node->sent()) {
-                for (Node* to : nodes) {
-                    if (to->id == message.to) to->wire.inbox.push_back(message);
-                }
-            }
-        }
+        group.deliver();
     }
-}
-
-std::size_t leaders_among(std::initializer_list<Node*> nodes) {
-    std::size_t leaders = 0;
-    for (Node* node : nodes) leaders += node->status().role == lr::Role::leader ? 1 : 0;
-    return leaders;
 }
 }  // namespace
 
@@ -84,12 +74,11 @@ TEST_CASE("replicas whose ids differ only in their high bits draw different time
         CAPTURE(shift);
         std::vector<std::uint64_t> ids;
         for (std::uint64_t k = 1; k <= 3; ++k) ids.push_back(k << shift);
-        Node first(ids[0], {ids[1], ids[2]});
-        Node second(ids[1], {ids[0], ids[2]});
-        Node third(ids[2], {ids[0], ids[1]});
-        std::vector<Node*> nodes{&first, &second, &third};
-        run(nodes, 5'000, [](Node&, int) {});
-        CHECK(leaders_among({&first, &second, &third}) == 1);
+        GroupOf<Node> group(0);
+        for (std::uint64_t id : ids) group.nodes.emplace_back(id, ids);
+        run(group, 5'000, [](Node&) {});
+        auto leads = [](Node& node) { return node.status().role == lr::Role::leader; };
+        CHECK(std::count_if(group.nodes.begin(), group.nodes.end(), leads) == 1);
     }
 }
 
@@ -130,21 +119,20 @@ TEST_CASE("a follower far behind catches up while writes and snapshots go on") {
     options.snapshot_delta = 100;
     options.snapshot_trailing = 20;
     options.snapshot_chunk_bytes = 256;
-    Node first(1, {2, 3}, options);
-    Node second(2, {1, 3}, options);
-    Node third(3, {1, 2}, options);
-    std::vector<Node*> two{&first, &second};
+    GroupOf<Node> group(3, options);
+    Node& first = group[1];
+    Node& third = group[3];
+    group.down = {3};
     std::uint64_t id = 0;
-    auto write = [&](Node& node, int) {
+    auto write = [&](Node& node) {
         if (node.status().role != lr::Role::leader || id >= 4'000) return;
         node.machine.pending.push_back({++id, 0});
         node.machine.states.clear();
     };
-    run(two, 3'000, write);
+    run(group, 3'000, write);
     REQUIRE(id > 1'000);
-    third.now = first.now;
-    std::vector<Node*> three{&first, &second, &third};
-    run(three, 6'000, write);
+    group.down = {};
+    run(group, 6'000, write);
     CHECK(third.machine.set_snapshot_calls > 0);
     CHECK(third.machine.applied == first.machine.applied);
     CHECK(third.machine.applied.size() == 4'000);
