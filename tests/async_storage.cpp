@@ -251,7 +251,9 @@ TEST_CASE("what needs no write of its own waits for the writes before it") {
     CHECK(responses(node).empty());
     node.disk.end();
     rest(node);
-    CHECK(responses(node).size() == 2);
+    auto sent = responses(node);
+    REQUIRE(sent.size() == 1);  // It answers both.
+    CHECK(sent[0].match_index == Index{2});
     CHECK(node.disk.state == SlowDisk::idle);  // There was nothing more to write.
     // With all of them on disk it leaves in the same poll.
     node.poll({node.from(2, 1, AppendEntries{{Term{1}, Index{2}}, {}, {}})});
@@ -298,8 +300,8 @@ TEST_CASE("while the Storage is at it, each poll asks it and calls nothing else"
     CHECK(node.disk.calls == calls);
     CHECK(node.sent().empty());
     node.disk.end();
-    CHECK(node.poll() == node.now);  // Word of the first leaves, and there is more to write.
-    CHECK(responses(node).size() == 1);
+    CHECK(node.poll() == node.now);  // There is more to write.
+    CHECK(responses(node).empty());  // Word of the first ended with its term.
     CHECK(node.disk.calls == calls);
     CHECK(node.poll() > node.now);
     calls.insert(calls.end(), {"save_vote", "compact", "sync"});
