@@ -118,8 +118,10 @@ struct Sessioned {
         return transition ? static_cast<std::uint64_t>(transition->get_size()) : 0;
     }
 
-    bool operator==(const Sessioned&) const requires std::equality_comparable<T>
-    = default;
+    bool operator==(const Sessioned& other) const requires std::equality_comparable<T> {
+        return client == other.client && sequence == other.sequence &&
+               first_unanswered == other.first_unanswered && command == other.command;
+    }
 };
 
 // ===== What comes of it ==========================================================================
@@ -161,15 +163,18 @@ struct Session {
     struct Kept {
         std::uint64_t sequence;
         [[no_unique_address]] A answer;
-        bool operator==(const Kept&) const requires std::equality_comparable<A>
-        = default;
+        bool operator==(const Kept& other) const requires std::equality_comparable<A> {
+            return sequence == other.sequence && answer == other.answer;
+        }
     };
     ClientId client = {};
     std::uint64_t first_unanswered = 0;
     std::uint64_t answers_max = 1;
     std::vector<Kept> answers = {};  ///< By sequence, all from first_unanswered on.
-    bool operator==(const Session&) const requires std::equality_comparable<A>
-    = default;
+    bool operator==(const Session& other) const requires std::equality_comparable<A> {
+        return client == other.client && first_unanswered == other.first_unanswered &&
+               answers_max == other.answers_max && answers == other.answers;
+    }
 };
 
 /// All that is known of clients.
@@ -177,8 +182,9 @@ template <class A>
 struct SessionState {
     std::uint64_t opened = 0;               ///< Sessions that there ever were.
     std::vector<Session<A>> sessions = {};  ///< That used least recently comes first.
-    bool operator==(const SessionState&) const requires std::equality_comparable<A>
-    = default;
+    bool operator==(const SessionState& other) const requires std::equality_comparable<A> {
+        return opened == other.opened && sessions == other.sessions;
+    }
 };
 
 /// The SnapshotData of Sessions over a machine whose own are no string of bytes.
@@ -186,9 +192,10 @@ template <class D, class A>
 struct SessionedSnapshot {
     D machine = {};
     SessionState<A> sessions = {};
-    bool operator==(const SessionedSnapshot&)
-        const requires std::equality_comparable<D> && std::equality_comparable<A>
-    = default;
+    bool operator==(const SessionedSnapshot& other)
+        const requires std::equality_comparable<D> && std::equality_comparable<A> {
+        return machine == other.machine && sessions == other.sessions;
+    }
 };
 
 // ===== What you write ============================================================================
@@ -278,6 +285,11 @@ constexpr bool check() {
     static_assert(Sessionable<M>, "little_raft: the machine below Sessions is no Sessionable");
     using A = AnswerOf<M>;
     if constexpr (has_part_of_snapshotting<M>) static_assert(Snapshotting<M>, "a part is missing");
+    // The sessions would be lost in a restart, or would not be those of the snapshot.
+    constexpr bool keeps_state = KeepsOwnState<M> || (requires { &M::get_durable_position; }) ||
+                                 (requires { &M::register_log_position; });
+    static_assert(!keeps_state && !BackgroundSnapshots<M>,
+                  "little_raft: the machine below Sessions must not save its state by itself");
     if constexpr (has_part_of_reads<M>) static_assert(LinearizableReads<M>, "a part is missing");
     if constexpr (requires { &M::register_answer; })
         static_assert(RegistersAnswers<M, A>, "little_raft: register_answer is amiss");
