@@ -185,9 +185,12 @@ class SnapshotFile {
     /// Nothing if there is none. One that is damaged is thrown about.
     std::optional<Snapshot> read() const {
         if (!std::filesystem::exists(path_)) return std::nullopt;
-        std::string bytes(std::filesystem::file_size(path_), '\0');
-        std::ifstream(path_, std::ios::binary)
-            .read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+        // Another thread may replace the file, so the size is that of the one that was opened.
+        std::ifstream file(path_, std::ios::binary | std::ios::ate);
+        if (!file) throw DiskError::of_errno("cannot open " + path_);
+        if (!std::filesystem::is_regular_file(path_)) throw DiskError(path_ + " is no file");
+        std::string bytes(static_cast<std::size_t>(file.tellg()), '\0');
+        file.seekg(0).read(bytes.data(), std::ssize(bytes));
         std::string_view rest = bytes;
         bool whole = rest.size() > magic.size() + sha256_size && rest.starts_with(magic);
         if (whole) {

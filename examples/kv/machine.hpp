@@ -9,6 +9,7 @@
 #include "batches.hpp"
 #include "handshake.hpp"
 #include "little_raft.hpp"
+#include "saver.hpp"
 #include "storage.hpp"
 
 namespace kv {
@@ -16,7 +17,7 @@ namespace kv {
 /// How a write or a read ended. `unknown`: it may have had its effect, or have it still.
 enum class Outcome { done, not_leader, overloaded, unknown };
 
-/// Satisfies little_raft's StateMachine, Snapshotting and LinearizableReads.
+/// Satisfies little_raft's StateMachine, BackgroundSnapshots and LinearizableReads.
 class Machine {
  public:
     using Transition = Command;
@@ -46,6 +47,9 @@ class Machine {
     static constexpr std::string_view clock_word = "set the clock";
 
     const Store& store() const { return store_; }
+    std::shared_ptr<Store::Copy> begin_copy() { return store_.begin_copy(); }
+    /// Of snapshots. The loop advances it, and stops it before the storage ends.
+    Saver& saver() { return saver_; }
 
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
         auto body = std::make_shared<const std::string>(pack_command(time, words));
@@ -141,29 +145,37 @@ class Machine {
     }
     void abandon_read(const Read& read) { read_ended_(read.ticket, Outcome::not_leader, {}); }
 
-    /// The storage has it durable before it cuts the log that this replaces.
-    SharedBytes create_snapshot(little_raft::Index index, little_raft::Term term,
-                                const Membership& membership) {
-        auto began = std::chrono::steady_clock::now();
-        SharedBytes data(store_.save());
-        std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
-        spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
-                     static_cast<double>(data.size()) / 1e6, index.value, took.count());
-        storage_.save_snapshot({{term, index}, data, membership});
-        return data;
+    void create_snapshot(little_raft::Index index, little_raft::Term term,
+                         const Membership& membership) {
+        saver_.begin(begin_copy(), {term, index}, membership);
     }
 
-    /// One that cannot be read back is none, which stops the replica with a fault.
+    /// One that has failed never ends, so the log is not cut; see has_failed().
+    std::optional<std::uint64_t> sync_snapshot() {
+        auto saved = saver_.take_result();
+        if (!saved) return std::nullopt;
+        if (!saved->error.empty()) {
+            error_ = saved->error;
+            has_failed_ = true;
+            return std::nullopt;
+        }
+        spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
+                     static_cast<double>(saved->bytes) / 1e6, saved->index.value, saved->seconds);
+        return saved->bytes;
+    }
+
+    /// The library asks again for one that cannot be read just now.
     std::optional<Snapshot> get_snapshot() {
         try {
             return storage_.snapshot();
         } catch (const DiskError& error) {
-            error_ = error.what();
+            if (std::exchange(error_, error.what()) != error.what()) spdlog::error("{}", error_);
             return std::nullopt;
         }
     }
 
     void set_snapshot(const Snapshot& snapshot) {
+        saver_.give_up();
         if (!store_.load(snapshot.data)) error_ = "the snapshot holds what is no state";
         save_identity();
         // At the start it comes from the storage, which need not save it again.
@@ -174,6 +186,8 @@ class Machine {
 
     /// What is wrong with a snapshot; empty: nothing.
     const std::string& error() const { return error_; }
+    /// The disk has refused a snapshot, so the replica must stop.
+    bool has_failed() const { return has_failed_; }
 
  private:
     /// No client can send it: it is no command that find_command() knows, so version 0.1.0 skips
@@ -222,12 +236,13 @@ class Machine {
     TakesBack takes_read_back_;
     Store store_;
     Batches batches_{store_};
+    Saver saver_{[this](const Snapshot& snapshot) { storage_.write_snapshot(snapshot); }};
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
     std::string error_;
-    bool started_ = false;
+    bool started_ = false, has_failed_ = false;
     bool proposes_identity_ = false;
 };
 

@@ -8,6 +8,7 @@
 #define KV_SERVER_HPP
 
 #include "backup.hpp"
+#include "events.hpp"
 #include "first_start.hpp"
 #include "handover.hpp"
 #include "identity.hpp"
@@ -19,7 +20,7 @@ namespace kv {
 
 class Server {
  public:
-    using Replica = little_raft::Replica<Transport, Machine, Storage>;
+    using Replica = little_raft::Replica<LoggingTransport, Machine, Storage>;
 
     Server(asio::io_context& io, Storage& storage, TransportOptions transport,
            ServerOptions options)
@@ -141,6 +142,7 @@ class Server {
     }
 
     void turn() {
+        if (ended_) return;
         if (machine_.store().next_expiry()) propose_time(wall_clock());
         if (std::exchange(kept_reads_due_, false)) take_up_kept_reads();
         resume_waiting();
@@ -157,6 +159,8 @@ class Server {
         news_ = member_changes_.advance(now) || news_;
         news_ = handover_.advance(now) || news_;
         identity_.maybe_propose();
+        news_ = machine_.saver().advance() || news_;
+        news_ = backup_.advance() || news_;
         if (stopping_) maybe_stop(now);
         transport_.flush();
         flush_clients();
@@ -230,6 +234,7 @@ class Server {
     /// False once something has stopped the replica for good. It has told all who waited by then.
     bool is_sound() {
         auto fault = replica_.status().fault;
+        if (!fault && machine_.has_failed()) fault = "a snapshot could not be saved";
         if (!fault) return true;
         spdlog::critical("this replica stops: {}", *fault);
         if (!storage_.error().empty()) spdlog::critical("{}", storage_.error());
@@ -300,6 +305,7 @@ class Server {
         flush_clients();
         transport_.stop();
         backup_.stop();
+        machine_.saver().stop();
         if (status == 0) spdlog::info("stopped");
         exit_status_ = status;
         ended_ = true;
@@ -591,7 +597,7 @@ class Server {
             mark_dirty(client);
         };
         std::string_view refusal =
-            backup_.begin(replica_.status(), transport_.membership(), machine_.store(), ended);
+            backup_.begin(replica_.status(), transport_.membership(), machine_, ended);
         if (!refusal.empty()) ended(refusal);
     }
 
@@ -917,7 +923,7 @@ class Server {
     ServerOptions options_;
     ReplicaId id_;
     Storage& storage_;
-    Transport transport_;
+    LoggingTransport transport_;
     Machine machine_;
     Replica replica_;
     std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
@@ -952,7 +958,7 @@ class Server {
                        options_.raft.election_timeout_range.min};
     FirstStart<Transport, Storage, Machine> first_start_{
         id_, options_.bootstrap, transport_, storage_, machine_, replica_.status()};
-    Backup backup_{io_, options_.directory};
+    Backup backup_{options_.directory};
     ClusterIdentity identity_{id_, transport_, machine_, storage_};
     Waiters writes_, reads_;
     Metrics metrics_{io_, [this](MetricsText& text) {

@@ -166,9 +166,9 @@ struct Start {
 /// Satisfies little_raft's Storage. What it is told is collected, and sync() gives it to a thread
 /// that writes it in one transaction, hence with one sync, and then calls `ended`.
 ///
-/// The snapshot is collected in the same way and written before that transaction. So it is durable
-/// before the log that it replaces is cut on disk, and before an answer leaves that depends on it:
-/// this is what the library wants of a snapshot, and the replica does not wait for it.
+/// A leader's snapshot is collected in the same way and written before that transaction. So it is
+/// durable before the log that it replaces is cut on disk, and before an answer leaves that depends
+/// on it: this is what the library wants of a snapshot, and the replica does not wait for it.
 class Storage {
  public:
     /// Opens the directory, makes it if there is none, and reads what is there; throws DiskError if
@@ -231,6 +231,16 @@ class Storage {
     void save_snapshot(Snapshot snapshot) {
         next_.snapshot = std::make_shared<const Snapshot>(std::move(snapshot));
         has_snapshot_ = true;
+    }
+
+    /// For a thread of the caller's; the log is synced meanwhile. On return this snapshot or a
+    /// newer one is durable. Throws DiskError.
+    void write_snapshot(const Snapshot& snapshot) {
+        std::unique_lock lock(mutex_);
+        origins_written_.wait(lock, [this] { return origins_.empty(); });  // See identity().
+        if (!error_.empty()) throw DiskError(error_);
+        lock.unlock();
+        write_unless_older(snapshot);
     }
 
     /// The last one saved, on disk or on its way there.
@@ -471,8 +481,10 @@ class Storage {
         for (std::unique_lock lock(mutex_);;) {
             wakes_.wait(lock, [this] { return works_ || stops_ || !origins_.empty(); });
             if (!origins_.empty()) {
-                auto origins = std::exchange(origins_, {});
+                auto origins = origins_;
                 attempt(lock, [&] { write(origins); });
+                origins_.erase(origins_.begin(), origins_.begin() + std::ssize(origins));
+                origins_written_.notify_all();
                 ended_();
                 continue;
             }
@@ -518,8 +530,17 @@ class Storage {
         }
     }
 
+    /// Safety: the log may be cut up to the newer one already.
+    void write_unless_older(const Snapshot& snapshot) {
+        std::lock_guard lock(file_mutex_);
+        if (snapshot.last_included.index < file_index_) return;
+        file_.write(snapshot);
+        file_index_ = snapshot.last_included.index;
+        has_snapshot_ = true;
+    }
+
     void write() {
-        if (job_.snapshot) file_.write(*job_.snapshot);
+        if (job_.snapshot) write_unless_older(*job_.snapshot);
         Statements& sql = *statements_;
         sql.begin();
         if (job_.vote) {
@@ -540,11 +561,14 @@ class Storage {
     std::string directory_;
     File lock_;
     SnapshotFile file_;
+    std::mutex file_mutex_;          // Held while it is written.
+    little_raft::Index file_index_;  // Of the last one that this process wrote.
     std::optional<Database> db_;
     std::optional<Statements> statements_;  // Only the thread uses it, once that is there.
     little_raft::StoredState<Command, Membership> stored_;  // Until load() takes it.
     std::optional<Snapshot> saved_snapshot_;  // Until the library takes it, at its start.
-    bool has_snapshot_ = false, has_log_ = false;
+    std::atomic<bool> has_snapshot_ = false;
+    bool has_log_ = false;
     Start start_;
     std::string identity_;
     std::atomic<bool> marked_ = false;
@@ -554,7 +578,7 @@ class Storage {
     bool busy_ = false;  // The replica waits for a sync.
 
     std::mutex mutex_;  // Of those below.
-    std::condition_variable wakes_;
+    std::condition_variable wakes_, origins_written_;
     std::atomic<bool> works_ = false;
     bool stops_ = false;
     std::vector<Origin> origins_;  // What is to be written, besides jobs and before them.

@@ -28,8 +28,10 @@ find_package(doctest REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(spdlog REQUIRED)
+find_package(SQLite3 REQUIRED)
 pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
-add_executable(kv_tests main.cpp clients.cpp cluster.cpp commands.cpp config.cpp disks.cpp faults.cpp first_start.cpp first_start_model.cpp history.cpp
+add_executable(kv_tests main.cpp background.cpp clients.cpp cluster.cpp commands.cpp config.cpp disks.cpp faults.cpp
+                        first_start.cpp first_start_model.cpp history.cpp
                         hostile.cpp identity.cpp large.cpp limits.cpp members.cpp metrics.cpp operations.cpp process.cpp restarts.cpp
                         scripts.cpp store.cpp traitor.cpp transactions.cpp)
 target_compile_options(kv_tests PRIVATE -O0) # They wait for most of the time that they run, and compile in half.
@@ -38,7 +40,7 @@ target_compile_definitions(kv_tests PRIVATE "KV_TESTS_DIRECTORY=\"${CMAKE_CURREN
                            "KV_WRONG_CLOCK=\"$<TARGET_FILE:wrong_clock>\""
                            "KV_HIREDIS_CLIENT=\"$<TARGET_FILE:hiredis_client>\"")
 target_link_libraries(kv_tests PRIVATE kv_tests_settings little_raft::testing doctest::doctest OpenSSL::Crypto
-                      PkgConfig::hiredis spdlog::spdlog)
+                      PkgConfig::hiredis SQLite::SQLite3 spdlog::spdlog)
 
 add_executable(hiredis_client clients/hiredis.cpp)
 target_link_libraries(hiredis_client PRIVATE kv_tests_settings PkgConfig::hiredis)

@@ -38,8 +38,7 @@ std::set<std::string> snapshots_of(Cluster& cluster, std::size_t replica) {
 
 }  // namespace
 
-/// Whoever makes a snapshot answers nobody meanwhile. If both followers did so at once, again and
-/// again, their leader would take itself for cut off.
+/// A snapshot keeps a disk busy. Writes stay fast if a majority makes none at that time.
 TEST_CASE("snapshots_take_turns") {
     Cluster cluster({.arguments = {"--maxmemory", "16000000"}});
     Client client(cluster.client_address(cluster.wait_for_leader()));

@@ -41,6 +41,7 @@ TEST_CASE("metrics") {
     CHECK(answer.find("\nkv_leader 1\n") != std::string::npos);
     CHECK(answer.find("\nkv_keys 1\n") != std::string::npos);
     CHECK(get(port, "/").starts_with("HTTP/1.1 404 "));
+    CHECK(!RawConnection({"127.0.0.2", port}).is_connected());  // It listens on one address.
     // Whoever says nothing, or does not end, holds up nobody.
     RawConnection silent({"127.0.0.1", port}), endless({"127.0.0.1", port});
     endless.send(std::string(100'000, 'x'));

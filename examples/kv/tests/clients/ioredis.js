@@ -39,6 +39,13 @@ async function cluster(...ports) {
     const client = connect(ports);
     await use(client);
     assert.equal(client.nodes('slave').length, ports.length - 1);
+    const named = (list) => Object.fromEntries(list.flatMap((name, i) => (i % 2 ? [] : [[name, list[i + 1]]])));
+    const shards = (await client.cluster('SHARDS')).map(named);
+    assert.deepEqual(shards.map((shard) => shard.slots), [[0, 16383]]);
+    const nodes = shards[0].nodes.map(named);
+    assert.deepEqual(nodes.map((node) => node.port).sort(), [...ports].sort());
+    const masters = nodes.filter((node) => node.role === 'master');
+    assert.deepEqual(masters.map((node) => node.port), [client.nodes('master')[0].options.port]);
     const reader = connect(ports, { scaleReads: 'slave' });
     for (let i = 0; i < 10; ++i) assert.equal(await reader.get('{io}1'), '1');
 }

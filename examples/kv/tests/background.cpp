@@ -1,0 +1,74 @@
+// Snapshots that are made while the replica goes on, and the events in its log.
+#include <doctest/doctest.h>
+
+#include "../storage.hpp"
+#include "cluster.hpp"
+
+namespace kv_tests {
+
+TEST_CASE("snapshot_hangs") {
+    Cluster cluster({.replicas = 1, .arguments = {"--snapshot-every", "100"}});
+    Client client(cluster.client_address(cluster.wait_for_leader()));
+    int count = 0;
+    auto increment = [&] {
+        REQUIRE(client.call({"INCR", "n"}).text == ":" + std::to_string(++count));
+    };
+    auto snapshot_index = [&] { return raft_field(cluster, 0, "snapshot_index"); };
+    while (read_file(cluster.log(0)).find("snapshot_begun") == std::string::npos && count < 200)
+        increment();
+    REQUIRE(wait_until([&] { return snapshot_index() != "0"; }));
+    std::string last = snapshot_index();
+
+    // Nobody reads this pipe, so the next snapshot never ends.
+    std::filesystem::path next = cluster.directory(0) / "snapshot.new";
+    REQUIRE(mkfifo(next.c_str(), 0600) == 0);
+    for (int i = 0; i < 300; ++i) increment();
+    CHECK(snapshot_index() == last);
+    CHECK(client.call({"RAFT", "SNAPSHOT"}).text.ends_with("/backup"));
+    cluster.process(0).kill_now();
+
+    // One that cannot be written stops the replica.
+    std::filesystem::remove(next);
+    std::filesystem::create_directory(next);
+    cluster.start(0);
+    CHECK(cluster.process(0).reap(patience).value().code == exit_code_of_fault);
+    CHECK(log_says(cluster, 0, "snapshot up to entry " + last + ","));
+    CHECK(log_says(cluster, 0, "snapshot.new: Is a directory"));
+    std::filesystem::remove(next);
+    cluster.start(0);
+    CHECK(ask(cluster, 0, {"GET", "n"}).text == "$" + std::to_string(count));
+    CHECK(wait_until([&] { return snapshot_index() != last; }));
+}
+
+/// A replica's own snapshot and its leader's reach the disk in either order.
+TEST_CASE("snapshot_overtaken") {
+    TemporaryDirectory directory;
+    kv::Storage storage(directory.path(), "kv", 1, {"127.0.0.1:1", {}}, [] {});
+    auto at = [](std::uint64_t index) { return kv::Snapshot{{{1}, {index}}, {}, {}}; };
+    auto synced_index = [&] {
+        REQUIRE(wait_until([&] { return storage.sync() == true; }));
+        return storage.snapshot().value().last_included.index.value;
+    };
+    storage.save_snapshot(at(20));
+    CHECK(synced_index() == 20);
+    storage.write_snapshot(at(10));
+    CHECK(synced_index() == 20);
+    storage.save_snapshot(at(30));
+    storage.write_snapshot(at(40));
+    CHECK(synced_index() == 40);
+}
+
+TEST_CASE("events") {
+    Cluster cluster({});
+    std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % cluster.size();
+    CHECK(log_says(cluster, leader, "election_won: a majority"));
+    cluster.process(follower).signal(SIGSTOP);
+    CHECK(log_says(cluster, leader, "follower_silent (replica " + std::to_string(follower + 1)));
+    cluster.process((leader + 2) % cluster.size()).kill_now();
+    CHECK(log_says(cluster, leader, "stepped_down: "));
+    CHECK(log_says(cluster, leader, " more since the last line)"));
+    cluster.process(follower).signal(SIGCONT);
+    CHECK(log_says(cluster, follower, "poll_late by "));
+}
+
+}  // namespace kv_tests
