@@ -176,7 +176,10 @@ class Machine {
 
     void set_snapshot(const Snapshot& snapshot) {
         saver_.give_up();
-        if (!store_.load(snapshot.data)) error_ = "the snapshot holds what is no state";
+        if (!store_.load(snapshot.data)) {
+            error_ = "the snapshot holds what is no state";
+            has_failed_ = true;
+        }
         save_identity();
         // At the start it comes from the storage, which need not save it again.
         if (std::exchange(started_, true)) storage_.save_snapshot(snapshot);
@@ -186,7 +189,7 @@ class Machine {
 
     /// What is wrong with a snapshot; empty: nothing.
     const std::string& error() const { return error_; }
-    /// The disk has refused a snapshot, so the replica must stop.
+    /// A snapshot could not be saved or loaded, so the replica must stop.
     bool has_failed() const { return has_failed_; }
 
  private:

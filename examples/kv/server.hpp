@@ -234,7 +234,7 @@ class Server {
     /// False once something has stopped the replica for good. It has told all who waited by then.
     bool is_sound() {
         auto fault = replica_.status().fault;
-        if (!fault && machine_.has_failed()) fault = "a snapshot could not be saved";
+        if (!fault && machine_.has_failed()) fault = "a snapshot could not be saved or loaded";
         if (!fault) return true;
         spdlog::critical("this replica stops: {}", *fault);
         if (!storage_.error().empty()) spdlog::critical("{}", storage_.error());

@@ -38,6 +38,16 @@ TEST_CASE("snapshot_hangs") {
     cluster.start(0);
     CHECK(ask(cluster, 0, {"GET", "n"}).text == "$" + std::to_string(count));
     CHECK(wait_until([&] { return snapshot_index() != last; }));
+
+    // So does one whose checksum is right and whose state is none: no empty store is served.
+    cluster.process(0).kill_now();
+    kv::SnapshotFile file(cluster.directory(0) / "snapshot");
+    kv::Snapshot snapshot = file.read().value();
+    snapshot.data = kv::SharedBytes(std::string("no state"));
+    file.write(snapshot);
+    cluster.start(0);
+    CHECK(cluster.process(0).reap(patience).value().code == exit_code_of_fault);
+    CHECK(log_says(cluster, 0, "the snapshot holds what is no state"));
 }
 
 /// A replica's own snapshot and its leader's reach the disk in either order.
