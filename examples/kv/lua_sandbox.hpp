@@ -54,6 +54,7 @@ class LuaSandbox {
     /// Calls `body` with a fresh state. A limit jumps past every pcall, so none can catch it.
     End run(std::uint64_t steps, auto body) {
         steps_left_ = steps;
+        largest_block_ = 0;
         end_ = End::done;
         if (setjmp(exit_) == 0) body(lua_);
         heap_.reset();
@@ -90,6 +91,14 @@ class LuaSandbox {
             error('scripts have no random numbers: pass one as an argument', 2)
         end
         math.randomseed = math.random
+        local priced_next, plain_pairs = next, pairs
+        function pairs(of)
+            if type(of) ~= 'table' then
+                error("bad argument #1 to 'pairs' (table expected, got " .. type(of) .. ")", 2)
+            end
+            priced_next(of)
+            return plain_pairs(of)
+        end
         setmetatable(_G, {
             __index = function(_, name)
                 error("Script attempted to access nonexistent global variable '" ..
@@ -113,6 +122,7 @@ class LuaSandbox {
         auto& self = *static_cast<LuaSandbox*>(owner);
         void* other = self.heap_.resize(block, old_size, size);
         if (size > 0 && !other) self.stop(End::out_of_memory);
+        self.largest_block_ = std::max(self.largest_block_, size);
         if (size > old_size) self.spend(4 + size / 64);
         return other;
     }
@@ -146,6 +156,7 @@ class LuaSandbox {
     void set_prices() {
         set_price("_G", {"error", "tonumber", "tostring"}, price_of_reading);
         set_price("_G", {"pcall", "xpcall"}, no_price);
+        set_price("_G", {"next"}, price_of_next);
         set_price("_G", {"unpack"}, price_of_unpack);
         set_price("string", {"byte", "char", "sub"}, no_price);
         set_price("string", {"format", "lower", "reverse", "upper"}, price_of_reading);
@@ -207,6 +218,11 @@ class LuaSandbox {
         return steps;
     }
 
+    /// A walk through a table passes its empty places, too. Lua does not tell how many there are.
+    static std::uint64_t price_of_next(lua_State* lua) {
+        return lua_isnoneornil(lua, 2) ? of(lua).largest_block_ / 1024 : 0;
+    }
+
     static std::uint64_t price_of_unpack(lua_State* lua) {
         std::int64_t first = count_at(lua, 2, 1);
         return at_least_zero(count_at(lua, 3, length(lua)) - first);
@@ -229,8 +245,14 @@ class LuaSandbox {
     }
 
     static std::uint64_t price_of_sort(lua_State* lua) {
-        std::uint64_t count = lua_objlen(lua, 1);
-        return 4 * count * static_cast<std::uint64_t>(std::bit_width(count));
+        luaL_checktype(lua, 1, LUA_TTABLE);
+        std::uint64_t count = lua_objlen(lua, 1), bytes = 0;
+        of(lua).spend(count);
+        for (int i = 1; i <= static_cast<int>(count); ++i, lua_pop(lua, 1)) {
+            lua_rawgeti(lua, 1, i);
+            bytes += bytes_at(lua, -1);
+        }
+        return (4 * count + bytes / 64) * static_cast<std::uint64_t>(std::bit_width(count));
     }
 
     /// Where find and match begin.
@@ -278,6 +300,7 @@ class LuaSandbox {
 
     LuaHeap heap_;
     std::uint64_t steps_left_ = unlimited;
+    std::size_t largest_block_ = 0;
     End end_ = End::done;
     std::jmp_buf exit_ = {};
     std::vector<Priced> priced_;

@@ -25,6 +25,10 @@ TEST_CASE("script_limits") {
              "local t = {} while true do t = {t} end",
              "local s = ('x'):rep(1e6) while true do local t = s .. 'y' end",
              "local t = {} while true do table.insert(t, 1, 1) end",
+             "local t = {} for i = 1, 2e5 do t[i] = 1 end for i = 1, 2e5 do t[i] = nil end "
+             "while true do for _ in pairs(t) do end end",
+             "local t = {('x'):rep(1e6)} for i = 2, 999 do t[i] = t[1] end "
+             "while true do table.sort(t) end",
              "table.insert({}, -1e9, 1)",
              "return (''):rep(1e9)",
              "return ('a'):rep(99):find(('a*'):rep(20) .. 'b')",
