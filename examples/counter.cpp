@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "little_raft.hpp"
+#include "read_lines.hpp"
 
 using namespace std::chrono_literals;
 using little_raft::Clock, little_raft::ReplicaId, little_raft::TransitionState;
@@ -120,8 +121,7 @@ struct Node {
 };
 
 int main(int argc, char** argv) {
-    std::vector<std::string> lines(argv + 1, argv + argc);
-    for (std::string line; argc < 2 && std::getline(std::cin, line);) lines.push_back(line);
+    auto lines = argc > 1 ? std::vector<std::string>(argv + 1, argv + argc) : read_lines(std::cin);
     for (std::size_t i = 0; i < lines.size(); ++i) {
         lines[i].erase(lines[i].find_last_not_of(" \t\r") + 1);
         Operation next{operations.size() + 1, 1, 0, lines[i]};
