@@ -1,8 +1,7 @@
 // Messages, log entries and your own types as bytes, for networks and disks.
 //
 //     struct Put { std::uint64_t id; std::string key, value; ... };
-//     void fields(auto& bytes, Put& put) { bytes(put.id, put.key, put.value); }  // all that you
-//     write
+//     void fields(auto& bytes, Put& put) { bytes(put.id, put.key, put.value); }
 //
 //     std::string frame = little_raft::encode(message);
 //     std::optional<Message> received = little_raft::decode<Message>(frame);  // nullopt: damaged
