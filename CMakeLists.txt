@@ -14,12 +14,18 @@ project(little_raft
 option(LITTLE_RAFT_TESTS "Build the tests" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_EXAMPLES "Build the examples" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_INSTALL "Install the header and its packages" "${PROJECT_IS_TOP_LEVEL}")
+option(LITTLE_RAFT_NODE "Offer little_raft::node, if its packages are found" ON)
+if(PROJECT_IS_TOP_LEVEL AND DEFINED BUILD_TESTING AND NOT BUILD_TESTING)
+    set(LITTLE_RAFT_TESTS OFF)
+endif()
 
 # Notifier waits on a condition variable, which is in a library of its own before glibc 2.34; where it is not, this adds
 # nothing to anybody's command line. An imported target is seen only below the directory that found it, hence global.
 if(NOT TARGET Threads::Threads)
-    find_package(Threads REQUIRED)
-    set_target_properties(Threads::Threads PROPERTIES IMPORTED_GLOBAL TRUE)
+    find_package(Threads)
+    if(Threads_FOUND)
+        set_target_properties(Threads::Threads PROPERTIES IMPORTED_GLOBAL TRUE)
+    endif()
 endif()
 
 include(GNUInstallDirs)
@@ -29,7 +35,12 @@ target_compile_features(little_raft INTERFACE cxx_std_20)
 target_include_directories(little_raft INTERFACE
                            "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>"
                            "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
-target_link_libraries(little_raft INTERFACE Threads::Threads)
+target_link_libraries(little_raft INTERFACE "$<TARGET_NAME_IF_EXISTS:Threads::Threads>")
+
+# Sessions have the same name in a build as in an installation.
+file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/include/little_raft_sessions.hpp"
+     CONTENT "#include \"${PROJECT_SOURCE_DIR}/examples/sessions.hpp\"\n")
+target_include_directories(little_raft INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
 
 # The test kit: <little_raft_testing.hpp>, or one part of it as <little_raft_testing/PART.hpp>. Its files lie elsewhere in
 # the repository, so a build finds them through files that do nothing but include them; an installation has them there.
@@ -48,6 +59,9 @@ set_target_properties(little_raft_testing PROPERTIES EXPORT_NAME testing)
 target_include_directories(little_raft_testing INTERFACE "$<BUILD_INTERFACE:${little_raft_testing_dir}>")
 target_link_libraries(little_raft_testing INTERFACE little_raft)
 
+if(LITTLE_RAFT_NODE AND EXISTS "${PROJECT_SOURCE_DIR}/examples/node")
+    add_subdirectory(examples/node)
+endif()
 if(LITTLE_RAFT_TESTS OR LITTLE_RAFT_EXAMPLES)
     enable_testing()
 endif()
@@ -67,9 +81,16 @@ set(little_raft_package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
 set(little_raft_pkgconfig_dir "${CMAKE_INSTALL_DATADIR}/pkgconfig")
 
 file(WRITE "${PROJECT_BINARY_DIR}/little_raft-config.cmake" [[
-include(CMakeFindDependencyMacro)
-find_dependency(Threads)
+find_package(Threads QUIET)
 include("${CMAKE_CURRENT_LIST_DIR}/little_raft-targets.cmake")
+if("node" IN_LIST little_raft_FIND_COMPONENTS)
+    if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/little_raft-node.cmake")
+        include("${CMAKE_CURRENT_LIST_DIR}/little_raft-node.cmake")
+    elseif(little_raft_FIND_REQUIRED_node)
+        set(little_raft_FOUND FALSE)
+        set(little_raft_NOT_FOUND_MESSAGE "This copy of little_raft was installed without the node.")
+    endif()
+endif()
 ]])
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/little_raft-config-version.cmake"
                                  COMPATIBILITY AnyNewerVersion ARCH_INDEPENDENT)
@@ -101,8 +122,10 @@ file(WRITE "${PROJECT_BINARY_DIR}/little_raft_testing.pc"
      "Requires: ${PROJECT_NAME} = ${PROJECT_VERSION}\n"
      "Cflags: -I\${includedir}\n")
 
-install(FILES little_raft.hpp "${little_raft_testing_dir}/little_raft_testing.hpp"
+install(FILES little_raft.hpp examples/little_raft.cppm "${little_raft_testing_dir}/little_raft_testing.hpp"
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(FILES examples/sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" RENAME little_raft_sessions.hpp)
+install(FILES LICENSE examples/packages/usage DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/little_raft")
 install(FILES ${little_raft_testing_parts} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_testing")
 install(FILES "${PROJECT_BINARY_DIR}/little_raft.pc" "${PROJECT_BINARY_DIR}/little_raft_testing.pc"
         DESTINATION "${little_raft_pkgconfig_dir}")

@@ -1,3 +1,4 @@
+# Meson packages the library. CMake builds its tests.
 project(
     'little_raft',
     'cpp',
@@ -45,7 +46,14 @@ little_raft_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_testing', little_raft_testing_dep)
 
-install_headers('little_raft.hpp')
+configure_file(
+    input: 'examples/sessions.hpp',
+    output: 'little_raft_sessions.hpp',
+    copy: true,
+    install_dir: get_option('includedir'),
+)
+install_data('LICENSE', 'examples/packages/usage', install_dir: get_option('datadir') / 'doc' / 'little_raft')
+install_headers('little_raft.hpp', 'examples/little_raft.cppm')
 install_headers(testing_parts, subdir: 'little_raft_testing')
 pkgconfig = import('pkgconfig')
 pkgconfig.generate(
@@ -63,6 +71,6 @@ pkgconfig.generate(
     install_dir: get_option('datadir') / 'pkgconfig',
 )
 
-if not meson.is_subproject()
-    subdir('tests')
+if import('fs').exists('examples/node')
+    subdir('examples/node')
 endif

@@ -3,21 +3,17 @@
 #   determinism.cpp  prints the hash of a trace and has a main of its own, as has soak.cpp, which goes on for as long as
 #                    it is told to;
 #   compiled/*.cpp   have the kit for some subjects, for the tests that include compiled/compiled.hpp;
-#   a file that includes rapidcheck is left out with -DLITTLE_RAFT_RAPIDCHECK=OFF (rapidcheck packages are built
-#   against libstdc++, so a libc++ build goes without).
+#   a file that includes rapidcheck is left out where that is missing, or with -DLITTLE_RAFT_RAPIDCHECK=OFF (its
+#   packages are built against libstdc++, so a libc++ build goes without).
 option(LITTLE_RAFT_RAPIDCHECK "Build the tests that need rapidcheck" ON)
 
 find_package(doctest QUIET)
 if(NOT doctest_FOUND)
-    message(FATAL_ERROR "The tests need doctest (Debian, Ubuntu: doctest-dev). "
-                        "Install it, or configure with -DLITTLE_RAFT_TESTS=OFF.")
+    message(STATUS "The tests are left out: they need doctest (Debian, Ubuntu: doctest-dev)")
+    return()
 endif()
 if(LITTLE_RAFT_RAPIDCHECK)
     find_package(rapidcheck QUIET)
-    if(NOT rapidcheck_FOUND)
-        message(FATAL_ERROR "The tests need rapidcheck (Debian, Ubuntu: librapidcheck-dev). "
-                            "Install it, or configure with -DLITTLE_RAFT_RAPIDCHECK=OFF.")
-    endif()
 endif()
 
 # Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
@@ -42,13 +38,16 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
 # are worth what they run in a second, and those run for long.
 set(little_raft_volume growth pure_enumeration)
 set(little_raft_long_runs explore kit_users linearizability membership sessions)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    set(little_raft_long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
+endif()
 set(skipped "")
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM name)
     file(STRINGS "${source}" needs_rapidcheck REGEX "^#include <rapidcheck")
     file(STRINGS "${source}" needs_compiled REGEX "^#include \"compiled/")
     file(STRINGS "${source}" has_main REGEX "^int main\\(")
-    if(needs_rapidcheck AND NOT LITTLE_RAFT_RAPIDCHECK)
+    if(needs_rapidcheck AND NOT rapidcheck_FOUND)
         list(APPEND skipped ${name})
         continue()
     endif()
@@ -83,7 +82,7 @@ if(TEST start)
 endif()
 if(skipped)
     list(JOIN skipped ", " skipped)
-    message(STATUS "Tests left out without rapidcheck: ${skipped}")
+    message(STATUS "Tests left out without rapidcheck (Debian, Ubuntu: librapidcheck-dev): ${skipped}")
 endif()
 
 add_subdirectory(bench)

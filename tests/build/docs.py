@@ -28,8 +28,9 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# examples/node/tests/run has the pages of the node.
 PAGES = ["README.md", "tests/README.md", "tests/testing/README.md", *sorted(
-    str(page.relative_to(ROOT)) for page in ROOT.glob("examples/guide/*.md"))]
+    str(page.relative_to(ROOT)) for page in ROOT.glob("examples/guide/*.md") if not page.name.startswith("node"))]
 ELSEWHERE = re.compile(r"^(tests/run|examples/kv/\S*run)\b.*\n?", re.MULTILINE)
 BLOCK = re.compile(r"^```(\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"(?://|#) (\S+\.(?:cpp|hpp|txt|build))\n")

@@ -29,7 +29,13 @@ void expect_applied(R& replica, M& machine) {
     for (int step = 0; step < 10; ++step) now = replica.poll(now);
     if constexpr (requires { machine.reads; })
         if (std::exchange(machine.served, 0) != 3) std::abort();
+#ifdef __cpp_lib_shared_mutex
     little_raft::Notifier notifier;
+#else
+    struct {
+        void wait_until(little_raft::Time) {}
+    } notifier;
+#endif
     replica.start(notifier);
     if (machine.value != before + 10 || replica.status().role != little_raft::Role::leader)
         std::abort();
@@ -68,9 +74,30 @@ void run_members() {
     if (network.sent.empty()) std::abort();
 }
 
+/// It keeps its own state and saves its snapshots in the background, and somebody hears of events.
+void run_database() {
+    struct Database : minimal::SnapshotMachine {
+        little_raft::LogPosition get_durable_position() { return {}; }
+        void register_log_position(little_raft::LogPosition) {}
+        void create_snapshot(little_raft::Index index, little_raft::Term term) {
+            SnapshotMachine::create_snapshot(index, term);
+        }
+        std::optional<std::uint64_t> sync_snapshot() { return last->data.size(); }
+    } machine;
+    struct Network : minimal::Network<Database> {
+        void register_raft_event(const little_raft::RaftEvent& event) { latest = event.name; }
+        std::string_view latest;
+    } network;
+    minimal::Disk disk;
+    Replica replica{{1}, {}, network, machine, disk, options<Database>()};
+    expect_applied(replica, machine);
+    if (!machine.last || network.latest.empty()) std::abort();
+}
+
 }  // namespace
 
 int main() {
+    run_database();
     run<minimal::Machine>();
     run<minimal::SnapshotMachine>();
     run<minimal::ReadMachine>();
