@@ -17,6 +17,7 @@
 #include "inspect.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "narration.hpp"
 #include "record.hpp"
 #include "subject.hpp"
 #include "watch.hpp"
@@ -297,7 +298,7 @@ void SimulatedDisk<S>::put_entries(Index first_index, const std::vector<LogEntry
         if (simulator->record_) {
             simulator->note(
                 Record::What::append, node,
-                simulator->show(entry) + " at " + std::to_string(log.last_index().value));
+                Narration<S>::show(entry) + " at " + std::to_string(log.last_index().value));
         }
     }
     simulator->ghost_.log_changed(node);

@@ -1,0 +1,106 @@
+// The contract of a state machine: its state follows from its transitions alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "contract_basics.hpp"
+#include "little_raft.hpp"
+#include "random.hpp"
+
+namespace little_raft::testing {
+
+namespace detail {
+
+/// What differs between machines that are given the same transitions; empty: nothing.
+template <class S>
+std::string divergence(const std::vector<typename SubjectTraits<S>::T>& transitions) {
+    using Traits = SubjectTraits<S>;
+    auto plain = new_machine<S>();
+    auto leader = new_machine<S>();
+    auto busy = new_machine<S>();
+    for (const auto& transition : transitions) {
+        leader->register_transition_state(transition.get_id(), TransitionState::queued);
+    }
+    for (std::size_t i = 0; i < transitions.size(); ++i) {
+        const auto& transition = transitions[i];
+        std::string where = "after " + std::to_string(i + 1) + " of " +
+                            std::to_string(transitions.size()) + " transitions ";
+        leader->register_transition_state(transition.get_id(), TransitionState::committed);
+        apply_as_follower(*plain, transition);
+        apply_as_follower(*leader, transition);
+        apply_as_follower(*busy, transition);
+        static_cast<void>(leader->get_pending_transitions());
+        if (!Traits::equal(*plain, *leader))
+            return where +
+                   "two machines differ that were given the same: one as a leader's, which "
+                   "was also told `queued` and `committed`, one as a follower's";
+        if constexpr (Traits::snapshotting) {
+            if (i % 2 == 0) create_snapshot<S>(*busy, {Term{1}, Index{i + 1}}, {});
+            if (i % 3 == 0) static_cast<void>(busy->get_snapshot());
+        }
+        if (!Traits::equal(*plain, *busy))
+            return where +
+                   (Traits::snapshotting
+                        ? "two machines differ that were given the same: one took snapshots, one "
+                          "did not"
+                        : "two machines differ that were given the same");
+    }
+    auto late = new_machine<S>();
+    for (const auto& transition : transitions) apply_as_follower(*late, transition);
+    if (!Traits::equal(*plain, *late))
+        return "a machine that was given the same transitions later, as one that restarts is, "
+               "differs at their end";
+    return {};
+}
+
+template <class S>
+std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& transitions) {
+    std::string text;
+    for (const auto& transition : transitions) {
+        text += "    " + SubjectTraits<S>::show(transition) + "\n";
+    }
+    return text;
+}
+
+}  // namespace detail
+
+/// Equal transitions must make equal machines, whatever else happens: to a leader's and to a
+/// follower's, with snapshots and without, at other addresses and at other times.
+template <class S>
+Check check_machine(ContractSettings settings = {}) {
+    using Traits = SubjectTraits<S>;
+    Traits::check();
+    Random random(settings.seed);
+    std::uint64_t number = 0;
+    bool told_apart = false;
+    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
+        std::vector<typename Traits::T> transitions;
+        for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left) {
+            transitions.push_back(Traits::transition(random, ++number));
+        }
+        if (std::string what = detail::divergence<S>(transitions); !what.empty()) {
+            detail::shrink(transitions, 3, [&](const auto& candidate) {
+                std::string found = detail::divergence<S>(candidate);
+                if (!found.empty()) what = found;
+                return !found.empty();
+            });
+            return {false, "The state does not follow from the transitions alone: " + what +
+                               ". The transitions:\n" + detail::show_transitions<S>(transitions)};
+        }
+        auto machine = detail::new_machine<S>();
+        for (const auto& transition : transitions) machine->apply_transition(transition);
+        told_apart = told_apart || !Traits::equal(*machine, *detail::new_machine<S>());
+    }
+    if (!told_apart)
+        return {false, "In " + std::to_string(settings.rounds) +
+                           " runs no transition made a machine differ from a new one: either "
+                           "apply_transition does nothing, or the subject cannot tell machines "
+                           "apart, and then nothing can be checked"};
+    return {true, std::to_string(number) + " transitions in " + std::to_string(settings.rounds) +
+                      " runs"};
+}
+
+}  // namespace little_raft::testing

@@ -1,0 +1,156 @@
+// The contract of snapshots: each is the whole state.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "contract_basics.hpp"
+#include "little_raft.hpp"
+#include "random.hpp"
+
+namespace little_raft::testing {
+
+namespace detail {
+
+/// A transition, and what it is for: before the snapshot, after it, or on the machine that the
+/// snapshot will replace.
+template <class T>
+struct SnapshotStep {
+    enum Part { before, after, other };
+    Part part;
+    T transition;
+};
+
+/// What is wrong with the machine's snapshots in this case; empty: nothing.
+template <class S>
+std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
+                           std::uint64_t chunk) {
+    using Traits = SubjectTraits<S>;
+    using T = typename Traits::T;
+    using Step = SnapshotStep<T>;
+    using D = typename Traits::D;
+    using Held = std::optional<typename Traits::Given>;
+    auto feed = [&](auto& machine, typename Step::Part part) {
+        for (const Step& step : steps) {
+            if (step.part == part) apply_as_follower(machine, step.transition);
+        }
+    };
+    auto control = new_machine<S>();
+    auto machine = new_machine<S>();
+    feed(*control, Step::before);
+    feed(*machine, Step::before);
+    const LogPosition at{Term{3}, Index{7}};
+    const Membership membership{{{ReplicaId{4}, "an address"}, {ReplicaId{5}, "", true}}};
+    const D returned = create_snapshot<S>(*machine, at, membership);
+    if (!Traits::equal(*machine, *control)) return "create_snapshot changes the state";
+
+    auto lost = [&](const Held& held) -> std::string {
+        if (!held) return "gives nothing";
+        if (!(held->last_included == at))
+            return "gives one of " + show_position(held->last_included) + " in place of " +
+                   show_position(at);
+        if constexpr (Traits::keeps_membership)
+            if (!same(held->membership, membership))
+                return "gives the membership " + to_text(held->membership) + " in place of " +
+                       to_text(membership);
+        return same_data<S>(held->data, returned) ? "" : "gives other data than it returned";
+    };
+    const Held snapshot = machine->get_snapshot();
+    if (std::string what = lost(snapshot); !what.empty())
+        return "get_snapshot after create_snapshot " + what;
+    if (std::string what = lost(machine->get_snapshot()); !what.empty())
+        return "get_snapshot, asked twice, " + what;
+    feed(*machine, Step::after);
+    if (std::string what = lost(machine->get_snapshot()); !what.empty())
+        return "get_snapshot after more transitions " + what;
+
+    // As it arrives: in pieces, joined to what a default-constructed value holds.
+    D joined{};
+    if constexpr (little_raft::detail::ByteString<D>) {
+        if (joined.size() != 0) return "SnapshotData{} is not empty, so chunks cannot be joined";
+        std::uint64_t size = little_raft::detail::size_in_chunks(returned);
+        for (std::uint64_t from = 0; from < size; from += chunk) {
+            D piece{};
+            little_raft::detail::add_chunk(piece, returned, from, chunk);
+            little_raft::detail::add_chunk(joined, piece, 0, chunk);
+        }
+        if (!same_data<S>(joined, returned))
+            return "the data are others after they were cut and joined";
+    } else {
+        little_raft::detail::add_chunk(joined, returned, 0, chunk);
+    }
+    typename Traits::Given arrived{at, joined};
+    if constexpr (Traits::keeps_membership) arrived.membership = membership;
+
+    auto occupied = new_machine<S>();
+    feed(*occupied, Step::other);
+    auto with_older = new_machine<S>();
+    feed(*with_older, Step::other);
+    static_cast<void>(create_snapshot<S>(*with_older, {Term{1}, Index{2}}, {}));
+    auto fresh = new_machine<S>();
+    struct Target {
+        typename S::Machine* machine;
+        const char* name;
+    };
+    for (Target target : {Target{fresh.get(), "a new machine"},
+                          Target{occupied.get(), "a machine with a state of its own"},
+                          Target{with_older.get(), "a machine with a snapshot of its own"}}) {
+        target.machine->set_snapshot(arrived);
+        if (!Traits::equal(*target.machine, *control))
+            return std::string("set_snapshot on ") + target.name +
+                   " does not make it the machine that the snapshot was taken of";
+        if (std::string what = lost(target.machine->get_snapshot()); !what.empty())
+            return std::string("get_snapshot after set_snapshot on ") + target.name + " " + what;
+    }
+    feed(*control, Step::after);
+    if (!Traits::equal(*machine, *control)) return "create_snapshot disturbs later transitions";
+    for (auto* restored : {fresh.get(), occupied.get(), with_older.get()}) {
+        feed(*restored, Step::after);
+        if (!Traits::equal(*restored, *control))
+            return "a restored machine goes another way under later transitions: the snapshot "
+                   "lacks a part of the state";
+    }
+    return {};
+}
+
+}  // namespace detail
+
+/// A snapshot must be the whole state: what is restored from it is equal, now and later; it
+/// replaces and does not merge; and it stays the same until the next one.
+template <class S>
+Check check_snapshots(ContractSettings settings = {}) {
+    using Traits = SubjectTraits<S>;
+    using SnapshotStep = detail::SnapshotStep<typename Traits::T>;
+    Traits::check();
+    static_assert(Traits::snapshotting,
+                  "little_raft: check_snapshots is for a state machine that takes snapshots");
+    Random random(settings.seed);
+    std::uint64_t number = 0;
+    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
+        std::vector<SnapshotStep> steps;
+        for (std::uint64_t left = random.below(settings.length + 1); left > 0; --left) {
+            auto part = static_cast<typename SnapshotStep::Part>(random.below(3));
+            steps.push_back({part, Traits::transition(random, ++number)});
+        }
+        std::uint64_t chunk = 1 + random.below(20);
+        std::string what = detail::snapshot_fault<S>(steps, chunk);
+        if (what.empty()) continue;
+        detail::shrink(steps, 3, [&](const std::vector<SnapshotStep>& candidate) {
+            std::string found = detail::snapshot_fault<S>(candidate, chunk);
+            if (!found.empty()) what = found;
+            return !found.empty();
+        });
+        std::string text = "A snapshot is not the state: " + what + ". The transitions:\n";
+        for (const SnapshotStep& step : steps) {
+            static constexpr const char* names[] = {
+                "before the snapshot: ", "after it: ", "before set_snapshot: "};
+            text += std::string("    ") + names[step.part] + Traits::show(step.transition) + "\n";
+        }
+        return {false, text + (steps.empty() ? "    (none)\n" : "")};
+    }
+    return {true, std::to_string(settings.rounds) + " snapshots"};
+}
+
+}  // namespace little_raft::testing

@@ -1,0 +1,186 @@
+// What the checks of single types share: their result and settings, and ways to compare, show and
+// shorten what a subject makes.
+#pragma once
+
+#include <algorithm>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "little_raft.hpp"
+#include "members.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing {
+
+struct Check {
+    bool passed = true;
+    std::string text = {};  ///< What is wrong; or, when it passed, how much was checked.
+};
+
+struct ContractSettings {
+    std::uint64_t seed = 1;
+    std::uint64_t rounds = 100;  ///< Cases to draw.
+    std::uint64_t length = 30;   ///< The most transitions, messages or writes in one.
+};
+
+namespace detail {
+
+/// What a user's function threw, in words; nothing if it returned.
+template <class F>
+std::optional<std::string> thrown_by(F&& function) {
+#ifdef __cpp_exceptions
+    try {
+        function();
+    } catch (const std::exception& error) {
+        return std::string("it threw an exception: ") + error.what();
+    } catch (...) {
+        return std::string("it threw an exception");
+    }
+#else
+    function();
+#endif
+    return std::nullopt;
+}
+
+/// Leaves out what is not needed for the failure. One that comes and goes is asked for more than
+/// once.
+template <class X, class Fails>
+void shrink(std::vector<X>& items, int tries, Fails fails) {
+    auto still = [&](const std::vector<X>& candidate) {
+        for (int i = 0; i < tries; ++i) {
+            if (fails(candidate)) return true;
+        }
+        return false;
+    };
+    for (std::size_t size = items.size(); size > 0; size /= 2) {
+        bool again = true;
+        while (std::exchange(again, false)) {
+            for (std::size_t at = 0; at < items.size();) {
+                std::size_t end = (std::min)(items.size(), at + size);
+                std::vector<X> candidate(items.begin(),
+                                         items.begin() + static_cast<std::ptrdiff_t>(at));
+                candidate.insert(candidate.end(), items.begin() + static_cast<std::ptrdiff_t>(end),
+                                 items.end());
+                if (still(candidate)) {
+                    items = std::move(candidate);
+                    again = size == 1;
+                } else {
+                    at += size;
+                }
+            }
+        }
+    }
+}
+
+/// On the heap: a machine need be neither copyable nor movable, and each has its own address.
+template <class S>
+std::unique_ptr<typename S::Machine> new_machine() {
+    return std::unique_ptr<typename S::Machine>(new
+                                                typename S::Machine(SubjectTraits<S>::machine()));
+}
+
+/// As the library does on a follower.
+template <class M, class T>
+void apply_as_follower(M& machine, const T& transition) {
+    machine.apply_transition(transition);
+    machine.register_transition_state(transition.get_id(), TransitionState::applied);
+}
+
+/// For machines that keep the membership with it, and for those that do not.
+template <class S>
+auto create_snapshot(typename S::Machine& machine, LogPosition at, const Membership& membership) {
+    if constexpr (SubjectTraits<S>::keeps_membership) {
+        return machine.create_snapshot(at.index, at.term, membership);
+    } else {
+        return machine.create_snapshot(at.index, at.term);
+    }
+}
+
+template <class S>
+bool same_data(const little_raft::detail::SnapshotDataOf<typename S::Machine>& a,
+               const little_raft::detail::SnapshotDataOf<typename S::Machine>& b) {
+    using D = little_raft::detail::SnapshotDataOf<typename S::Machine>;
+    if constexpr (std::equality_comparable<D>) {
+        return a == b;
+    } else if constexpr (little_raft::detail::ByteString<D>) {
+        return std::equal(a.data(), a.data() + a.size(), b.data(), b.data() + b.size());
+    } else if constexpr (SubjectTraits<S>::snapshotting) {
+        auto one = new_machine<S>();
+        auto other = new_machine<S>();
+        one->set_snapshot({{Term{1}, Index{1}}, a});
+        other->set_snapshot({{Term{1}, Index{1}}, b});
+        return SubjectTraits<S>::equal(*one, *other);
+    } else {
+        return true;
+    }
+}
+
+/// Where transitions cannot be compared, by their ids and by what they do to a new machine.
+template <class S>
+bool same_transition(const typename SubjectTraits<S>::T& a, const typename SubjectTraits<S>::T& b) {
+    if constexpr (std::equality_comparable<typename SubjectTraits<S>::T>) {
+        return a == b;
+    } else {
+        if (!(a.get_id() == b.get_id())) return false;
+        auto one = new_machine<S>();
+        auto other = new_machine<S>();
+        one->apply_transition(a);
+        other->apply_transition(b);
+        return SubjectTraits<S>::equal(*one, *other);
+    }
+}
+
+inline bool same(const Noop&, const Noop&) { return true; }
+using testing::same;
+
+template <class S>
+bool same_entry(const typename SubjectTraits<S>::LogEntry& a,
+                const typename SubjectTraits<S>::LogEntry& b) {
+    using T = typename SubjectTraits<S>::T;
+    const T* one = std::get_if<T>(&a.command);
+    const T* other = std::get_if<T>(&b.command);
+    if (a.term != b.term || (one == nullptr) != (other == nullptr)) return false;
+    if (one == nullptr) return same(std::get<0>(a.command), std::get<0>(b.command));
+    return same_transition<S>(*one, *other);
+}
+
+template <class S>
+bool same_entries(const std::vector<typename SubjectTraits<S>::LogEntry>& a,
+                  const std::vector<typename SubjectTraits<S>::LogEntry>& b) {
+    return std::equal(a.begin(), a.end(), b.begin(), b.end(), same_entry<S>);
+}
+
+inline std::string show_config(const Noop&) { return "no-op"; }
+inline std::string show_config(const Membership& membership) {
+    return "members " + to_text(membership);
+}
+
+inline std::string show_position(LogPosition at) {
+    return std::to_string(at.index.value) + " of term " + std::to_string(at.term.value);
+}
+
+template <class S>
+std::string show_entries(const std::vector<typename SubjectTraits<S>::LogEntry>& entries) {
+    using T = typename SubjectTraits<S>::T;
+    std::string text = "[";
+    for (std::size_t i = 0; i < entries.size() && i < 12; ++i) {
+        const T* transition = std::get_if<T>(&entries[i].command);
+        text += (i > 0 ? ", " : "") +
+                (transition ? SubjectTraits<S>::show(*transition)
+                            : show_config(std::get<0>(entries[i].command))) +
+                " in term " + std::to_string(entries[i].term.value);
+    }
+    return text + (entries.size() > 12 ? ", ... " + std::to_string(entries.size()) + "]" : "]");
+}
+
+}  // namespace detail
+
+}  // namespace little_raft::testing

@@ -1,0 +1,214 @@
+// Where a type under test keeps its files, and what a crash leaves of them: real directories, or a
+// MemoryDisk.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "little_raft.hpp"
+#include "memory_disk.hpp"
+#include "random.hpp"
+
+namespace little_raft::testing {
+
+namespace detail {
+
+using Files = std::map<std::string, std::string>;
+
+/// Directories on a real disk. A crash of the process is a copy of the directory, so what an object
+/// still holds in memory is lost; and where a call made a file longer, a power loss in that call
+/// leaves a part of it.
+template <class Open>
+class DirectoryMedium {
+ public:
+    using Place = std::filesystem::path;
+    using Image = Files;
+    static constexpr bool loses_power = false;
+
+    DirectoryMedium(Open open, const std::filesystem::path& parent) : open_(open) {
+        for (std::uint64_t n = 0; root_.empty(); ++n) {
+            auto candidate = parent / ("little_raft_contracts_" + std::to_string(n));
+            if (std::filesystem::create_directory(candidate)) root_ = candidate;
+        }
+    }
+    DirectoryMedium(const DirectoryMedium&) = delete;
+    DirectoryMedium& operator=(const DirectoryMedium&) = delete;
+    ~DirectoryMedium() {
+        std::error_code ignored;
+        std::filesystem::remove_all(root_, ignored);
+    }
+
+    auto open(Place& place) { return open_(std::as_const(place)); }
+
+    Place make(const Image& image) {
+        Place place = root_ / std::to_string(++places_);
+        std::filesystem::create_directory(place);
+        for (const auto& [name, bytes] : image) {
+            std::filesystem::create_directories((place / name).parent_path());
+            std::ofstream(place / name, std::ios::binary) << bytes;
+        }
+        return place;
+    }
+    void drop(const Place& place) { std::filesystem::remove_all(place); }
+
+    Image image(const Place& place) const {
+        Image files;
+        for (const auto& entry : std::filesystem::recursive_directory_iterator(place)) {
+            if (!entry.is_regular_file()) continue;
+            std::ifstream in(entry.path(), std::ios::binary);
+            std::string bytes{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+            files[std::filesystem::relative(entry.path(), place).string()] = std::move(bytes);
+        }
+        return files;
+    }
+    Image after_power_loss(const Place& place, Random&) const { return image(place); }
+    void fail_next_sync(Place&) {}
+
+    /// Links tell later whether a file was written to, or replaced by another of its name.
+    void before_call(const Place& place) {
+        before_ = image(place);
+        links_ = root_ / "links";
+        std::filesystem::remove_all(links_);
+        std::filesystem::create_directory(links_);
+        std::uint64_t n = 0;
+        for (const auto& file : before_) {
+            std::error_code failed;
+            std::filesystem::create_hard_link(place / file.first, links_ / std::to_string(n++),
+                                              failed);
+        }
+    }
+
+    std::vector<std::pair<std::string, Image>> crashes(const Place& place, Random& random) const {
+        Image after = image(place);
+        std::vector<std::pair<std::string, Image>> all{{"the process died after it", after}};
+        std::string changed;
+        std::uint64_t changes = 0;
+        std::uint64_t link = 0;
+        for (const auto& [name, bytes] : before_) {
+            std::error_code failed;
+            bool same_file =
+                std::filesystem::equivalent(links_ / std::to_string(link++), place / name, failed);
+            auto found = after.find(name);
+            if (found != after.end() && found->second == bytes) continue;
+            ++changes;
+            if (found != after.end() && same_file && !failed) changed = name;
+        }
+        for (const auto& file : after) changes += before_.count(file.first) == 0 ? 1 : 0;
+        // With several files nobody can tell from outside in which order they were written.
+        if (changes != 1 || changed.empty()) return all;
+        for (auto& torn : tear(before_.at(changed), after.at(changed), random)) {
+            after[changed] = std::move(torn.second);
+            all.push_back({"the power failed in it: of " + changed + ", " + torn.first, after});
+        }
+        return all;
+    }
+
+    static Files files(const Image& image) { return image; }
+    static void flip(Image& image, const std::string& name, std::size_t at, unsigned bit) {
+        image[name][at] = static_cast<char>(image[name][at] ^ (1 << bit));
+    }
+
+ private:
+    using Torn = std::vector<std::pair<std::string, std::string>>;
+
+    static Torn tear(const std::string& before, const std::string& after, Random& random) {
+        Torn all;
+        if (after.empty()) return all;
+        auto common = static_cast<std::size_t>(
+            std::mismatch(before.begin(), before.end(), after.begin(), after.end()).first -
+            before.begin());
+        std::size_t end = after.size();
+        if (common == end) return all;  // It was cut, which happens or does not.
+        auto at = common + static_cast<std::size_t>(random.below(end - common));
+        if (end < before.size()) {
+            // It was cut to where it was written to, at least.
+            all.push_back({"only the first bytes came", after.substr(0, at)});
+            return all;
+        }
+        std::string front = after;
+        std::string back = after;
+        for (std::size_t i = common; i < end; ++i) {
+            char old = i < before.size() ? before[i] : '\0';
+            (i < at ? back : front)[i] = old;
+        }
+        if (common == before.size()) {
+            all.push_back({"only the first bytes came", after.substr(0, at)});
+            all.push_back({"the last bytes came as zeros", front});
+            all.push_back({"the first bytes came as zeros", back});
+            std::string garbage = after;
+            garbage[at] = static_cast<char>(garbage[at] ^ 16);
+            all.push_back({"a byte came as another", garbage});
+        } else {
+            all.push_back({"the last bytes kept their old values", front});
+        }
+        return all;
+    }
+
+    Open open_;
+    std::filesystem::path root_;
+    std::filesystem::path links_;
+    Files before_;
+    std::uint64_t places_ = 0;
+};
+
+/// MemoryDisk, which can do more: every moment inside a call, lost syncs, failing ones.
+template <class Open>
+class MemoryMedium {
+ public:
+    using Place = std::unique_ptr<MemoryDisk>;
+    using Image = MemoryDisk;
+    static constexpr bool loses_power = true;
+
+    explicit MemoryMedium(Open open) : open_(open) {}
+
+    auto open(Place& place) { return open_(*place); }
+    Place make(const Image& image) { return std::make_unique<MemoryDisk>(image); }
+    void drop(const Place&) {}
+    Image image(const Place& place) const { return *place; }
+    Image after_power_loss(const Place& place, Random& random) const {
+        MemoryDisk disk = *place;
+        disk.lose_power(random);
+        return disk;
+    }
+    void fail_next_sync(Place& place) { place->fail_next_sync(); }
+    void before_call(Place& place) { place->record(); }
+
+    std::vector<std::pair<std::string, Image>> crashes(const Place& place, Random& random) const {
+        std::vector<MemoryDisk> moments = place->stop_recording();
+        std::vector<std::pair<std::string, Image>> all{{"the process died after it", *place}};
+        moments.push_back(*place);
+        for (int i = 0; i < 4; ++i) {
+            MemoryDisk disk = moments[static_cast<std::size_t>(random.below(moments.size()))];
+            bool dark = !random.one_in(4);
+            if (dark) disk.lose_power(random);
+            all.push_back({dark ? "the power failed in it" : "the process died in it", disk});
+        }
+        return all;
+    }
+
+    static Files files(const Image& image) {
+        Files all;
+        for (const std::string& name : image.names()) all[name] = image.read(name);
+        return all;
+    }
+    static void flip(Image& image, const std::string& name, std::size_t at, unsigned bit) {
+        image.flip(name, at, bit);
+    }
+
+ private:
+    Open open_;
+};
+
+}  // namespace detail
+
+}  // namespace little_raft::testing

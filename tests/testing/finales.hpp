@@ -1,0 +1,304 @@
+// What a cluster must bear after it has healed: one situation for each Finale.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "costs.hpp"
+#include "healing.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
+#include "random.hpp"
+#include "schedule.hpp"
+#include "simulated_steps.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+template <class S>
+class Finales {
+ public:
+    using Traits = typename Simulator<S>::Traits;
+    using Node = typename Simulator<S>::Node;
+    using Set = typename Healing<S>::Set;
+
+    explicit Finales(Simulator<S>& simulator) : s_(simulator), healing_(simulator) {}
+
+    /// Heals a random majority, and then plays the finale of the configuration.
+    void run() {
+        Random random(mix(s_.configuration_.seed, 0xc0e));
+        Set core = healing_.draw_core(random);
+        healing_.bring_up(core);
+        std::size_t leader = healing_.settle(core, s_.nodes_.size());
+        if (s_.failure()) return;
+        ++s_.coverage()[Event::healed];
+        finale(random, healing_.members_among(core), leader);
+    }
+
+ private:
+    static constexpr Duration patience = Healing<S>::patience;
+
+    void finale(Random& random, const Set& core, std::size_t leader) {
+        bool works = s_.configuration_.finale == static_cast<std::uint64_t>(Finale::costs);
+        if (Traits::members_change && s_.configuration_.finale != 0 && !works) return bring_all();
+        switch (static_cast<Finale>(s_.configuration_.finale)) {
+            case Finale::none:
+                return;
+            case Finale::calm:
+                return stay_calm(core, leader, Event::calm, random.one_in(8) ? 50 : 10);
+            case Finale::deaf:
+                return make_deaf(random);
+            case Finale::bridge:
+                return build_bridge(random);
+            case Finale::outsider:
+                return bring_outsider(core, leader);
+            case Finale::cut_off:
+                return cut_off(random);
+            case Finale::minority:
+                return read_in_minority(random);
+            case Finale::restarts:
+                return start_others_again(random);
+            case Finale::slow:
+                return slow_down(random);
+            case Finale::costs:
+                return work();
+        }
+    }
+
+    /// Election timeouts pass in which nothing gives cause for an election.
+    void stay_calm(const Set& running, std::size_t leader, Event event, int timeouts = 10) {
+        Term term = s_.status(leader).term;
+        Time end = s_.nodes_[leader].now + timeouts * ElectionTimeoutRange{}.max;
+        bool changed = healing_.run_until(running, end, [&] {
+            return s_.status(leader).role != Role::leader || s_.status(leader).term != term;
+        });
+        if (s_.failure()) return;
+        s_.ghost_.require(Law::stability, !changed, "a leader is deposed without need", leader);
+        ++s_.coverage()[event];
+    }
+
+    Set everybody() const {
+        Set all;
+        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) all.push_back(i);
+        return all;
+    }
+
+    std::size_t settle_all() {
+        healing_.bring_up(everybody());
+        return healing_.settle(everybody(), s_.nodes_.size());
+    }
+
+    /// All are up, those who are no members any more among them: they must disturb nobody.
+    void bring_all() {
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        stay_calm(everybody(), leader, Event::removed_ignored);
+    }
+
+    /// The leader is heard by all and hears nobody, or only what they answered before, again and
+    /// again: it must make way.
+    void make_deaf(Random& random) {
+        if (s_.nodes_.size() < 3) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        if (random.one_in(2)) {
+            for (const Progress& peer : s_.status(leader).progress) {
+                AppendEntriesResponse last;
+                last.success = true;
+                last.match_index = peer.match_index;
+                last.heard = peer.last_contact;
+                if (peer.id != id_of(leader))
+                    healing_.echoes.push_back(
+                        {peer.id, id_of(leader), s_.status(leader).term, last});
+            }
+        }
+        if (s_.record_)
+            s_.begin_step("All links to " + s_.name_of(leader) + " break, but none from it.");
+        for (Node& node : s_.nodes_) node.unreachable = 1U << leader;
+        s_.nodes_[leader].unreachable = 0;
+        s_.end_step();
+        Set rest = everybody();
+        rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(leader));
+        healing_.settle(rest, s_.nodes_.size(), {leader});
+        healing_.echoes.clear();
+        if (!s_.failure()) ++s_.coverage()[Event::deaf_leader_replaced];
+    }
+
+    /// Nobody but one reaches a majority: that one must lead.
+    void build_bridge(Random& random) {
+        if (s_.nodes_.size() < 4) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        std::size_t bridge = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        if (s_.record_)
+            s_.begin_step("All links break but those to and from " + s_.name_of(bridge) + '.');
+        for (Node& node : s_.nodes_) node.unreachable = ~(1U << bridge);
+        s_.nodes_[bridge].unreachable = 0;
+        s_.end_step();
+        healing_.settle(everybody(), bridge);
+        if (!s_.failure()) ++s_.coverage()[Event::bridge_led];
+    }
+
+    /// What one sends and is sent takes three heartbeats. It must depose nobody, and it gets all
+    /// that there is; where it is not needed for a majority, nobody waits for it.
+    void slow_down(Random& random) {
+        if (s_.nodes_.size() < 2) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        s_.slow_ = random.below(s_.nodes_.size());
+        if (s_.record_)
+            s_.begin_step("All that " + s_.name_of(*s_.slow_) + " sends and is sent takes 150 ms.");
+        s_.end_step();
+        s_.roomy_ = true;
+        Term term = s_.status(leader).term;
+        Time before = s_.nodes_[leader].now;
+        for (int i = 0; i < 3 && !s_.failure(); ++i) {
+            std::uint64_t number = s_.ghost_.fates().size();
+            Steps<S>(s_).propose(leader, 1);
+            Time limit = s_.nodes_[leader].now + patience;
+            bool applied = healing_.run_until(everybody(), limit, [&] {
+                return s_.ghost_.fates()[number].last == TransitionState::applied;
+            });
+            bool agreed = applied && (i < 2 || healing_.run_until(everybody(), limit, [&] {
+                              return healing_.agree(everybody());
+                          }));
+            if (!healing_.check_time(agreed, leader,
+                                     "with a slow replica a transition is not replicated"))
+                return;
+            bool waits = s_.nodes_.size() < 3 || *s_.slow_ == leader || i == 2;
+            s_.ghost_.require(Law::liveness, waits || s_.nodes_[leader].now == before,
+                              "a majority that is quick waits for a replica that is slow", leader);
+            before = s_.nodes_[leader].now;
+        }
+        bool stays = s_.status(leader).role == Role::leader && s_.status(leader).term == term;
+        s_.ghost_.require(Law::stability, stays, "a slow replica deposes a leader", leader);
+        if (!s_.failure()) stay_calm(everybody(), leader, Event::slow_borne);
+        s_.slow_.reset();
+        s_.roomy_ = false;
+        if (!s_.failure()) healing_.settle(everybody(), s_.nodes_.size());
+    }
+
+    /// Links, disks and machines take their time. A subject's own disk takes it anyway.
+    void work() {
+        if (Traits::stores) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        Work<S> work(s_, leader);
+        s_.work_ = &work;
+        work.run();
+        s_.work_ = nullptr;
+    }
+
+    void break_links(std::size_t a, std::size_t b) {
+        if (s_.record_)
+            s_.begin_step("All links between " + s_.name_of(a) + " and " + s_.name_of(b) +
+                          " break.");
+        s_.nodes_[a].unreachable = 1U << b;
+        s_.nodes_[b].unreachable = 1U << a;
+        s_.end_step();
+    }
+
+    /// Who no longer hears the leader is helped by nobody who does.
+    void cut_off(Random& random) {
+        if (s_.nodes_.size() < 3) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        std::size_t other = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        break_links(leader, other);
+        stay_calm(everybody(), leader, Event::cut_off_ignored);
+    }
+
+    /// The leader and as many others as are no majority do not notice that the rest goes on without
+    /// them.
+    void read_in_minority(Random& random) {
+        if (s_.nodes_.size() < 3) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        Set few = {leader};
+        while (few.size() < (s_.nodes_.size() - 1) / 2) {
+            std::size_t i = random.below(s_.nodes_.size());
+            if (std::find(few.begin(), few.end(), i) == few.end()) few.push_back(i);
+        }
+        std::uint32_t side = 0;
+        for (std::size_t i : few) side |= 1U << i;
+        Steps<S>(s_).partition(side);
+        std::size_t known = s_.ghost_.committed().size();
+        Time limit = s_.nodes_[leader].now + patience;
+        bool elected = healing_.run_until(everybody(), limit,
+                                          [&] { return s_.ghost_.committed().size() > known; });
+        if (!healing_.check_time(elected, leader, "a majority does not elect a leader of its own"))
+            return;
+        if (s_.status(leader).role == Role::leader) ++s_.coverage()[Event::minority_asked];
+        std::uint64_t first = s_.ghost_.reads().size();
+        for (std::size_t i : few) {
+            if (s_.record_) s_.begin_step(s_.name_of(i) + " is asked for a read.");
+            s_.ask(i);
+            s_.poll(i);
+            s_.end_step();
+        }
+        bool ended = healing_.run_until(everybody(), limit, [&] {
+            const auto& reads = s_.ghost_.reads();
+            return std::all_of(reads.begin() + static_cast<std::ptrdiff_t>(first), reads.end(),
+                               [](const ReadFate& read) { return read.ended; });
+        });
+        if (!healing_.check_time(ended, leader, "reads in a minority are not abandoned")) return;
+        Steps<S>(s_).heal();
+        healing_.settle(everybody(), s_.nodes_.size());
+    }
+
+    /// Those who granted a lease forget that when they start again, and may not vote before it
+    /// ends.
+    void start_others_again(Random& random) {
+        if (s_.nodes_.size() < 3 || !s_.has_leases()) return;
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        std::size_t other = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        break_links(leader, other);
+        healing_.run_until(everybody(), s_.nodes_[leader].now + patience, [&] {
+            return s_.flying_.empty() &&
+                   s_.nodes_[other].deadline < s_.nodes_[other].now + std::chrono::milliseconds(60);
+        });
+        if (s_.failure()) return;
+        if (s_.record_) s_.begin_step("All others start again, and its timer is due.");
+        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+            if (i == leader || i == other) continue;
+            s_.bury(i, random.next());
+            s_.boot(i);
+        }
+        for (Node& node : s_.nodes_) node.now = std::max(node.now, s_.nodes_[other].deadline);
+        s_.poll(other);
+        s_.end_step();
+        if (!s_.failure()) stay_calm(everybody(), leader, Event::lease_outlasted_restarts);
+    }
+
+    /// One more comes back, which hears nobody. PreVote keeps it from raising terms.
+    void bring_outsider(const Set& core, std::size_t leader) {
+        std::size_t outsider = s_.nodes_.size();
+        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+            if (!s_.nodes_[i].replica) outsider = i;
+        }
+        if (outsider == s_.nodes_.size()) return;
+        if (s_.record_) s_.begin_step(s_.name_of(outsider) + " comes back, but hears nobody.");
+        for (Node& node : s_.nodes_) node.unreachable = 1U << outsider;
+        s_.nodes_[outsider].unreachable = 0;
+        s_.nodes_[outsider].now = s_.nodes_[leader].now;
+        s_.boot(outsider);
+        s_.end_step();
+        Term term = s_.status(outsider).term;
+        Set running = core;
+        running.push_back(outsider);
+        stay_calm(running, leader, Event::outsider_ignored);
+        if (s_.failure()) return;
+        s_.ghost_.require(Law::stability, s_.status(outsider).term == term,
+                          "a replica that nobody answers raises its term", outsider);
+    }
+
+    Simulator<S>& s_;
+    Healing<S> healing_;
+};
+
+}  // namespace little_raft::testing

@@ -1,0 +1,190 @@
+// Knows what each simulated machine should be and should answer, from machines of its own that
+// apply the committed log without snapshots and crashes.
+#pragma once
+
+#include <algorithm>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "history.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+template <class S>
+class MachineOracle {
+ public:
+    using Traits = SubjectTraits<S>;
+    using T = typename Traits::T;
+
+    explicit MachineOracle([[maybe_unused]] std::size_t replicas) {
+        if constexpr (Traits::digests) {
+            model_.machine.reset(new typename Traits::M(Traits::machine()));
+            model_.digests.push_back(S::digest(*model_.machine));
+        } else {
+            shadows_.resize(replicas);
+        }
+    }
+
+    /// Its state must be that of a machine that applied what is committed up to there.
+    void check_machine(Simulator<S>& s, std::size_t i) {
+        auto& machine = s.nodes_[i].machine;
+        machine.touched = false;
+        Index index = s.status(i).last_applied;
+        s.ghost_.require(Law::state_machine_safety,
+                         machine.applied_hash == s.ghost_.applied_hash(index),
+                         "a machine did not apply exactly what is committed, in order", i);
+        if constexpr (Traits::digests) {
+            while (model_.digests.size() <= s.ghost_.committed().size()) {
+                apply_to(s, *model_.machine, Index{model_.digests.size()});
+                model_.digests.push_back(S::digest(*model_.machine));
+            }
+            s.ghost_.require(Law::state_machine_safety,
+                             S::digest(*machine.machine) == model_.digests[index.value],
+                             "a machine's state is not what its transitions make", i);
+        } else {
+            Shadow& shadow = shadows_[i];
+            if (!shadow.machine || shadow.index > index) {
+                shadow.machine.reset(new typename Traits::M(Traits::machine()));
+                shadow.index = {};
+            }
+            while (shadow.index < index) apply_to(s, *shadow.machine, ++shadow.index);
+            s.ghost_.require(Law::state_machine_safety,
+                             Traits::equal(*machine.machine, *shadow.machine),
+                             "a machine's state is not what its transitions make", i);
+        }
+        if (s.record_ && s.failure()) show_states(s, i, index);
+        if constexpr (Traits::observes) check_answers(s, i);
+        if constexpr (Traits::has_invariant) {
+            std::string broken = S::invariant(*machine.machine);
+            ++s.coverage()[Law::own_invariant];
+            if (!broken.empty()) {
+                s.ghost_.fail(Law::own_invariant, std::move(broken), i);
+                if (s.record_ && s.failure()->law == Law::own_invariant) show_states(s, i, index);
+            }
+        }
+    }
+
+    /// The answers again, from the clients' side, which knows nothing of logs. It finds words for
+    /// an answer that was seen to be wrong, too.
+    void judge_history([[maybe_unused]] Simulator<S>& s) {
+        if constexpr (MachineModel<S>::is_possible) {
+            bool wants_words = s.record_ && s.failure() && s.failure()->law == Law::linearizability;
+            if (s.failure() && !wants_words) return;
+            Linearizability found = s.explain(s.history());
+            if (s.failure()) {
+                if (found.verdict == Verdict::not_linearizable) s.ghost_.explain(found.text);
+                return;
+            }
+            ++s.coverage()[Law::linearizability];
+            // The search takes the word of the subject's `equal` and of copies for what a state is.
+            // An order that holds without them refutes it.
+            bool is_settled = found.verdict == Verdict::linearizable ||
+                              (found.verdict == Verdict::not_linearizable && !log_explains(s));
+            ++s.coverage()[is_settled ? Event::history_decided : Event::history_undecided];
+            if (!is_settled || found.verdict == Verdict::linearizable) return;
+            s.ghost_.fail(Law::linearizability, "no order explains all answers", 0);
+            s.ghost_.explain(found.text);
+        }
+    }
+
+    std::vector<std::uint64_t> answered_now;  ///< The transitions that this poll has answered.
+
+ private:
+    /// One machine that applies everything that commits; its digests tell what each state should
+    /// be.
+    struct Model {
+        std::unique_ptr<typename Traits::M> machine;
+        std::vector<std::uint64_t> digests;  // After each index.
+        Model() = default;
+        Model(const Model& other) : digests(other.digests) {
+            if (other.machine) machine = std::make_unique<typename Traits::M>(*other.machine);
+        }
+    };
+
+    /// Without digests: a machine beside each replica's.
+    struct Shadow {
+        std::unique_ptr<typename Traits::M> machine;
+        Index index;
+        Shadow() = default;
+        Shadow(const Shadow& other) : index(other.index) {
+            if (other.machine) machine = std::make_unique<typename Traits::M>(*other.machine);
+        }
+        Shadow(Shadow&&) = default;
+    };
+
+    /// What the machine is, and what it should be.
+    void show_states([[maybe_unused]] Simulator<S>& s, [[maybe_unused]] std::size_t i,
+                     [[maybe_unused]] Index index) {
+        if constexpr (Traits::shows_machine) {
+            std::unique_ptr<typename Traits::M> right(new typename Traits::M(Traits::machine()));
+            for (Index k{1}; k <= index; ++k) {
+                std::uint64_t number = s.ghost_.committed()[k.value - 1].mark.number;
+                if (!is_hidden(number)) right->apply_transition(s.transitions_[number]);
+            }
+            s.ghost_.explain("The machine of " + s.name_of(i) + ": " + S::show(s.machine(i)) +
+                             "\nOne that applied the same: " + S::show(std::as_const(*right)) +
+                             "\n");
+        }
+    }
+
+    void apply_to(Simulator<S>& s, typename Traits::M& machine, Index index) {
+        std::uint64_t number = s.ghost_.committed()[index.value - 1].mark.number;
+        if (is_hidden(number)) return;
+        machine.apply_transition(s.transitions_[number]);
+        if constexpr (Traits::observes) {
+            if (expected_.size() <= number) expected_.resize(number + 1);
+            if (!expected_[number]) expected_[number] = S::observe(machine, s.transitions_[number]);
+        }
+    }
+
+    void check_answers([[maybe_unused]] Simulator<S>& s, std::size_t i) {
+        for (std::uint64_t number : answered_now) {
+            if constexpr (std::equality_comparable<AnswerOf<S>>) {
+                s.ghost_.require(Law::linearizability, s.calls_[number].answer == expected_[number],
+                                 "an answer is not that of one machine that applies all in order",
+                                 i);
+            }
+        }
+        answered_now.clear();
+    }
+
+    /// Whether the order of the committed log explains all answers.
+    bool log_explains(Simulator<S>& s) const {
+        std::unique_ptr<typename Traits::M> machine(new typename Traits::M(Traits::machine()));
+        std::uint64_t latest_call = 0;
+        std::size_t answers = 0;
+        for (const Committed& entry : s.ghost_.committed()) {
+            if (is_hidden(entry.mark.number)) continue;
+            const ClientCall<S>& call = s.calls_[entry.mark.number];
+            const T& transition = s.transitions_[entry.mark.number];
+            machine->apply_transition(transition);
+            latest_call = std::max(latest_call, call.invoked);
+            if (call.refused) return false;
+            if (!call.answered) continue;
+            ++answers;
+            bool is_right = Traits::observe(std::as_const(*machine), transition) == *call.answer;
+            if (!is_right || *call.answered < latest_call) return false;
+        }
+        auto is_answered = [](const ClientCall<S>& call) { return call.answered.has_value(); };
+        return answers == static_cast<std::size_t>(
+                              std::count_if(s.calls_.begin() + 1, s.calls_.end(), is_answered));
+    }
+
+    std::vector<std::optional<AnswerOf<S>>> expected_;
+    Model model_;
+    std::vector<Shadow> shadows_;
+};
+
+}  // namespace little_raft::testing

@@ -1,0 +1,145 @@
+// The Cluster that a simulated replica is given: its end of the simulated network.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "conduct.hpp"
+#include "inspect.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
+#include "narration.hpp"
+#include "record.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+template <class S>
+struct SimulatedClusterBase {
+    using Traits = SubjectTraits<S>;
+    using Message = typename Traits::Message;
+
+    Simulator<S>* simulator = nullptr;
+    std::size_t node = 0;
+    std::vector<Message> inbox;
+
+    void send_message(ReplicaId to, Message message);
+    std::vector<Message> receive_messages();
+    bool halt() const { return false; }
+    void register_leader(std::optional<ReplicaId>) {}
+    std::optional<ReplicaId> get_pending_transfer() {
+        wished = transfer_to.has_value();
+        return std::exchange(transfer_to, {});
+    }
+    bool wished = false;  // In the latest poll.
+    std::optional<ReplicaId> transfer_to;
+
+    bool granted = false;  // A vote or a PreVote, in this poll.
+
+    // Where a poll takes in a single message, what it answers is known.
+    std::optional<RequestVote> request;
+    ReplicaId asks;
+
+    std::optional<Membership> wanted;  // Not taken yet.
+};
+
+template <class S, bool members_change = SubjectTraits<S>::members_change>
+struct SimulatedCluster : SimulatedClusterBase<S> {};
+
+template <class S>
+struct SimulatedCluster<S, true> : SimulatedClusterBase<S> {
+    std::optional<Membership> get_pending_membership();
+    void register_membership(const Membership& membership, MembershipState state);
+};
+
+// ----- What it does ------------------------------------------------------------------------------
+
+template <class S>
+auto SimulatedClusterBase<S>::receive_messages() -> std::vector<Message> {
+    request.reset();
+    if (inbox.size() == 1 && simulator->is_quiet(node)) {
+        if (auto* asked = std::get_if<RequestVote>(&inbox.front().body)) request = *asked;
+        asks = inbox.front().from;
+    }
+    return std::exchange(inbox, {});
+}
+
+template <class S>
+void SimulatedClusterBase<S>::send_message(ReplicaId to, Message message) {
+    Simulator<S>& s = *simulator;
+    auto& sender = s.nodes_[node];
+    if (sender.dead) return;
+    ++s.coverage()[Event::message];
+    s.ghost_.sent(node, message, to == asks ? request : std::nullopt);
+    if (auto* vote = std::get_if<RequestVoteResponse>(&message.body))
+        granted = granted || vote->vote_granted;
+    std::size_t receiver = replica_of(to);
+    if (to != message.to || receiver >= s.nodes_.size()) {
+        return s.ghost_.fail(Law::persist_before_send, "a message is sent to a stranger", node);
+    }
+    Conduct<S>(s).check_news(node, message);
+    if constexpr (Traits::encodes) {
+        std::string text = Traits::encode(message);
+        std::optional<Message> decoded = Traits::decode(text);
+        bool same = decoded && Traits::encode(*decoded) == text &&
+                    decoded->body.index() == message.body.index();
+        if (!s.ghost_.require(Law::messages_survive, same,
+                              "a message is not the same after encode and decode", node)) {
+            return s.ghost_.explain("It is of kind " + std::string(kind_of(message)) +
+                                    "; check_serialization tells what becomes of it.\n");
+        }
+        message = *std::move(decoded);
+    }
+    s.trace(message.from.value << 40 | message.to.value << 32 | message.term.value << 8 |
+            message.body.index());
+    if (s.work_) return s.work_->send(node, receiver, std::move(message));
+    // Without time, one copy of a message is as good as any number, since it can be repeated.
+    std::uint64_t hash = s.configuration_.untimed != 0 ? s.hash_of_body(message) : 0;
+    if (s.configuration_.untimed != 0 && s.is_in_flight(message, hash)) return;
+    std::uint32_t record = s.record_ ? s.record_message(message) : 0;
+    if (s.record_) s.note(Record::What::send, node, "sends", record);
+    Duration travel = std::chrono::microseconds(200 + s.random_.below(20'000));
+    Time arrival = s.time_ + sender.delay + travel;
+    if (s.slow_)
+        arrival = sender.now + (s.slow_ == node || s.slow_ == receiver ? s.slowness : Duration{});
+    s.flying_.push_back({arrival, hash, std::make_shared<Message>(std::move(message)), record,
+                         static_cast<std::uint8_t>(node), static_cast<std::uint8_t>(receiver)});
+    if (s.flying_.size() <= s.room()) return;
+    s.forget(0);
+    s.overflowed_ = true;
+}
+
+template <class S>
+auto SimulatedCluster<S, true>::get_pending_membership() -> std::optional<Membership> {
+    if (this->wanted) this->simulator->ghost_.change_taken(this->node, *this->wanted);
+    return std::exchange(this->wanted, {});
+}
+
+template <class S>
+void SimulatedCluster<S, true>::register_membership(const Membership& membership,
+                                                    MembershipState state) {
+    Simulator<S>& s = *this->simulator;
+    const auto& owner = s.nodes_[this->node];
+    if (owner.dead) return;
+    bool lives = owner.replica != nullptr;
+    s.trace(testing::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
+    s.ghost_.membership_reported(this->node, membership, state,
+                                 lives ? s.status(this->node).last_applied : Index{},
+                                 lives ? Inspect::log(*owner.replica).last.index : Index{});
+    if (s.record_) {
+        s.note(Record::What::members, this->node,
+               "members " + to_text(membership) + ": " + Narration<S>::name_of(state));
+    }
+}
+
+}  // namespace little_raft::testing

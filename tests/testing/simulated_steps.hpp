@@ -1,0 +1,476 @@
+// What each step of a schedule does to a simulated cluster.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "inspect.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
+#include "record.hpp"
+#include "schedule.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+/// Which replica, message or members the numbers of a step mean at present.
+template <class S>
+class Targets {
+ public:
+    using Flying = typename Simulator<S>::Flying;
+
+    explicit Targets(const Simulator<S>& simulator) : s_(simulator) {}
+
+    Op resolve(const Op& op) const {
+        Op exact{op.step, static_cast<std::uint32_t>(op.a % s_.nodes_.size()), op.b};
+        switch (op.step) {
+            case Step::deliver:
+            case Step::duplicate:
+            case Step::drop:
+            case Step::corrupt: {
+                std::optional<std::size_t> at = find(op);
+                if (!at) return op;
+                const Flying& found = s_.flying_[*at];
+                std::uint32_t place = 0;
+                for (std::size_t k = 0; k < *at; ++k)
+                    place +=
+                        s_.flying_[k].from == found.from && s_.flying_[k].to == found.to ? 1 : 0;
+                return {op.step, Op::on_link(found.from, found.to, place), op.b | Op::exact};
+            }
+            case Step::time_out:
+                if (s_.configuration_.untimed != 0 || op.b % 4 >= 2) return exact;
+                return {op.step, static_cast<std::uint32_t>(leader_or(exact.a)), 2};
+            case Step::propose:
+                if (op.b / 4 % 4 != 0) exact.a = static_cast<std::uint32_t>(leader_or(exact.a));
+                exact.b = op.b % 4;
+                return exact;
+            case Step::read:
+                if (op.b / 4 % 4 == 0) exact.a = static_cast<std::uint32_t>(leader_or(exact.a));
+                exact.b = 4 + op.b % 4;
+                return exact;
+            case Step::transfer:
+                exact.a = static_cast<std::uint32_t>(leader_or(exact.a));
+                [[fallthrough]];
+            case Step::one_way:
+                exact.b = static_cast<std::uint32_t>(op.b % s_.nodes_.size());
+                return exact;
+            case Step::partition:
+                return op;
+            case Step::end_sync:
+                exact.a = static_cast<std::uint32_t>(s_.syncing_or(exact.a));
+                return exact;
+            case Step::change:
+                exact.a = static_cast<std::uint32_t>(asked_to_change(op.a));
+                exact.b = members_of(op.b, exact.a);
+                return exact;
+            default:
+                return exact;
+        }
+    }
+
+    /// Some replica that takes itself for the leader; a if there is none.
+    std::size_t leader_or(std::size_t a) const {
+        for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
+            std::size_t i = (a + k) % s_.nodes_.size();
+            if (s_.nodes_[i].replica && s_.status(i).role == Role::leader) return i;
+        }
+        return a;
+    }
+
+    /// The message that a step is about, if there is one.
+    std::optional<std::size_t> find(const Op& op) const {
+        if (s_.flying_.empty()) return std::nullopt;
+        if (op.b < Op::exact) return s_.pick(op.a);
+        std::uint32_t place = op.a;
+        for (std::size_t k = 0; k < s_.flying_.size(); ++k) {
+            if (Op::on_link(s_.flying_[k].from, s_.flying_[k].to, 0) != op.a % Op::links) continue;
+            if (place < Op::links) return k;
+            place -= Op::links;
+        }
+        return std::nullopt;
+    }
+
+    /// Mostly a leader.
+    std::size_t asked_to_change(std::uint32_t a) const {
+        return a / 16 % 8 == 0 ? a % s_.nodes_.size() : leader_or(a % s_.nodes_.size());
+    }
+
+    // The bits of b are a set of members; above a set of those of them who are learners, which
+    // counts from with_learners on. From twice that on, one replica comes or goes, with a vote;
+    // from three times on, without one.
+    static constexpr std::uint32_t learner_bits = Configuration::replicas_max;
+    static constexpr std::uint32_t with_learners = 1U << 2 * Configuration::replicas_max;
+
+    /// The same as two sets.
+    std::uint32_t members_of(std::uint32_t b, std::size_t i) const {
+        ReplicaSet all = (ReplicaSet{1} << s_.nodes_.size()) - 1;
+        if (b < with_learners) return with_learners | (b & all);
+        if (b < 2 * with_learners) return with_learners | (b & (all | all << learner_bits));
+        const Electorate& now = s_.ghost_.in_force(i);
+        std::size_t k = b % with_learners % s_.nodes_.size();
+        ReplicaSet one = ReplicaSet{1} << k;
+        ReplicaSet members = now.members;
+        ReplicaSet learners = now.members & ~now.all_voters();
+        // Whoever is no member comes with or without a vote; who is one goes, or gets or loses it.
+        bool votes = b < 3 * with_learners;
+        if (contains(members, k)) {
+            (votes ? members : learners) ^= one;
+        } else {
+            members |= one;
+            if (!votes) learners |= one;
+        }
+        return with_learners | members | (learners & members) << learner_bits;
+    }
+
+ private:
+    const Simulator<S>& s_;
+};
+
+template <class S>
+class Steps {
+ public:
+    using Traits = typename Simulator<S>::Traits;
+    using Node = typename Simulator<S>::Node;
+    using Flying = typename Simulator<S>::Flying;
+    using Message = typename Simulator<S>::Message;
+    using Disk = typename Simulator<S>::Disk;
+
+    explicit Steps(Simulator<S>& simulator) : s_(simulator), targets_(simulator) {}
+
+    void apply(const Op& op) {
+        std::size_t a = op.a % s_.nodes_.size();
+        switch (op.step) {
+            case Step::deliver:
+                return take_message(op, Take::deliver);
+            case Step::duplicate:
+                return take_message(op, Take::duplicate);
+            case Step::drop:
+                return take_message(op, Take::drop);
+            case Step::corrupt:
+                return take_message(op, Take::corrupt);
+            case Step::time_out:
+                return time_out(a, op.b % 4);
+            case Step::run:
+                return run_for(std::chrono::milliseconds(op.b % 100));
+            case Step::advance:
+                return advance(std::chrono::milliseconds(op.b % 700));
+            case Step::propose:
+                return propose((op.b / 4) % 4 == 0 ? a : targets_.leader_or(a), 1 + op.b % 4);
+            case Step::crash:
+                return crash(a, op.b % 6, op.b / 6);
+            case Step::restart:
+                return restart(a);
+            case Step::partition:
+                return partition(op.a);
+            case Step::one_way:
+                return one_way(a, op.b % s_.nodes_.size());
+            case Step::heal:
+                return heal();
+            case Step::pause:
+                return pause(a);
+            case Step::resume:
+                return resume(a);
+            case Step::clock_rate:
+                return clock_rate(a, op.b);
+            case Step::clock_jump:
+                return clock_jump(a, std::chrono::milliseconds(op.b % 1500));
+            case Step::slow_disk:
+                return slow_disk(a, 1 + op.b % 1000);
+            case Step::fail_sync:
+                return fail_sync(a, op.b % 2 == 1);
+            case Step::transfer:
+                return transfer(targets_.leader_or(a), op.b % s_.nodes_.size());
+            case Step::end_sync:
+                return end_sync(s_.syncing_or(a));
+            case Step::change:
+                return change(targets_.asked_to_change(op.a), op.b);
+            case Step::read:
+                return read((op.b / 4) % 4 == 0 ? targets_.leader_or(a) : a, 1 + op.b % 4);
+        }
+    }
+
+    void propose(std::size_t i, std::uint64_t count) {
+        if (s_.record_) {
+            s_.begin_step("The machine of " + s_.name_of(i) + " is given " + std::to_string(count) +
+                          (count == 1 ? " transition." : " transitions."));
+        }
+        if (s_.nodes_[i].replica) {
+            for (; count > 0; --count) {
+                std::uint64_t number = s_.new_transition(i);
+                s_.nodes_[i].machine.pending.push_back(number);
+                ++s_.coverage()[Event::proposed];
+                if (s_.record_)
+                    s_.note(Record::What::propose, i, Traits::show(s_.transitions_[number]));
+            }
+            s_.poll(i);
+        }
+        s_.end_step();
+    }
+
+    void read(std::size_t i, std::uint64_t count) {
+        if (s_.record_) {
+            s_.begin_step(s_.name_of(i) + " is asked for " + std::to_string(count) +
+                          (count == 1 ? " read." : " reads."));
+        }
+        if (s_.nodes_[i].replica) {
+            for (; count > 0; --count) s_.ask(i);
+            s_.poll(i);
+        }
+        s_.end_step();
+    }
+
+    void partition(std::uint32_t inside) {
+        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+            s_.nodes_[i].unreachable = ((inside >> i) & 1U) != 0 ? ~inside : inside;
+        }
+        if (s_.record_) {
+            std::string names;
+            for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+                if (((inside >> i) & 1U) != 0) names += ' ' + std::to_string(i + 1);
+            }
+            s_.begin_step("The network splits:" + names + " on one side, the rest on the other.");
+            s_.end_step();
+        }
+    }
+
+    void heal() {
+        for (Node& node : s_.nodes_) node.unreachable = 0;
+        if (s_.record_) s_.begin_step("All links work.");
+        s_.end_step();
+    }
+
+    void transfer(std::size_t i, std::size_t to) {
+        if (s_.record_)
+            s_.begin_step("Leadership shall go from " + s_.name_of(i) + " to " + s_.name_of(to) +
+                          ".");
+        if (s_.nodes_[i].replica) {
+            s_.nodes_[i].cluster.transfer_to = id_of(to);
+            s_.poll(i);
+            if (s_.nodes_[i].replica && Inspect::transfer(*s_.nodes_[i].replica))
+                ++s_.coverage()[Event::transfer_begun];
+        }
+        s_.end_step();
+    }
+
+    void change(std::size_t i, std::uint32_t b) {
+        Membership wanted;
+        b = targets_.members_of(b, i);
+        std::string address = "change " + std::to_string(++s_.changes_);
+        for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
+            if (contains(b, k))
+                wanted.members.push_back(
+                    {id_of(k), address, contains(b, k + Targets<S>::learner_bits)});
+        }
+        if (s_.record_)
+            s_.begin_step(s_.name_of(i) +
+                          " is asked to make these the members: " + to_text(wanted) + '.');
+        if (Traits::members_change && s_.nodes_[i].replica) {
+            s_.ghost_.change_asked(i, wanted);
+            s_.nodes_[i].cluster.wanted = wanted;
+            s_.poll(i);
+        }
+        s_.end_step();
+    }
+
+ private:
+    enum class Take { deliver, duplicate, drop, corrupt };
+
+    void take_message(const Op& op, Take how) {
+        std::optional<std::size_t> found = targets_.find(op);
+        if (!found) return;
+        std::size_t at = *found;
+        bool arrives = how == Take::deliver || how == Take::duplicate;
+        if (arrives && s_.configuration_.next_lives != 0 && !s_.nodes_[s_.flying_[at].to].replica)
+            return;
+        if (arrives && s_.oldest_beside(at) != at) ++s_.coverage()[Event::overtaken];
+        Flying flying = how == Take::duplicate ? s_.flying_[at] : s_.forget(at);
+        Message message = flying.take();
+        static constexpr std::array<Event, 4> events = {Event::delivery, Event::duplicate,
+                                                        Event::drop, Event::corrupted};
+        if (how != Take::deliver) ++s_.coverage()[events[static_cast<std::size_t>(how)]];
+        if (s_.record_) {
+            static constexpr std::array<const char*, 4> words = {
+                "arrives", "arrives and stays on its way", "is lost", "is damaged and lost"};
+            s_.begin_step(s_.name_of(flying) + ' ' + words[static_cast<std::size_t>(how)]);
+            if (how == Take::drop) s_.note(Record::What::drop, flying.to, "lost", flying.record);
+            if (how == Take::corrupt)
+                s_.note(Record::What::corrupt, flying.to, "damaged", flying.record);
+        }
+        if (how == Take::corrupt) decode_damaged(message, op.b % Op::exact);
+        if (arrives) s_.hand_over(std::move(message), flying.record, how == Take::duplicate);
+        s_.end_step();
+    }
+
+    /// A transport notices damage; but its decoder has seen the bytes.
+    void decode_damaged([[maybe_unused]] const Message& message, [[maybe_unused]] std::uint32_t b) {
+        if constexpr (Traits::encodes) {
+            std::string text = Traits::encode(message);
+            if (!text.empty()) {
+                std::size_t at = b % text.size();
+                text[at] = static_cast<char>(text[at] ^ (1 << (b / 7 % 8)));
+                if (b % 3 == 0) text.resize(at);
+            }
+            static_cast<void>(Traits::decode(text));
+        }
+    }
+
+    /// 0 and 1: a leader's next deadline; 2: that of a; 3: that of a, and all clocks move as far.
+    void time_out(std::size_t a, std::uint32_t whose) {
+        if (whose < 2 && s_.configuration_.untimed == 0) a = targets_.leader_or(a);
+        Node& node = s_.nodes_[a];
+        if (s_.record_) s_.begin_step("A timer of " + s_.name_of(a) + " is due.");
+        if (node.replica && node.deadline != never) {
+            Duration ahead = std::max(node.deadline - node.now, Duration{});
+            s_.note(Record::What::time_out, a, "reaches its deadline");
+            if (s_.configuration_.untimed != 0) {
+                ahead = {};
+                node.due =
+                    whose == 0 ? Simulator<S>::Timer::election : Simulator<S>::Timer::heartbeat;
+            } else if (s_.has_leases()) {
+                pass_for(node, ahead);
+            } else if (whose == 3) {
+                for (Node& each : s_.nodes_) each.now += ahead;
+                s_.time_ += ahead;
+            } else {
+                node.now += ahead;
+            }
+            s_.poll(a);
+        }
+        s_.end_step();
+    }
+
+    /// All clocks move, this one by so much at least.
+    void pass_for(const Node& node, Duration time) {
+        s_.pass(time * 100 / static_cast<Duration::rep>(node.rate) + Duration{2});
+    }
+
+    void advance(std::chrono::milliseconds by) {
+        if (s_.record_) s_.begin_step(std::to_string(by.count()) + " ms pass.");
+        s_.pass(by);
+        s_.end_step();
+    }
+
+    /// Ordinary operation: whatever comes first, a deadline or a message, comes.
+    void run_for(Duration by) {
+        if (s_.record_) s_.begin_step("The cluster runs.");
+        s_.go_on(by);
+        s_.end_step();
+    }
+
+    void crash(std::size_t i, std::uint64_t calls, std::uint64_t entropy) {
+        Node& node = s_.nodes_[i];
+        if (s_.record_) {
+            s_.begin_step(calls > 0 ? s_.name_of(i) + " will die after " +
+                                          std::to_string(calls - 1) + " more calls of its disk."
+                                    : s_.name_of(i) + " dies.");
+        }
+        if (node.replica && calls > 0) {
+            node.disk.calls_left = calls - 1;
+            node.entropy = entropy;
+        } else if (node.replica) {
+            s_.bury(i, entropy);
+        }
+        s_.end_step();
+    }
+
+    void restart(std::size_t i) {
+        if (s_.record_) s_.begin_step(s_.name_of(i) + " is started again.");
+        if (s_.nodes_[i].replica && s_.nodes_[i].disk.failed)
+            s_.bury(i, mix(s_.configuration_.seed, s_.coverage()[Event::crash]));
+        if (!s_.nodes_[i].replica) {
+            s_.note(Record::What::restart, i, "starts");
+            if (!s_.nodes_[i].has_lived) ++s_.coverage()[Event::late_start];
+            if (!s_.nodes_[i].has_lived || s_.configuration_.next_lives != 0) s_.nodes_[i].now = {};
+            s_.boot(i);
+        }
+        s_.end_step();
+    }
+
+    void one_way(std::size_t i, std::size_t k) {
+        if (i != k) s_.nodes_[i].unreachable |= 1U << k;
+        if (s_.record_) s_.begin_step(s_.name_of(i) + " no longer reaches " + s_.name_of(k) + '.');
+        s_.end_step();
+    }
+
+    void pause(std::size_t i) {
+        if (s_.record_) s_.begin_step(s_.name_of(i) + " stops running for a while.");
+        if (s_.nodes_[i].replica && !s_.nodes_[i].paused) {
+            s_.nodes_[i].paused = true;
+            ++s_.coverage()[Event::paused];
+            s_.note(Record::What::pause, i, "is paused");
+        }
+        s_.end_step();
+    }
+
+    void resume(std::size_t i) {
+        if (s_.record_) s_.begin_step(s_.name_of(i) + " runs again.");
+        if (s_.nodes_[i].paused) {
+            s_.nodes_[i].paused = false;
+            s_.note(Record::What::resume, i, "runs again");
+            s_.poll(i);
+        }
+        s_.end_step();
+    }
+
+    void clock_rate(std::size_t i, std::uint64_t drawn) {
+        std::uint64_t percent =
+            s_.has_leases() ? Simulator<S>::bounded_rate(drawn) : 50 + drawn % 151;
+        s_.nodes_[i].rate = percent;
+        ++s_.coverage()[Event::clock_changed];
+        if (s_.record_)
+            s_.begin_step("The clock of " + s_.name_of(i) + " runs at " + std::to_string(percent) +
+                          "%.");
+        s_.end_step();
+    }
+
+    void clock_jump(std::size_t i, std::chrono::milliseconds by) {
+        if (s_.has_leases()) return advance(by);
+        s_.nodes_[i].now += by;
+        ++s_.coverage()[Event::clock_changed];
+        if (s_.record_) {
+            s_.begin_step("The clock of " + s_.name_of(i) + " jumps by " +
+                          std::to_string(by.count()) + " ms.");
+        }
+        s_.end_step();
+    }
+
+    void slow_disk(std::size_t i, std::uint64_t milliseconds) {
+        s_.nodes_[i].disk.slow = milliseconds;
+        if (s_.record_) {
+            s_.begin_step("The next sync of " + s_.name_of(i) + " will take " +
+                          std::to_string(milliseconds) + " ms.");
+        }
+        s_.end_step();
+    }
+
+    void fail_sync(std::size_t i, bool late) {
+        Disk& disk = s_.nodes_[i].disk;
+        if (s_.nodes_[i].replica && !disk.failed)
+            (late && s_.syncs_meanwhile() ? disk.fails_late : disk.fails) = true;
+        if (s_.record_) s_.begin_step("The next sync of " + s_.name_of(i) + " will fail.");
+        s_.end_step();
+    }
+
+    void end_sync(std::size_t i) {
+        if (s_.record_) s_.begin_step("A sync of " + s_.name_of(i) + " ends.");
+        Node& node = s_.nodes_[i];
+        if (node.replica && s_.may_end_sync(i)) {
+            node.disk.end_sync();
+            s_.poll(i);
+        }
+        s_.end_step();
+    }
+
+    Simulator<S>& s_;
+    Targets<S> targets_;
+};
+
+}  // namespace little_raft::testing
