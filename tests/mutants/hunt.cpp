@@ -1,25 +1,32 @@
-// Built with a header that has a planted bug: says in one line which law the swarm sees broken,
-// after how many schedules, and in how many steps the shortest schedule found shows it.
-//   hunt FIRST COUNT    so many schedules, from that number on
+// Built with a header that has a planted bug, and with -DSUBJECT=...: says in one line which law
+// the swarm sees broken, and after how many schedules.
+//   hunt COUNT    so many schedules at most
+// With -DSHRINK it also says in how many steps the shortest schedule found shows the bug.
+#include <cinttypes>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 
-#include "little_raft_testing.hpp"
+#include "../testing/swarm.hpp"
 
 using namespace little_raft::testing;
 
-int main(int, char** arguments) {
-    Settings settings = Settings::from_environment();
-    settings.first = std::strtoull(arguments[1], nullptr, 10);
-    settings.schedules = std::strtoull(arguments[2], nullptr, 10);
-    settings.wants_all_events = false;
-    Result result = check<SUBJECT>(settings);
-    if (result.passed) {
-        std::printf("survived|%llu\n", static_cast<unsigned long long>(result.schedules));
-        return 0;
+int main(int count, char** arguments) {
+    if (count != 2) return 2;
+    const std::uint64_t seed = Settings::from_environment().seed;
+    const std::uint64_t schedules = std::strtoull(arguments[1], nullptr, 10);
+    for (std::uint64_t index = 0; index < schedules; ++index) {
+        Case drawn = draw_case(seed, index, SubjectTraits<SUBJECT>::members_change);
+        Simulator<SUBJECT> simulator(drawn.configuration);
+        if (simulator.run(drawn.schedule)) continue;
+        const Failure& failure = *simulator.failure();
+        std::printf("%s: %s|%" PRIu64 "|", text_of(failure.law).name, failure.detail.c_str(),
+                    index + 1);
+#ifdef SHRINK
+        std::printf("%zu", Shrinker<SUBJECT>(drawn, failure.law).shrink().schedule.size());
+#endif
+        std::puts("");
+        return 1;
     }
-    std::printf("caught|%s: %s|%llu|%zu\n", text_of(result.failure->law).name,
-                result.failure->detail.c_str(), static_cast<unsigned long long>(*result.failed + 1),
-                result.shortest.schedule.size());
-    return 1;
+    return 0;
 }

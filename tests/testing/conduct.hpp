@@ -1,7 +1,9 @@
 // The laws that depend on a replica's clock or on its private state, which the Ghost does not see.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <variant>
 
 #include "inspect.hpp"
@@ -13,33 +15,124 @@ namespace little_raft::testing {
 template <class S>
 class Simulator;
 
+/// What the simulator saw of a process. With it, no law has to take a replica's word for these.
+struct Witnessed {
+    std::pair<Term, Time> latest_sent;  ///< Of all that came from leaders.
+    Term handed_over_in;                ///< The latest term in which it sent TimeoutNow.
+    /// When it took its latest reads.
+    struct Reads {
+        Time stamp;
+        Time clock;
+        bool may_lease = false;
+    } reads;
+    /// The poll that is on.
+    struct Poll {
+        Time heartbeat_deadline;       ///< When the poll began.
+        bool reads_confirmed = false;  ///< The same.
+        Term leader_term = {};         ///< The highest in which a leader's message came.
+        ReplicaSet heartbeats = 0;     ///< Who was sent one.
+    } poll;
+};
+
 template <class S>
 class Conduct {
  public:
     using Node = typename Simulator<S>::Node;
     using Message = typename Simulator<S>::Message;
     using AppendEntries = typename Simulator<S>::AppendEntries;
+    using InstallSnapshot = typename Simulator<S>::InstallSnapshot;
 
     explicit Conduct(Simulator<S>& simulator) : s_(simulator) {}
+
+    void will_poll(std::size_t i) {
+        Node& node = s_.nodes_[i];
+        node.witnessed.poll = {Inspect::heartbeat_deadline(*node.replica),
+                               !Inspect::asks(*node.replica)};
+    }
 
     /// After a poll that began at `now`.
     void polled(std::size_t i, Time now) {
         if (s_.configuration_.untimed != 0 || s_.failure()) return;
+        check_contact(i, now + s_.nodes_[i].origin);
+        check_heartbeat(i, now + s_.nodes_[i].origin);
         check_transfer(i, now);
         check_removed(i, now);
         if (s_.has_leases()) check_leases(i);
     }
 
-    /// Who answered a read, and how. Without a lease a majority has heard something that was sent
-    /// in a later poll than the one that took the read.
-    void count_read(std::size_t i) {
+    void receives(std::size_t i, const Message& message) {
+        Witnessed& seen = s_.nodes_[i].witnessed;
+        Time sent = never;
+        if (const auto* append = std::get_if<AppendEntries>(&message.body)) sent = append->sent;
+        if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) sent = chunk->sent;
+        if (sent == never) return;
+        seen.poll.leader_term = std::max(seen.poll.leader_term, message.term);
+        seen.latest_sent = std::max(seen.latest_sent, std::pair(message.term, sent));
+    }
+
+    void sends(std::size_t i, const Message& message) {
+        Witnessed& seen = s_.nodes_[i].witnessed;
+        if (std::holds_alternative<TimeoutNow>(message.body)) seen.handed_over_in = message.term;
+        const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
+        if (response && response->heard != Time{}) {
+            s_.ghost_.require(Law::leader_bookkeeping,
+                              std::pair(message.term, response->heard) <= seen.latest_sent,
+                              "a follower says that it heard what its leader has not sent it", i);
+        }
+        const auto* append = std::get_if<AppendEntries>(&message.body);
+        if (append && append->entries.empty()) {
+            std::size_t to = replica_of(message.to);
+            s_.ghost_.require(Law::leader_bookkeeping, !contains(seen.poll.heartbeats, to),
+                              "one poll sends a follower two heartbeats", i);
+            seen.poll.heartbeats |= ReplicaSet{1} << to;
+        }
+        check_news(i, message);
+    }
+
+    void takes_reads(std::size_t i) {
+        Node& node = s_.nodes_[i];
+        bool may_lease = s_.has_leases() && node.witnessed.handed_over_in != s_.status(i).term;
+        node.witnessed.reads = {Inspect::stamp(*node.replica), node.clock(), may_lease};
+    }
+
+    /// A leader needs a majority that heard something which was sent in a later poll than the one
+    /// that took the read. Or it needs a lease that had not ended by then.
+    void answers_read(std::size_t i) {
         const Status& now = s_.status(i);
+        const Witnessed& seen = s_.nodes_[i].witnessed;
+        if (now.role != Role::leader) return void(++s_.coverage()[Event::read_on_follower]);
         Time heard = little_raft::quorum(now.progress, &Progress::last_contact, never);
-        bool leads = now.role == Role::leader;
-        bool asked = heard > s_.nodes_[i].machine.reads_taken;
-        ++s_.coverage()[!leads  ? Event::read_on_follower
-                        : asked ? Event::read_on_leader
-                                : Event::read_by_lease];
+        bool asked = heard > seen.reads.stamp;
+        ++s_.coverage()[asked ? Event::read_on_leader : Event::read_by_lease];
+        // An earlier poll may have confirmed the read, by a majority of other members.
+        if (asked || seen.poll.reads_confirmed) return;
+        s_.ghost_.require(Law::leases_exclude,
+                          seen.reads.may_lease && seen.reads.clock < heard + Simulator<S>::lease,
+                          "a leader answers a read by a lease that it does not have", i);
+    }
+
+ private:
+    /// Whatever comes from its leader keeps a follower from elections, its own and those of others.
+    void check_contact(std::size_t i, Time clock) {
+        const Node& node = s_.nodes_[i];
+        const Status& now = s_.status(i);
+        if (now.term == Term{} || node.witnessed.poll.leader_term != now.term) return;
+        Time contact = Inspect::leader_contact(*node.replica);
+        s_.ghost_.require(Law::stability, contact == clock || contact == never,
+                          "a follower does not note when it heard its leader", i);
+        s_.ghost_.require(
+            Law::stability,
+            Inspect::election_deadline(*node.replica) >= clock + ElectionTimeoutRange{}.min,
+            "a follower hears its leader and does not restart its election timer", i);
+    }
+
+    /// A timer that fires is set to the future, however late it fired.
+    void check_heartbeat(std::size_t i, Time clock) {
+        const Node& node = s_.nodes_[i];
+        Time next = Inspect::heartbeat_deadline(*node.replica);
+        if (next == node.witnessed.poll.heartbeat_deadline) return;
+        s_.ghost_.require(Law::leader_bookkeeping, next > clock,
+                          "a leader makes up for the heartbeats that it missed", i);
     }
 
     /// News of a commit is not answered, so that nothing which waits for an answer may pass for it.
@@ -53,7 +146,6 @@ class Conduct {
         }
     }
 
- private:
     /// Whoever is elected waited until no leader of the past may answer reads without asking.
     void check_leases(std::size_t i) {
         if (s_.status(i).role != Role::leader || s_.nodes_[i].led == s_.status(i).term) return;
@@ -61,7 +153,7 @@ class Conduct {
         for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
             if (k == i || !s_.nodes_[k].replica || s_.status(k).role != Role::leader) continue;
             s_.ghost_.elected(i, s_.status(i), s_.status(k), Inspect::lease(*s_.nodes_[k].replica),
-                              s_.nodes_[k].now);
+                              s_.nodes_[k].clock());
         }
     }
 

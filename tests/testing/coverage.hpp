@@ -89,8 +89,12 @@ enum class Event : std::uint8_t {
     caught_up_at_work,
     history_decided,
     history_undecided,
+    batch,
+    entries_with_snapshot,
+    lease_ended,
+    lost_disk_ignored,
 };
-inline constexpr std::size_t event_kinds = 75;
+inline constexpr std::size_t event_kinds = 79;
 
 inline const char* name_of(Event event) {
     static constexpr std::array<const char*, event_kinds> names = {
@@ -168,7 +172,11 @@ inline const char* name_of(Event event) {
         "clusters at work that had lost their leader",
         "clusters at work that sent a snapshot to a replica that came back",
         "histories of answers decided",
-        "histories of answers too hard to decide"};
+        "histories of answers too hard to decide",
+        "polls that took in several messages",
+        "snapshots that arrived together with the entries behind them",
+        "leases watched to their last tick",
+        "lost disks that did not count"};
     return names[static_cast<std::size_t>(event)];
 }
 

@@ -5,6 +5,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <utility>
+#include <variant>
 
 #include "costs.hpp"
 #include "healing.hpp"
@@ -23,6 +26,8 @@ template <class S>
 class Finales {
  public:
     using Traits = typename Simulator<S>::Traits;
+    using Message = typename Simulator<S>::Message;
+    using AppendEntries = typename Simulator<S>::AppendEntries;
     using Node = typename Simulator<S>::Node;
     using Set = typename Healing<S>::Set;
 
@@ -43,9 +48,10 @@ class Finales {
     static constexpr Duration patience = Healing<S>::patience;
 
     void finale(Random& random, const Set& core, std::size_t leader) {
-        bool works = s_.configuration_.finale == static_cast<std::uint64_t>(Finale::costs);
-        if (Traits::members_change && s_.configuration_.finale != 0 && !works) return bring_all();
-        switch (static_cast<Finale>(s_.configuration_.finale)) {
+        const auto which = static_cast<Finale>(s_.configuration_.finale);
+        bool needs_fixed_members = which > Finale::none && which < Finale::costs;
+        if (Traits::members_change && needs_fixed_members) return bring_all();
+        switch (which) {
             case Finale::none:
                 return;
             case Finale::calm:
@@ -66,6 +72,10 @@ class Finales {
                 return slow_down(random);
             case Finale::costs:
                 return work();
+            case Finale::lease_end:
+                return end_lease(random, core, leader);
+            case Finale::lost_disk:
+                return lose_disk(random);
         }
     }
 
@@ -273,6 +283,111 @@ class Finales {
         s_.poll(other);
         s_.end_step();
         if (!s_.failure()) stay_calm(everybody(), leader, Event::lease_outlasted_restarts);
+    }
+
+    /// The first AppendEntries that is on its way to a replica; null: none is.
+    const AppendEntries* append_for(std::size_t i) const {
+        for (const auto& flying : s_.flying_) {
+            const auto* append = std::get_if<AppendEntries>(&flying.message->body);
+            if (append && flying.to == i) return append;
+        }
+        return nullptr;
+    }
+
+    /// The cluster is at rest, and nothing more reaches the followers. At the tick at which the
+    /// lease ends, no read may be answered by it. At the last tick of the election timeout, nobody
+    /// may vote yet.
+    void end_lease(Random& random, const Set& core, std::size_t leader) {
+        if (!s_.has_leases() || s_.ghost_.in_force(leader).is_majority(ReplicaSet{1} << leader))
+            return;
+        std::size_t follower = leader;
+        while (follower == leader) follower = core[random.index(core.size())];
+        // A last transition, so that all have heard the leader just now.
+        Steps<S>(s_).propose(leader, 1);
+        healing_.run_until(core, s_.nodes_[leader].now, [] { return false; });
+        if (s_.failure()) return;
+        s_.flying_.clear();
+        s_.roomy_ = true;
+        s_.pass(Simulator<S>::lease);
+
+        std::uint64_t read = s_.ghost_.reads().size();
+        Steps<S>(s_).read(leader, 1);
+        Steps<S>(s_).read(follower, 1);
+        s_.begin_step("The lease has just ended, and the follower's question arrives.");
+        s_.poll(follower);
+        for (auto& flying : std::exchange(s_.flying_, {}))
+            if (flying.to == leader) s_.hand_over(flying.take(), flying.record);
+        s_.flying_.clear();
+        s_.poll(leader);
+        const AppendEntries* answer = append_for(follower);
+        bool answered =
+            s_.ghost_.reads()[read].ended ||
+            (answer && answer->read != Time{} && answer->read != AppendEntries::needs_no_response);
+        s_.ghost_.require(Law::leases_exclude, !answered, "a lease lasts longer than it may",
+                          leader);
+        s_.end_step();
+        if (s_.failure()) return;
+
+        s_.pass(Simulator<S>::drift_max - Duration{1});
+        const Status& led = s_.status(leader);
+        // hand_over judges the response.
+        tell({id_of(leader), id_of(follower), led.term,
+              RequestVote{true, {led.term, led.last_log_index}}},
+             "A PreVote comes one tick before the election timeout ends.");
+        ++s_.coverage()[Event::lease_ended];
+    }
+
+    /// Delivers a message that the simulator has made up.
+    void tell(const Message& message, const char* words) {
+        s_.begin_step(words);
+        std::uint32_t record = s_.record_ ? s_.record_message(message) : 0;
+        s_.note(Record::What::send, replica_of(message.from), "sends", record);
+        s_.hand_over(message, record);
+        s_.end_step();
+    }
+
+    /// A follower dies, and the simulator answers in its name: first that it has no log, and later
+    /// that it has all of it. The Ghost checks that the leader never counts on it again, whatever
+    /// else happens in the term.
+    void lose_disk(Random& random) {
+        std::size_t leader = settle_all();
+        if (s_.failure()) return;
+        const Electorate members = s_.ghost_.in_force(leader);
+        Set spare;
+        for (std::size_t i : healing_.members_among(everybody()))
+            if (i != leader && members.is_majority(~(ReplicaSet{1} << i))) spare.push_back(i);
+        if (spare.empty()) return;
+        std::size_t lost = spare[random.index(spare.size())];
+        Set rest = everybody();
+        std::erase(rest, lost);
+        s_.bury(lost, 0);
+        s_.roomy_ = true;
+        Time died = s_.nodes_[leader].clock();
+        bool beats = healing_.run_until(rest, s_.nodes_[leader].now + patience, [&] {
+            return append_for(lost) && append_for(lost)->sent > died + std::chrono::milliseconds(1);
+        });
+        if (!healing_.check_time(beats, leader, "a leader sends a follower no heartbeat")) return;
+
+        const Status& led = s_.status(leader);
+        AppendEntriesResponse response{false, led.last_log_index, {}, 0, append_for(lost)->sent};
+        s_.ghost_.disk_lost(lost);
+        tell({id_of(lost), id_of(leader), led.term, response}, "A follower has lost its log.");
+        for (int round = 0; round < 3 && !s_.failure(); ++round) {
+            Steps<S>(s_).propose(leader, 1);
+            if (Traits::members_change) {
+                // The same members at other addresses, and the lost one with or without its vote.
+                ReplicaSet learners = members.members & ~members.voters;
+                if (random.one_in(2)) learners |= ReplicaSet{1} << lost;
+                Steps<S>(s_).change(leader, Targets<S>::exactly(members.members, learners));
+            }
+            Duration time = std::chrono::milliseconds(random.below(700));
+            healing_.run_until(rest, s_.nodes_[leader].now + time, [] { return false; });
+            if (s_.failure()) return;
+            response = {
+                true, led.last_log_index, {}, 0, Inspect::stamp(*s_.nodes_[leader].replica)};
+            tell({id_of(lost), id_of(leader), led.term, response}, "It claims the whole log.");
+        }
+        ++s_.coverage()[Event::lost_disk_ignored];
     }
 
     /// One more comes back, which hears nobody. PreVote keeps it from raising terms.

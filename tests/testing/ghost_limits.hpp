@@ -82,6 +82,11 @@ inline void Ghost::check_bookkeeping(std::size_t i, const Status& status) {
             return;
         }
         const DiskImage& disk = disks_[k];
+        if (seen_[k].disk_lost) {
+            require(law, peer.lost && peer.match_index == Index{},
+                    "a leader counts on a replica that lost its disk", i);
+            continue;
+        }
         require(law, !peer.lost, "a leader takes a disk for lost that lost nothing", i);
         require(law, peer.match_index <= status.last_log_index,
                 "a match index is beyond the leader's log", i);

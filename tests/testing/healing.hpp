@@ -246,9 +246,11 @@ class Healing {
             if (++index > after) use(s_.number_of(entry));
     }
 
-    /// Reads are answered without waiting for a timer: by all of these; by one of them alone, for
-    /// whom nobody else brings about messages; by one whose question was lost, as soon as it
-    /// answers anything else. What all ask at once is more than some networks hold.
+    /// Reads must be answered without waiting for a timer. One of four cases is played:
+    /// - all replicas read at once;
+    /// - one reads alone, so nobody else causes the messages that it needs;
+    /// - a follower's question is lost, and its response to the next transition must ask again;
+    /// - an old answer comes again: see settle_echo.
     void settle_reads(const Set& core, std::size_t leader, Time limit) {
         Random random(mix(s_.configuration_.seed, 0xead));
         if (core.size() > 1 && random.one_in(5)) return settle_echo(core, leader, limit, random);
@@ -256,13 +258,14 @@ class Healing {
         Set askers = core;
         if (loses || random.one_in(2)) askers = {core[random.below(core.size())]};
         while (loses && askers.front() == leader) askers = {core[random.below(core.size())]};
+        // Reads that still wait from the time of the faults may need a heartbeat.
         bool idle = std::all_of(core.begin(), core.end(), [&](std::size_t i) {
             return s_.nodes_[i].machine.reads.empty() && Inspect::reads(*s_.nodes_[i].replica) == 0;
         });
         Time before = s_.nodes_[leader].now;
         std::uint64_t abandoned = s_.coverage()[Event::read_abandoned];
         std::uint64_t first = s_.ghost_.reads().size();
-        s_.roomy_ = true;
+        s_.roomy_ = true;  // All at once is more than some networks hold.
         for (std::size_t i : askers) {
             if (s_.record_) s_.begin_step(s_.name_of(i) + " is asked for a read.");
             s_.ask(i);
@@ -276,6 +279,7 @@ class Healing {
             }
             s_.end_step();
         }
+        // The follower responds to this transition, and so repeats its question.
         if (loses && !s_.failure()) Steps<S>(s_).propose(leader, 1);
         bool answered = run_until(core, limit, [&] {
             for (std::uint64_t number = first; number < s_.ghost_.reads().size(); ++number)
@@ -286,6 +290,7 @@ class Healing {
         if (!check_time(answered && s_.coverage()[Event::read_abandoned] == abandoned, leader,
                         "a healed majority does not answer a read"))
             return;
+        // Messages take no time here: if the clock moved, somebody waited for a timer.
         s_.ghost_.require(Law::liveness, !idle || s_.nodes_[leader].now == before,
                           "a read waits for a timer, though nothing fails", leader);
         for (std::size_t i : core) {
@@ -295,8 +300,7 @@ class Healing {
         }
     }
 
-    /// A question is answered once more when its follower has asked another, which that is no
-    /// answer to.
+    /// A follower must not take the answer to its last question for the answer to its next one.
     void settle_echo(const Set& core, std::size_t leader, Time limit, Random& random) {
         std::size_t i = leader;
         while (i == leader) i = core[random.below(core.size())];
@@ -318,13 +322,16 @@ class Healing {
             return s_.ghost_.reads()[number].ended;
         };
         s_.roomy_ = true;
+        // The follower reads, and a copy of the leader's answer is kept.
         std::uint64_t number = asks();
         bool answered = run_until(core, limit, [&] { return is_answered(number); });
+        // The leader commits one more transition. The follower has not heard of that yet.
         std::size_t known = s_.ghost_.committed().size();
         if (answered) Steps<S>(s_).propose(leader, 1);
         answered = answered && answer && !s_.failure() &&
                    run_until(core, limit, [&] { return s_.ghost_.committed().size() > known; });
         if (!check_time(answered, i, "a healed majority does not answer a read")) return;
+        // It reads again and gets the copy. If it believes that, the Ghost sees a stale read.
         number = asks();
         if (s_.record_) s_.begin_step(s_.name_of(i) + " gets an answer once more.");
         s_.hand_over(answer->first, answer->second);

@@ -237,6 +237,9 @@ class Ghost {
         return true;
     }
 
+    /// The leader is about to learn that this replica has lost what it acknowledged.
+    void disk_lost(std::size_t i) { seen_[i].disk_lost = true; }
+
     /// A sync ended well: of all that was written, or of what was when it began.
     void synced(std::size_t i) { synced(i, Synced::of(disks_[i])); }
     void synced(std::size_t i, const Synced& now) {
@@ -538,6 +541,7 @@ class Ghost {
         bool says_unknown = false;
         bool installed = false;
         bool log_changed = false;
+        bool disk_lost = false;
     };
 
     void count(TransitionState state) {

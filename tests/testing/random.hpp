@@ -2,6 +2,7 @@
 // and a seed must mean the same schedule everywhere.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 // It has a namespace `testing` within its inline one, which must be seen first.
@@ -21,6 +22,8 @@ class Random {
     }
     /// One of 0 to bound - 1. Precondition: bound > 0.
     std::uint64_t below(std::uint64_t bound) { return next() % bound; }
+    /// The same, as a position in a container of this size.
+    std::size_t index(std::size_t size) { return static_cast<std::size_t>(below(size)); }
     /// True once in so many times.
     bool one_in(std::uint64_t times) { return below(times) == 0; }
 

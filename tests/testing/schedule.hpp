@@ -102,17 +102,20 @@ inline std::optional<Schedule> schedule_of(const std::string& text) {
 /// What follows when the faults are over and a random majority has converged.
 enum class Finale : std::uint8_t {
     none,
-    calm,      ///< Time passes; the leader must stay.
-    deaf,      ///< The leader hears nobody any more, though all hear it: another must take over.
-    bridge,    ///< One replica reaches all others, which reach only it: it must lead.
-    outsider,  ///< One more replica comes back, which hears nobody: it must disturb nobody.
-    cut_off,   ///< A follower and the leader lose each other alone: the leader must stay.
-    minority,  ///< The leader and few others lose the rest: what they read must not be old.
-    restarts,  ///< With leases, all but the leader and one that does not hear it start again.
-    slow,      ///< All that one replica sends and is sent takes long: nobody else waits for it.
-    costs,     ///< There is work to do, and everything takes time: see costs.hpp.
+    calm,       ///< Time passes; the leader must stay.
+    deaf,       ///< The leader hears nobody any more, though all hear it: another must take over.
+    bridge,     ///< One replica reaches all others, which reach only it: it must lead.
+    outsider,   ///< One more replica comes back, which hears nobody: it must disturb nobody.
+    cut_off,    ///< A follower and the leader lose each other alone: the leader must stay.
+    minority,   ///< The leader and few others lose the rest: what they read must not be old.
+    restarts,   ///< With leases, all but the leader and one that does not hear it start again.
+    slow,       ///< All that one replica sends and is sent takes long: nobody else waits for it.
+    costs,      ///< There is work to do, and everything takes time: see costs.hpp.
+    lease_end,  ///< With leases, votes and reads are asked for at the very tick at which they may
+                ///< come.
+    lost_disk,  ///< A follower answers as if its disk were lost: it must not count any more.
 };
-inline constexpr std::uint64_t finales = 10;
+inline constexpr std::uint64_t finales = 12;
 
 /// Of "NAME=NUMBER NAME=NUMBER ..."; what is not named keeps its default. Nothing if the text names
 /// what is no field, or no number.
@@ -177,13 +180,17 @@ struct Configuration {
     std::uint64_t back_ms = 0;     ///< ... and comes back after so long; 0: never.
     std::uint64_t heir = 0;        ///< This one shall lead: the leader is asked again and again.
 
+    std::uint64_t origins = 0;  ///< 1: the clocks began at different times, up to years apart.
+    /// 1: a poll often takes in several messages, and entries arrive together with a snapshot.
+    std::uint64_t batches = 0;
+
     struct Field {
         const char* name;
         std::uint64_t Configuration::*value;
         std::uint64_t max;
         bool is_cost = false;
     };
-    static constexpr std::array<Field, 34> fields() {
+    static constexpr std::array<Field, 36> fields() {
         constexpr std::uint64_t many = 1'000'000;
         return {{{"replicas", &Configuration::replicas, replicas_max},
                  {"newcomers", &Configuration::newcomers, replicas_max - 1},
@@ -202,6 +209,8 @@ struct Configuration {
                  {"long_polls", &Configuration::long_polls, 1},
                  {"late", &Configuration::late, replicas_max},
                  {"next_lives", &Configuration::next_lives, 1},
+                 {"origins", &Configuration::origins, 1},
+                 {"batches", &Configuration::batches, 1},
                  {"untimed", &Configuration::untimed, 2},
                  {"seed", &Configuration::seed, ~std::uint64_t{0}},
                  {"sync_us", &Configuration::sync_us, 2 * many, true},
@@ -238,7 +247,8 @@ struct Configuration {
         static constexpr std::array<std::uint64_t, 4> flying = {6, 12, 25, 60};
         drawn.flying_max = flying[random.below(flying.size())];
         drawn.fifo = random.one_in(3) ? 1 : 0;
-        drawn.finale = random.one_in(8) ? 1 + random.below(finales - 2) : 0;
+        constexpr auto last_of_any = static_cast<std::uint64_t>(Finale::slow);
+        drawn.finale = random.one_in(8) ? 1 + random.below(last_of_any) : 0;
         drawn.leases = random.one_in(4) ? 1 : 0;
         drawn.async_disk = random.one_in(3) ? 1 : 0;
         // An ending of its own, and of no use otherwise.
@@ -251,6 +261,12 @@ struct Configuration {
         drawn.seed = random.next();
         if (members_change && random.one_in(4)) drawn.replicas = replicas_max;
         if (members_change) drawn.newcomers = random.below(drawn.replicas);
+        drawn.origins = random.one_in(2) ? 1 : 0;
+        drawn.batches = random.one_in(3) ? 1 : 0;
+        if (drawn.finale == 0 && drawn.leases != 0 && random.one_in(4))
+            drawn.finale = static_cast<std::uint64_t>(Finale::lease_end);
+        if (drawn.finale == 0 && random.one_in(20))
+            drawn.finale = static_cast<std::uint64_t>(Finale::lost_disk);
         return drawn;
     }
 

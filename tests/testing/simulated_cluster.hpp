@@ -71,6 +71,7 @@ auto SimulatedClusterBase<S>::receive_messages() -> std::vector<Message> {
         if (auto* asked = std::get_if<RequestVote>(&inbox.front().body)) request = *asked;
         asks = inbox.front().from;
     }
+    for (const Message& message : inbox) Conduct<S>(*simulator).receives(node, message);
     return std::exchange(inbox, {});
 }
 
@@ -87,7 +88,7 @@ void SimulatedClusterBase<S>::send_message(ReplicaId to, Message message) {
     if (to != message.to || receiver >= s.nodes_.size()) {
         return s.ghost_.fail(Law::persist_before_send, "a message is sent to a stranger", node);
     }
-    Conduct<S>(s).check_news(node, message);
+    Conduct<S>(s).sends(node, message);
     if constexpr (Traits::encodes) {
         std::string text = Traits::encode(message);
         std::optional<Message> decoded = Traits::decode(text);

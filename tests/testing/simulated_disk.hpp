@@ -108,6 +108,7 @@ struct SimulatedDisk {
     std::size_t node = 0;
     std::vector<LogEntry> entries;  // Of the log whose marks the ghost has.
     std::vector<Write> unsynced;
+    LogImage given;  // Where syncs end later: what the replica has really written. See keep_up.
     std::optional<Begun> begun;               // One that is on,
     bool syncing = false;                     // ... or whose end the replica was not told.
     std::optional<std::uint64_t> calls_left;  // Until the process dies.
@@ -138,6 +139,8 @@ struct SimulatedDisk {
 
  private:
     bool dies(unsigned kind);
+    bool give_entries(Index first_index, const std::vector<LogEntry>& added);
+    void give_base(LogPosition last_included);
     void put_vote(Term term, std::optional<ReplicaId> voted_for);
     void put_entries(Index first_index, const std::vector<LogEntry>& all);
     void put_base(LogPosition last_included);
@@ -209,6 +212,7 @@ auto SimulatedDisk<S>::load() -> State {
     image.synced_index = image.synced_last = image.log.last_index();
     begun.reset();
     syncing = false;
+    if (simulator->syncs_meanwhile()) given = image.log;
     return {image.term, image.voted_for, image.log.base, entries};
 }
 
@@ -223,6 +227,7 @@ void SimulatedDisk<S>::save_vote(Term term, std::optional<ReplicaId> voted_for) 
 template <class S>
 void SimulatedDisk<S>::append(Index first_index, const std::vector<LogEntry>& added) {
     if (dies(1)) return;
+    if (simulator->syncs_meanwhile() && !give_entries(first_index, added)) return;
     put_entries(first_index, added);
     if constexpr (SubjectTraits<S>::stores)
         simulator->own_storage_.calls(node).append(first_index, added);
@@ -231,9 +236,29 @@ void SimulatedDisk<S>::append(Index first_index, const std::vector<LogEntry>& ad
 template <class S>
 void SimulatedDisk<S>::compact(LogPosition last_included) {
     if (dies(2)) return;
+    if (simulator->syncs_meanwhile()) give_base(last_included);
     put_base(last_included);
     if constexpr (SubjectTraits<S>::stores)
         simulator->own_storage_.calls(node).compact(last_included);
+}
+
+template <class S>
+bool SimulatedDisk<S>::give_entries(Index first_index, const std::vector<LogEntry>& added) {
+    bool follows = first_index > given.base.index && first_index <= given.last_index() + 1;
+    if (!simulator->ghost_.require(Law::calls_as_promised, follows,
+                                   "appended entries do not follow what is on disk", node))
+        return false;
+    given.marks.resize(static_cast<std::size_t>(first_index - given.base.index - 1));
+    for (const LogEntry& entry : added) given.marks.push_back({entry.term});
+    return true;
+}
+
+template <class S>
+void SimulatedDisk<S>::give_base(LogPosition last_included) {
+    Index end = given.holds(last_included) ? last_included.index : given.last_index();
+    given.marks.erase(given.marks.begin(),
+                      given.marks.begin() + static_cast<std::ptrdiff_t>(end - given.base.index));
+    given.base = last_included;
 }
 
 template <class S>
@@ -387,6 +412,10 @@ auto SimulatedDisk<S>::sync()
 
 template <class S>
 void SimulatedDisk<S>::begin_sync() {
+    const auto& log = Inspect::log(*simulator->nodes_[node].replica);
+    simulator->ghost_.require(
+        Law::calls_as_promised, given.base == log.base && given.holds(log.last),
+        "a sync begins before the Storage was given all changes of the log", node);
     bool quick = slow == 0 && simulator->random_.one_in(4);
     auto takes = slow > 0 ? Duration(std::chrono::milliseconds(slow))
                           : std::chrono::microseconds(100 + simulator->random_.below(15'000));

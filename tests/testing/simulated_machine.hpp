@@ -44,7 +44,6 @@ struct SimulatedMachineBase {
     std::unique_ptr<typename Traits::M> machine;  // Gone with its process.
     std::vector<std::uint64_t> pending;           // By their numbers.
     std::vector<Read> reads;                      // Not taken yet.
-    Time reads_taken{};                           // When the last ones were, by stamps.
     std::uint64_t applied_hash = 0;               // Of the numbers of all that it applied.
     bool touched = false;                         // Its state changed since it was last compared.
     std::optional<Saved> saved;                   // On disk.
@@ -137,7 +136,7 @@ auto SimulatedMachineBase<S>::get_pending_transitions() -> std::vector<Transitio
 template <class S>
 auto SimulatedMachineBase<S>::get_pending_reads() -> std::vector<Read> {
     for (const Read& read : reads) simulator->ghost_.read_taken(read.number);
-    if (!reads.empty()) reads_taken = Inspect::stamp(*simulator->nodes_[node].replica);
+    if (!reads.empty()) Conduct<S>(*simulator).takes_reads(node);
     return std::exchange(reads, {});
 }
 
@@ -145,7 +144,7 @@ template <class S>
 void SimulatedMachineBase<S>::apply_read(const Read& read) {
     Simulator<S>& s = *simulator;
     if (s.nodes_[node].dead) return;
-    Conduct<S>(s).count_read(node);
+    Conduct<S>(s).answers_read(node);
     s.ghost_.read_ended(node, read.number, s.status(node).last_applied);
     s.trace(read.number * 16 + 8);
     if (s.record_) {

@@ -109,6 +109,10 @@ class Targets {
     static constexpr std::uint32_t learner_bits = Configuration::replicas_max;
     static constexpr std::uint32_t with_learners = 1U << 2 * Configuration::replicas_max;
 
+    static std::uint32_t exactly(ReplicaSet members, ReplicaSet learners) {
+        return with_learners | members | learners << learner_bits;
+    }
+
     /// The same as two sets.
     std::uint32_t members_of(std::uint32_t b, std::size_t i) const {
         ReplicaSet all = (ReplicaSet{1} << s_.nodes_.size()) - 1;
@@ -127,7 +131,7 @@ class Targets {
             members |= one;
             if (!votes) learners |= one;
         }
-        return with_learners | members | (learners & members) << learner_bits;
+        return exactly(members, learners & members);
     }
 
  private:

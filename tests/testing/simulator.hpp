@@ -215,8 +215,10 @@ class Simulator {
         Machine machine;
         Disk disk;
         std::unique_ptr<Replica> replica;
-        Time now{};
+        Time now{};  // Both since the origin.
         Time deadline{};
+        Duration origin{};  // What its clock showed when `now` was 0.
+        Witnessed witnessed;
         std::optional<Time> transfer_since;
         std::optional<Time> removed_since;
         std::uint64_t rate = 100;       // Percent.
@@ -231,6 +233,9 @@ class Simulator {
         bool booting = false;
         bool dead = false;  // Died within the poll that is on.
 
+        /// What its replica is told the time is.
+        Time clock() const { return now + origin; }
+
         /// All but the replica.
         void take(const Node& other) {
             cluster.inbox = other.cluster.inbox;
@@ -238,7 +243,7 @@ class Simulator {
             cluster.wanted = other.cluster.wanted;
             machine.pending = other.machine.pending;
             machine.reads = other.machine.reads;
-            machine.reads_taken = other.machine.reads_taken;
+
             machine.applied_hash = other.machine.applied_hash;
             machine.touched = other.machine.touched;
             machine.saved = other.machine.saved;
@@ -246,6 +251,8 @@ class Simulator {
                 machine.machine = std::make_unique<typename Traits::M>(*other.machine.machine);
             disk = other.disk;
             now = other.now;
+            origin = other.origin;
+            witnessed = other.witnessed;
             deadline = other.deadline;
             transfer_since = other.transfer_since;
             removed_since = other.removed_since;
@@ -308,6 +315,7 @@ class Simulator {
     // Between 80% and 120% two clocks drift apart by 167 ms while one of them counts 500.
 
     static constexpr Duration drift_max = std::chrono::milliseconds(170);
+    static constexpr Duration lease = ElectionTimeoutRange{}.min - drift_max;
     static std::uint64_t bounded_rate(std::uint64_t drawn) { return 80 + drawn % 41; }
     bool has_leases() const { return configuration_.leases != 0 && configuration_.untimed == 0; }
     bool syncs_meanwhile() const {
@@ -388,6 +396,14 @@ class Simulator {
 
     // ----- The life of a replica
 
+    /// Some clocks are less than a timeout apart, some years.
+    Duration draw_origin() const {
+        if (configuration_.origins == 0 || configuration_.untimed != 0) return {};
+        Random random(mix(configuration_.seed, ~boots_));
+        std::uint64_t bound = random.one_in(2) ? 2'000 : 100'000'000'000;
+        return std::chrono::milliseconds(random.below(bound));
+    }
+
     void boot(std::size_t i) {
         Node& node = nodes_[i];
         std::vector<std::conditional_t<Traits::members_change, Member, ReplicaId>> peers;
@@ -416,6 +432,8 @@ class Simulator {
         node.cluster.inbox.clear();
         node.cluster.wanted.reset();
         node.disk.failed = false;
+        if (!node.has_lived || configuration_.next_lives != 0) node.origin = draw_origin();
+        node.witnessed = {};
         node.has_lived = true;
         node.booting = true;
         node.replica = std::make_unique<Replica>(id_of(i), peers, node.cluster, node.machine,
@@ -449,7 +467,9 @@ class Simulator {
         node.delay = {};
         const auto before = Narration<S>::before(status(i));
         if (configuration_.untimed != 0) set_timers(node);
-        node.deadline = node.replica->poll(now);
+        Conduct<S>(*this).will_poll(i);
+        Time deadline = node.replica->poll(now + node.origin);
+        node.deadline = deadline == never ? never : deadline - node.origin;
         if (record_) {
             Narration<S>::tell_changes(before, status(i), [&](Record::What what, std::string text) {
                 note(what, i, std::move(text));
@@ -463,7 +483,7 @@ class Simulator {
         bool asks_later = node.disk.syncing && node.deadline <= now;
         bool fails = node.disk.failed && !asks_later;
         if (syncs_meanwhile() && !fails) node.disk.keep_up(*node.replica);
-        ghost_.polled(i, status(i), now, node.deadline, fails);
+        ghost_.polled(i, status(i), now + node.origin, deadline, fails);
         if (fails) return ghost_.read_out(i);
         // What its own snapshot covers may wait for the next poll, whenever that is.
         bool unsynced = !node.disk.unsynced.empty();
@@ -609,8 +629,10 @@ class Simulator {
         note(stays ? Record::What::duplicate : Record::What::deliver, to, "arrives", record);
         const auto* request = std::get_if<RequestVote>(&message.body);
         if (request) ghost_.vote_asked(to);
+        bool batched = configuration_.batches != 0 && !healed_ && random_.one_in(2);
         // Where nothing waits for a sync either, all that leaves in this poll comes of this.
-        bool alone = node.cluster.inbox.empty() && !node.paused && !node.busy && is_quiet(to);
+        bool alone =
+            !batched && node.cluster.inbox.empty() && !node.paused && !node.busy && is_quiet(to);
         // Whoever is a majority by itself needs nobody's vote.
         bool only_asks = alone && request && request->pre_vote &&
                          !ghost_.in_force(to).is_majority(ReplicaSet{1} << to);
@@ -623,6 +645,7 @@ class Simulator {
         // What waits for one that is paused has its bounds too.
         if (node.cluster.inbox.size() < configuration_.flying_max)
             node.cluster.inbox.push_back(std::move(message));
+        if (batched) add_batch(to);
         poll(to);
         if (failure() || node.busy || !is_alive(to) || status(to).fault) return;
         if (unwelcome) {
@@ -639,6 +662,48 @@ class Simulator {
         }
     }
 
+    /// More arrives before a replica is polled for its latest message: the entries behind a
+    /// snapshot, or some of what else is on its way there.
+    void add_batch(std::size_t to) {
+        std::vector<Message>& inbox = nodes_[to].cluster.inbox;
+        if (std::optional<Message> entries = entries_behind(inbox.back())) {
+            ++coverage()[Event::entries_with_snapshot];
+            ghost_.sent(replica_of(entries->from), *entries);
+            note(Record::What::append, to, "is sent entries together with a snapshot");
+            inbox.push_back(*std::move(entries));
+        }
+        for (std::size_t k = 0; k < flying_.size() && inbox.size() < 4;) {
+            if (flying_[k].to != to || contains(nodes_[flying_[k].from].unreachable, to)) {
+                ++k;
+                continue;
+            }
+            Flying flying = forget(k);
+            ++coverage()[Event::delivery];
+            note(Record::What::deliver, to, "arrives", flying.record);
+            inbox.push_back(flying.take());
+            if (std::holds_alternative<RequestVote>(inbox.back().body)) ghost_.vote_asked(to);
+        }
+        if (inbox.size() > 1) ++coverage()[Event::batch];
+    }
+
+    /// What the leader could have sent right behind the last chunk of a snapshot. This library's
+    /// leaders wait for the response, so otherwise only a message that was delayed for long arrives
+    /// at this moment.
+    std::optional<Message> entries_behind(const Message& message) const {
+        const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
+        std::size_t from = replica_of(message.from);
+        if (!chunk || !chunk->done || !is_alive(from) || nodes_[from].busy) return std::nullopt;
+        const Status& leader = status(from);
+        const auto& log = Inspect::log(*nodes_[from].replica);
+        LogPosition at = chunk->last_included;
+        bool leads = leader.role == Role::leader && leader.term == message.term;
+        if (!leads || !log.holds(at) || at == log.last) return std::nullopt;
+        auto entries =
+            log.slice(at.index + 1, configuration_.entries_per_message * sizeof(Entry)).first;
+        return Message{message.from, message.to, message.term,
+                       AppendEntries{at, leader.commit_index, std::move(entries), chunk->sent}};
+    }
+
     bool is_quiet(std::size_t i) const { return !Inspect::waits_for_disk(*nodes_[i].replica); }
 
     /// Of this term or an earlier one, since that one may count on it.
@@ -646,7 +711,7 @@ class Simulator {
         if (configuration_.untimed != 0) return false;
         Time contact = Inspect::leader_contact(*nodes_[i].replica);
         return status(i).role == Role::leader ||
-               nodes_[i].now - ElectionTimeoutRange{}.min < contact;
+               nodes_[i].clock() - ElectionTimeoutRange{}.min < contact;
     }
 
     // ----- Time

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <optional>
@@ -197,10 +198,11 @@ struct Settings {
     bool wants_all_events = true;
     std::string title = {};               ///< Of the timeline.
     std::string timeline_directory = {};  ///< Empty: the working directory.
+    bool shrinks = true;  ///< Whether a schedule that fails is made short, which takes a while.
 
     /// LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS and LITTLE_RAFT_TIMELINE_DIR,
     /// where they are set. Throws std::invalid_argument where a number is none, or 0 and not the
-    /// seed.
+    /// seed. Without exceptions it prints the same and aborts.
     static Settings from_environment() { return from_environment(Settings{}); }
     static Settings from_environment(Settings otherwise) {
         number_from("LITTLE_RAFT_SEED", otherwise.seed);
@@ -219,8 +221,14 @@ struct Settings {
         bool is_seed = variable == std::string_view("LITTLE_RAFT_SEED");
         auto [stopped, error] = std::from_chars(text, end, number);
         if (error == std::errc{} && stopped == end && (number > 0 || is_seed)) return;
-        throw std::invalid_argument(std::string(variable) + " is '" + text +
-                                    "', which is no number" + (is_seed ? "" : " above 0"));
+        std::string complaint = std::string(variable) + " is '" + text + "', which is no number" +
+                                (is_seed ? "" : " above 0");
+#ifdef __cpp_exceptions
+        throw std::invalid_argument(complaint);
+#else
+        std::fprintf(stderr, "little_raft: %s\n", complaint.c_str());
+        std::abort();
+#endif
     }
 };
 
@@ -249,8 +257,8 @@ Coverage impossible_for() {
     using Traits = SubjectTraits<S>;
     Coverage coverage;
     if (!Traits::snapshotting) {
-        for (Event event :
-             {Event::snapshot_created, Event::snapshot_installed, Event::log_compacted})
+        for (Event event : {Event::snapshot_created, Event::snapshot_installed,
+                            Event::log_compacted, Event::entries_with_snapshot})
             coverage[event] = 1;
         coverage[Law::snapshots_come_back] = coverage[Law::bounded_memory] = 1;
     }
@@ -383,7 +391,7 @@ class Shrinker {
                                       Op{op.step, op.a, op.b % 64},
                                       Op{crashes ? Step::crash : Step::deliver, op.a, op.b},
                                       Op{Step::time_out, op.a, op.b}}) {
-                if (!is_simpler(simpler, best_.schedule[k]) || k >= best_.schedule.size()) continue;
+                if (!is_simpler(simpler, best_.schedule[k])) continue;
                 Case candidate = best_;
                 candidate.schedule[k] = simpler;
                 progress = try_case(std::move(candidate)) || progress;
@@ -499,15 +507,17 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
                std::uint64_t index = 0) {
     Watch watch;
     Law law = failure.law;
-    Case shortest = Shrinker<S>(found, law).shrink();
-    if (auto simpler = find_simpler<S>(found, law, settings.seed)) {
+    Case shortest = settings.shrinks ? Shrinker<S>(found, law).shrink() : found;
+    if (auto simpler =
+            settings.shrinks ? find_simpler<S>(found, law, settings.seed) : std::nullopt) {
         Case other = Shrinker<S>(*simpler, law).shrink();
         auto cost = [](const Case& c) { return c.schedule.size() + 2 * c.configuration.replicas; };
         if (cost(other) < cost(shortest)) shortest = std::move(other);
     }
     Result result = repeat<S>(shortest, settings, index);
-    result.text += "Shrunk from " + std::to_string(found.schedule.size()) + " steps to " +
-                   std::to_string(shortest.schedule.size()) + ".\n";
+    if (settings.shrinks)
+        result.text += "Shrunk from " + std::to_string(found.schedule.size()) + " steps to " +
+                       std::to_string(shortest.schedule.size()) + ".\n";
     Simulator<S> again(shortest.configuration);
     if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == law)
         return result;
