@@ -29,9 +29,8 @@ std::string divergence(const std::vector<typename SubjectTraits<S>::T>& transiti
         std::string where = "after " + std::to_string(i + 1) + " of " +
                             std::to_string(transitions.size()) + " transitions ";
         leader->register_transition_state(transition.get_id(), TransitionState::committed);
-        apply_as_follower(*plain, transition);
-        apply_as_follower(*leader, transition);
-        apply_as_follower(*busy, transition);
+        for (auto* machine : {plain.get(), leader.get(), busy.get()})
+            apply_as_follower<S>(*machine, transition, {Term{1}, Index{i + 1}});
         static_cast<void>(leader->get_pending_transitions());
         if (!Traits::equal(*plain, *leader))
             return where +
@@ -48,8 +47,7 @@ std::string divergence(const std::vector<typename SubjectTraits<S>::T>& transiti
                           "did not"
                         : "two machines differ that were given the same");
     }
-    auto late = new_machine<S>();
-    for (const auto& transition : transitions) apply_as_follower(*late, transition);
+    auto late = machine_after<S>(transitions);
     if (!Traits::equal(*plain, *late))
         return "a machine that was given the same transitions later, as one that restarts is, "
                "differs at their end";
@@ -73,6 +71,7 @@ template <class S>
 Check check_machine(ContractSettings settings = {}) {
     using Traits = SubjectTraits<S>;
     Traits::check();
+    Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
     bool told_apart = false;
@@ -90,8 +89,7 @@ Check check_machine(ContractSettings settings = {}) {
             return {false, "The state does not follow from the transitions alone: " + what +
                                ". The transitions:\n" + detail::show_transitions<S>(transitions)};
         }
-        auto machine = detail::new_machine<S>();
-        for (const auto& transition : transitions) machine->apply_transition(transition);
+        auto machine = detail::machine_after<S>(transitions);
         told_apart = told_apart || !Traits::equal(*machine, *detail::new_machine<S>());
     }
     if (!told_apart)

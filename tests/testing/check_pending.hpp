@@ -35,6 +35,8 @@ struct Watched {
     }
     void apply_transition(const Transition& transition) {
         applied.push_back(transition.get_id());
+        if constexpr (KeepsOwnState<M>)
+            machine->register_log_position({Term{1}, Index{applied.size()}});
         machine->apply_transition(transition);
     }
     std::vector<Transition> get_pending_transitions() {

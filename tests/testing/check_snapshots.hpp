@@ -23,6 +23,54 @@ struct SnapshotStep {
     T transition;
 };
 
+/// What is wrong with snapshots in the background when other things overtake them; empty: nothing.
+/// `right` is a snapshot of the transitions `before`, and `lost` says how another differs from it.
+template <class S>
+std::string background_fault(auto feed, auto lost, const typename SubjectTraits<S>::Given& right,
+                             LogPosition older) {
+    using Traits = SubjectTraits<S>;
+    using Step = SnapshotStep<typename Traits::T>;
+    auto control = new_machine<S>();
+    auto has_control = [&](auto& machine, LogPosition at) {
+        auto held = machine.get_snapshot();
+        if (!held || held->last_included != at) return false;
+        auto restored = new_machine<S>();
+        restored->set_snapshot(*held);
+        return Traits::equal(*restored, *control);
+    };
+
+    auto busy = new_machine<S>();
+    feed(*control, Step::before);
+    feed(*busy, Step::before);
+    Traits::begin_snapshot(*busy, right.last_included, right.membership);
+    feed(*busy, Step::after);
+    Traits::await_snapshot(*busy);
+    if (!has_control(*busy, right.last_included))
+        return "a snapshot in the background is not of the state at which it was begun";
+    feed(*control, Step::after);
+    if (!Traits::equal(*busy, *control))
+        return "a snapshot in the background disturbs the transitions that are applied meanwhile";
+
+    auto overtaken = new_machine<S>();
+    feed(*overtaken, Step::other);
+    Traits::begin_snapshot(*overtaken, older, right.membership);
+    overtaken->set_snapshot(right);
+    feed(*overtaken, Step::after);
+    if (std::string what = lost(overtaken->get_snapshot()); !what.empty())
+        return "after set_snapshot overtook a snapshot in the background, get_snapshot " + what;
+
+    const LogPosition next{right.last_included.term, right.last_included.index + 1'000'000};
+    Traits::begin_snapshot(*overtaken, next, right.membership);
+    auto meanwhile = overtaken->get_snapshot();
+    bool has_ended = meanwhile && meanwhile->last_included == next;
+    if (std::string what = lost(meanwhile); !has_ended && !what.empty())
+        return "while the next snapshot is under way, get_snapshot " + what;
+    Traits::await_snapshot(*overtaken);
+    if (!has_control(*overtaken, next))
+        return "the snapshot after one that was given up is not of the state at which it was begun";
+    return {};
+}
+
 /// What is wrong with the machine's snapshots in this case; empty: nothing.
 template <class S>
 std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
@@ -32,16 +80,19 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
     using Step = SnapshotStep<T>;
     using D = typename Traits::D;
     using Held = std::optional<typename Traits::Given>;
+    // A machine that is told the positions of transitions needs room for them.
+    const std::uint64_t room = Traits::keeps_own_state ? steps.size() : 0;
+    const LogPosition older{Term{1}, Index{room + 2}}, at{Term{3}, Index{room + 7}};
     auto feed = [&](auto& machine, typename Step::Part part) {
+        auto [term, index] = part == Step::after ? at : LogPosition{Term{1}, {}};
         for (const Step& step : steps) {
-            if (step.part == part) apply_as_follower(machine, step.transition);
+            if (step.part == part) apply_as_follower<S>(machine, step.transition, {term, ++index});
         }
     };
     auto control = new_machine<S>();
     auto machine = new_machine<S>();
     feed(*control, Step::before);
     feed(*machine, Step::before);
-    const LogPosition at{Term{3}, Index{7}};
     const Membership membership{{{ReplicaId{4}, "an address"}, {ReplicaId{5}, "", true}}};
     const D returned = create_snapshot<S>(*machine, at, membership);
     if (!Traits::equal(*machine, *control)) return "create_snapshot changes the state";
@@ -88,7 +139,7 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
     feed(*occupied, Step::other);
     auto with_older = new_machine<S>();
     feed(*with_older, Step::other);
-    static_cast<void>(create_snapshot<S>(*with_older, {Term{1}, Index{2}}, {}));
+    static_cast<void>(create_snapshot<S>(*with_older, older, {}));
     auto fresh = new_machine<S>();
     struct Target {
         typename S::Machine* machine;
@@ -112,6 +163,7 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
             return "a restored machine goes another way under later transitions: the snapshot "
                    "lacks a part of the state";
     }
+    if constexpr (Traits::background) return background_fault<S>(feed, lost, arrived, older);
     return {};
 }
 
@@ -126,6 +178,7 @@ Check check_snapshots(ContractSettings settings = {}) {
     Traits::check();
     static_assert(Traits::snapshotting,
                   "little_raft: check_snapshots is for a state machine that takes snapshots");
+    Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {

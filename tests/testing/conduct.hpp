@@ -55,6 +55,7 @@ class Conduct {
         if (s_.configuration_.untimed != 0 || s_.failure()) return;
         check_contact(i, now + s_.nodes_[i].origin);
         check_heartbeat(i, now + s_.nodes_[i].origin);
+        check_snapshot(i);
         check_transfer(i, now);
         check_removed(i, now);
         if (s_.has_leases()) check_leases(i);
@@ -124,6 +125,14 @@ class Conduct {
             Law::stability,
             Inspect::election_deadline(*node.replica) >= clock + ElectionTimeoutRange{}.min,
             "a follower hears its leader and does not restart its election timer", i);
+    }
+
+    /// A replica counts on no snapshot before it is durable.
+    void check_snapshot(std::size_t i) {
+        const auto& saved = s_.nodes_[i].machine.saved;
+        s_.ghost_.require(Law::calls_as_promised,
+                          s_.status(i).snapshot == (saved ? saved->last_included : LogPosition{}),
+                          "a replica counts on another snapshot than its machine has saved", i);
     }
 
     /// A timer that fires is set to the future, however late it fired.

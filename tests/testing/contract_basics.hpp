@@ -88,19 +88,32 @@ std::unique_ptr<typename S::Machine> new_machine() {
 }
 
 /// As the library does on a follower.
-template <class M, class T>
-void apply_as_follower(M& machine, const T& transition) {
-    machine.apply_transition(transition);
+template <class S>
+void apply_as_follower(typename S::Machine& machine, const auto& transition, LogPosition at) {
+    SubjectTraits<S>::apply(machine, transition, at);
     machine.register_transition_state(transition.get_id(), TransitionState::applied);
 }
 
-/// For machines that keep the membership with it, and for those that do not.
+/// A new machine that has applied these, at the indexes from 1 on.
+template <class S>
+auto machine_after(const std::vector<typename SubjectTraits<S>::T>& transitions) {
+    auto machine = new_machine<S>();
+    Index index;
+    for (const auto& transition : transitions)
+        apply_as_follower<S>(*machine, transition, {Term{1}, ++index});
+    return machine;
+}
+
+/// Returns its data when it is durable, for machines of every kind.
 template <class S>
 auto create_snapshot(typename S::Machine& machine, LogPosition at, const Membership& membership) {
-    if constexpr (SubjectTraits<S>::keeps_membership) {
-        return machine.create_snapshot(at.index, at.term, membership);
+    using Traits = SubjectTraits<S>;
+    if constexpr (Traits::background) {
+        Traits::begin_snapshot(machine, at, membership);
+        Traits::await_snapshot(machine);
+        return machine.get_snapshot().value_or(typename Traits::Given{}).data;
     } else {
-        return machine.create_snapshot(at.index, at.term);
+        return Traits::begin_snapshot(machine, at, membership);
     }
 }
 
@@ -132,8 +145,8 @@ bool same_transition(const typename SubjectTraits<S>::T& a, const typename Subje
         if (!(a.get_id() == b.get_id())) return false;
         auto one = new_machine<S>();
         auto other = new_machine<S>();
-        one->apply_transition(a);
-        other->apply_transition(b);
+        SubjectTraits<S>::apply(*one, a, {Term{1}, Index{1}});
+        SubjectTraits<S>::apply(*other, b, {Term{1}, Index{1}});
         return SubjectTraits<S>::equal(*one, *other);
     }
 }

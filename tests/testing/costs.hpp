@@ -419,6 +419,9 @@ class Work {
 
     void read() {
         Duration allowed = 2 * costs_.read(leader_, asked_.size());
+        // Such a machine gets what is committed only after a sync, and one may have begun before.
+        // The reads before this one may wait as long.
+        if (SubjectTraits<S>::keeps_own_state) allowed += 4 * costs_.sync(leader_);
         reads_.push_back({s_.ask(leader_), s_.time_ + allowed + slack});
         places_[leader_].called = true;
         next_read_ = asks() ? next_read_ + std::chrono::milliseconds(70) : never;

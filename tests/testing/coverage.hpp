@@ -93,8 +93,15 @@ enum class Event : std::uint8_t {
     entries_with_snapshot,
     lease_ended,
     lost_disk_ignored,
+    state_kept,
+    state_lost_in_part,
+    state_behind_snapshot,
+    snapshot_outlasted_applies,
+    snapshot_outlasted_term,
+    snapshot_overtaken,
+    snapshot_crashed,
 };
-inline constexpr std::size_t event_kinds = 79;
+inline constexpr std::size_t event_kinds = 86;
 
 inline const char* name_of(Event event) {
     static constexpr std::array<const char*, event_kinds> names = {
@@ -176,7 +183,14 @@ inline const char* name_of(Event event) {
         "polls that took in several messages",
         "snapshots that arrived together with the entries behind them",
         "leases watched to their last tick",
-        "lost disks that did not count"};
+        "lost disks that did not count",
+        "machines that started with all the state that they had",
+        "machines that started without their latest transitions",
+        "machines that started with a state behind their snapshot",
+        "snapshots in the background while transitions were applied",
+        "snapshots in the background while another term began",
+        "snapshots in the background that a leader's snapshot overtook",
+        "snapshots in the background that a crash ended"};
     return names[static_cast<std::size_t>(event)];
 }
 

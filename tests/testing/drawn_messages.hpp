@@ -53,9 +53,10 @@ typename SubjectTraits<S>::D draw_data(Random& random, std::uint64_t& number) {
         if (random.one_in(4)) return D{};
         auto machine = new_machine<S>();
         for (std::uint64_t left = random.below(20); left > 0; --left) {
-            machine->apply_transition(Traits::transition(random, ++number));
+            Traits::apply(*machine, Traits::transition(random, ++number),
+                          {Term{1}, Index{20 - left}});
         }
-        return create_snapshot<S>(*machine, {Term{1}, Index{1}}, {});
+        return create_snapshot<S>(*machine, {Term{1}, Index{20}}, {});
     } else {
         return D{};
     }

@@ -584,7 +584,7 @@ class Explorer {
         }
         h = mix(h, disk.log.marks.empty() ? disk.log.base_hash : disk.log.marks.back().hash);
         h = mix(h, disk.voted_for ? (*disk.voted_for == id_of(i) ? 2 : 1) : 0);
-        h = mix(h, node.machine.applied_hash);
+        h = mix(h, node.machine.fingerprint());
         h = mix(h, node.machine.saved ? node.machine.saved->last_included.index.value : 0);
         if (!node.replica) return h;
         const auto& replica = *node.replica;

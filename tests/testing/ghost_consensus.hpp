@@ -181,13 +181,14 @@ inline void Ghost::check_log_matching(std::size_t i) {
     }
 }
 
-inline void Ghost::check_order(std::size_t i, const Status& status, bool is_due) {
+inline void Ghost::check_order(std::size_t i, const Status& status, bool is_due, bool syncs) {
     constexpr Law law = Law::order_of_indexes;
     require(law, status.snapshot.index <= status.last_applied,
             "a snapshot is of more than was applied", i);
     require(law, status.last_applied <= status.commit_index,
             "a replica applies what is not committed", i);
-    require(law, status.last_applied == status.commit_index || is_due,
+    bool waits_for_disk = limits_.applies_synced && syncs;
+    require(law, status.last_applied == status.commit_index || is_due || waits_for_disk,
             "a poll leaves something to apply, and does not ask for the next one at once", i);
     require(law, status.commit_index <= status.last_log_index, "the commit index is beyond the log",
             i);

@@ -35,6 +35,8 @@ inline void Ghost::check_memory(std::size_t i, const Status& status, Time now) {
     constexpr Law law = Law::bounded_memory;
     std::uint64_t kept =
         limits_.snapshot_delta + limits_.snapshot_trailing + held_for_followers(i, status, now);
+    // The log grows for as long as a snapshot in the background takes.
+    if (seen_[i].saves) kept += status.last_applied - status.snapshot.index;
     Index base = status.first_log_index - 1;
     require(law, status.last_applied < base + std::max<std::uint64_t>(kept, 1),
             "more applied entries stay in the log than delta and trailing allow", i);

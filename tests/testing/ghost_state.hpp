@@ -133,7 +133,8 @@ struct Limits {
     std::uint64_t uncommitted_entries = 1;
     bool prevote = true;  ///< Candidates asked before.
     bool members_change = false;
-    std::size_t newcomers = 0;  ///< So many, the last ones, begin as no members.
+    std::size_t newcomers = 0;    ///< So many, the last ones, begin as no members.
+    bool applies_synced = false;  ///< Machines are given only what their replicas have synced.
 };
 
 }  // namespace little_raft::testing

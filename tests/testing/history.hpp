@@ -42,12 +42,13 @@ struct MachineModel {
     using Output = AnswerOf<S>;
     struct State {
         std::shared_ptr<const M> machine;  // Shared by all that remember this state.
+        Index applied = {};
     };
 
     static State initial() { return {std::make_shared<const M>(Traits::machine())}; }
     static Output apply(State& state, const Input& input) {
         auto next = std::make_shared<M>(*state.machine);
-        next->apply_transition(*input.transition);
+        Traits::apply(*next, *input.transition, {Term{1}, ++state.applied});
         state.machine = next;
         return Traits::observe(*state.machine, *input.transition);
     }

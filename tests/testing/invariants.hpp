@@ -65,6 +65,11 @@ class Ghost {
     std::uint64_t committed_hash(Index index) const {
         return index.value == 0 ? 0 : committed_[index.value - 1].mark.hash;
     }
+    /// Precondition: the entry there is committed.
+    const Committed& committed_at(Index index) const {
+        return committed_[static_cast<std::size_t>(index.value - 1)];
+    }
+    LogPosition position_of(Index index) const { return {committed_at(index).mark.term, index}; }
     std::uint64_t applied_hash(Index index) const {
         return index.value == 0 ? 0 : committed_[index.value - 1].applied_hash;
     }
@@ -262,8 +267,9 @@ class Ghost {
 
     // ----- Processes
 
-    /// A process begins, and has loaded its disk. `saved` is its machine's snapshot.
-    void booted(std::size_t i, const Status& status, LogPosition saved) {
+    /// A process begins, and has loaded its disk. `saved` is its machine's snapshot, and `kept`
+    /// says how far the machine's own state reaches.
+    void booted(std::size_t i, const Status& status, LogPosition saved, Index kept = {}) {
         Seen& seen = seen_[i];
         const DiskImage& disk = disks_[i];
         constexpr Law law = Law::nothing_synced_is_lost;
@@ -274,7 +280,12 @@ class Ghost {
                          ? disk.log.last_index()
                          : saved.index;
         require(law, status.last_log_index == last, "the log on disk is not taken up", i);
-        require(law, status.commit_index == saved.index, "the snapshot is not taken up", i);
+        require(law, status.commit_index == std::max(saved.index, kept),
+                kept > saved.index ? "the machine's own state is not taken up"
+                                   : "the snapshot is not taken up",
+                i);
+        require(law, status.last_applied >= kept, "what the machine kept does not count as applied",
+                i);
         ++seen.incarnation;
         seen.term = status.term;
         seen.role = Role::follower;
@@ -285,6 +296,21 @@ class Ghost {
         seen.says_unknown = seen.installed = false;
         ++coverage_[Event::restart];
     }
+
+    /// A machine that keeps its own state is about to apply the transition there.
+    void keeps(std::size_t i, LogPosition at, std::uint64_t number) {
+        const DiskImage& disk = disks_[i];
+        constexpr Law law = Law::calls_as_promised;
+        require(law, at.index <= disk.synced_index,
+                "a machine that keeps its own state is given what its replica has not synced", i);
+        require(law,
+                at.index > disk.log.base.index && disk.log.holds(at) &&
+                    disk.log[at.index].number == number,
+                "a machine is told another position than that of its transition", i);
+    }
+
+    /// In the poll that is on, the replica looked after a snapshot in the background.
+    void saves(std::size_t i) { seen_[i].saves = true; }
 
     /// In the poll that is on, the machine's state was replaced.
     void installed(std::size_t i) { seen_[i].installed = true; }
@@ -372,8 +398,9 @@ class Ghost {
     // ----- After each poll
 
     /// `now` is the time of that poll, `deadline` what it returned. `fault_is_due`: its disk
-    /// failed.
-    void polled(std::size_t i, const Status& status, Time now, Time deadline, bool fault_is_due) {
+    /// failed. `syncs`: it waits for the end of a sync.
+    void polled(std::size_t i, const Status& status, Time now, Time deadline, bool fault_is_due,
+                bool syncs = false) {
         Seen& seen = seen_[i];
         const DiskImage& disk = disks_[i];
         require(Law::faults_have_causes, fault_is_due == status.fault.has_value(),
@@ -403,7 +430,7 @@ class Ghost {
                 seen.preferred_in = status.term;
             if (limits_.members_change) check_members(i, status);
             if (status.role == Role::leader) check_bookkeeping(i, status);
-            check_order(i, status, goes_on);
+            check_order(i, status, goes_on, syncs);
             check_memory(i, status, now);
             seen.finished_index = status.last_log_index;
             settle_acks(i);
@@ -413,7 +440,7 @@ class Ghost {
         just_applied_.clear();
         just_saved_.clear();
         just_committed_.clear();
-        seen.log_changed = false;
+        seen.log_changed = seen.saves = false;
         seen.term = status.term;
         seen.role = status.role;
         seen.commit_index = status.commit_index;
@@ -542,6 +569,7 @@ class Ghost {
         bool installed = false;
         bool log_changed = false;
         bool disk_lost = false;
+        bool saves = false;
     };
 
     void count(TransitionState state) {
@@ -606,7 +634,7 @@ class Ghost {
     void commit(std::size_t i, const Mark& mark, Index index, Term term, std::size_t by);
     void settle_acks(std::size_t i);
     void check_log_matching(std::size_t i);
-    void check_order(std::size_t i, const Status& status, bool is_due);
+    void check_order(std::size_t i, const Status& status, bool is_due, bool syncs);
 
     // ----- In ghost_limits.hpp
 

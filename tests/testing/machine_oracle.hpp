@@ -131,7 +131,8 @@ class MachineOracle {
             std::unique_ptr<typename Traits::M> right(new typename Traits::M(Traits::machine()));
             for (Index k{1}; k <= index; ++k) {
                 std::uint64_t number = s.ghost_.committed()[k.value - 1].mark.number;
-                if (!is_hidden(number)) right->apply_transition(s.transitions_[number]);
+                if (!is_hidden(number))
+                    Traits::apply(*right, s.transitions_[number], s.ghost_.position_of(k));
             }
             s.ghost_.explain("The machine of " + s.name_of(i) + ": " + S::show(s.machine(i)) +
                              "\nOne that applied the same: " + S::show(std::as_const(*right)) +
@@ -142,7 +143,7 @@ class MachineOracle {
     void apply_to(Simulator<S>& s, typename Traits::M& machine, Index index) {
         std::uint64_t number = s.ghost_.committed()[index.value - 1].mark.number;
         if (is_hidden(number)) return;
-        machine.apply_transition(s.transitions_[number]);
+        Traits::apply(machine, s.transitions_[number], s.ghost_.position_of(index));
         if constexpr (Traits::observes) {
             if (expected_.size() <= number) expected_.resize(number + 1);
             if (!expected_[number]) expected_[number] = S::observe(machine, s.transitions_[number]);
@@ -165,11 +166,13 @@ class MachineOracle {
         std::unique_ptr<typename Traits::M> machine(new typename Traits::M(Traits::machine()));
         std::uint64_t latest_call = 0;
         std::size_t answers = 0;
+        Index index;
         for (const Committed& entry : s.ghost_.committed()) {
+            ++index;
             if (is_hidden(entry.mark.number)) continue;
             const ClientCall<S>& call = s.calls_[entry.mark.number];
             const T& transition = s.transitions_[entry.mark.number];
-            machine->apply_transition(transition);
+            Traits::apply(*machine, transition, {entry.mark.term, index});
             latest_call = std::max(latest_call, call.invoked);
             if (call.refused) return false;
             if (!call.answered) continue;

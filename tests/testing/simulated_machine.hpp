@@ -1,6 +1,7 @@
 // The state machine that a simulated replica is given: the user's, with an eye on every call.
 #pragma once
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -47,6 +48,34 @@ struct SimulatedMachineBase {
     std::uint64_t applied_hash = 0;               // Of the numbers of all that it applied.
     bool touched = false;                         // Its state changed since it was last compared.
     std::optional<Saved> saved;                   // On disk.
+    LogPosition position;                         // Of a state that it keeps on disk.
+
+    /// A snapshot in the background. However quick the user's machine is, the replica hears of its
+    /// end only after a number of polls that follows from the seed.
+    struct Saving {
+        Saved snapshot;  // Without its data.
+        Term begun_in;
+        std::uint64_t polls_left = 0;
+        std::optional<std::uint64_t> bytes = {};  // Not empty: it is durable.
+    };
+    std::optional<Saving> saving;
+
+    /// A process begins, with what the last one left on disk.
+    void start();
+    /// The process ends. `entropy` says how much of the state that it keeps had reached the disk.
+    void crash(std::uint64_t entropy);
+    void restore(const Saved& snapshot);
+    std::uint64_t fingerprint() const {
+        std::uint64_t hash =
+            Traits::keeps_own_state ? mix(applied_hash, position.index.value) : applied_hash;
+        if (!saving) return hash;
+        return mix(mix(hash, saving->snapshot.last_included.index.value), saving->polls_left);
+    }
+
+    LogPosition get_durable_position() const requires Traits::keeps_own_state { return position; }
+    void register_log_position(LogPosition at) requires Traits::keeps_own_state {
+        if (!simulator->nodes_[node].dead) position = at;
+    }
 
     void register_transition_state(const typename Traits::Id& id, TransitionState state);
     void apply_transition(const Transition& transition);
@@ -63,16 +92,86 @@ template <class S>
 struct SimulatedMachine<S, true> : SimulatedMachineBase<S> {
     using SnapshotData = typename SubjectTraits<S>::D;
     using Saved = typename SubjectTraits<S>::Saved;
+    using Created = std::conditional_t<SubjectTraits<S>::background, void, SnapshotData>;
 
     std::optional<Saved> get_snapshot() { return this->saved; }
     /// `membership` is there where members change.
-    SnapshotData create_snapshot(Index last_included_index, Term last_included_term,
-                                 const auto&... membership);
+    Created create_snapshot(Index last_included_index, Term last_included_term,
+                            const auto&... membership);
     void set_snapshot(const Saved& snapshot);
+    std::optional<std::uint64_t> sync_snapshot();
+    /// Between two polls, the snapshot in the background goes on.
+    void work();
+
+ private:
+    void begin_saving(Saved snapshot);
+    void end_saving();
+    void keep(Saved snapshot);
     void check_saved();
 };
 
 // ----- What it does ------------------------------------------------------------------------------
+
+template <class S>
+void SimulatedMachineBase<S>::start() {
+    machine.reset(new typename Traits::M(Traits::machine()));
+    pending.clear();
+    reads.clear();
+    touched = true;
+    const Ghost& ghost = simulator->ghost_;
+    applied_hash = ghost.applied_hash(position.index);
+    if constexpr (Traits::keeps_own_state) {
+        // The new machine is brought to the state that the last one left.
+        Index index;
+        if constexpr (Traits::snapshotting) {
+            if (saved && saved->last_included.index <= position.index) {
+                restore(*saved);
+                index = saved->last_included.index;
+            }
+        }
+        while (index < position.index) {
+            std::uint64_t number = ghost.committed_at(++index).mark.number;
+            if (!is_hidden(number))
+                Traits::apply(*machine, simulator->transition(number), ghost.position_of(index));
+        }
+    }
+}
+
+template <class S>
+void SimulatedMachineBase<S>::crash(std::uint64_t entropy) {
+    Simulator<S>& s = *simulator;
+    machine.reset();
+    if (std::exchange(saving, {})) ++s.coverage()[Event::snapshot_crashed];
+    if (s.failure()) position = {};  // It may be anywhere.
+    if (position.index == Index{}) return;
+    // Such a machine need not sync, so its disk may be at any earlier transition.
+    Random random(mix(entropy, position.index.value));
+    std::uint64_t most =
+        random.one_in(2) ? position.index.value : std::min<std::uint64_t>(position.index.value, 3);
+    if (random.one_in(2)) {
+        ++s.coverage()[Event::state_kept];
+    } else {
+        ++s.coverage()[Event::state_lost_in_part];
+        Index index = position.index - 1 - random.below(most);
+        while (index > Index{} && is_hidden(s.ghost_.committed_at(index).mark.number))
+            index = index - 1;
+        position = index == Index{} ? LogPosition{} : s.ghost_.position_of(index);
+    }
+    if (saved && position.index < saved->last_included.index)
+        ++s.coverage()[Event::state_behind_snapshot];
+    if (s.record_)
+        s.note(Record::What::disk, node,
+               "keeps its state up to " + std::to_string(position.index.value));
+}
+
+template <class S>
+void SimulatedMachineBase<S>::restore(const Saved& snapshot) {
+    if constexpr (std::is_same_v<typename Traits::Given, Saved>) {
+        machine->set_snapshot(snapshot);
+    } else {
+        machine->set_snapshot({snapshot.last_included, snapshot.data});
+    }
+}
 
 template <class S>
 void SimulatedMachineBase<S>::register_transition_state(const typename Traits::Id& id,
@@ -105,9 +204,10 @@ template <class S>
 void SimulatedMachineBase<S>::apply_transition(const Transition& transition) {
     Simulator<S>& s = *simulator;
     if (s.nodes_[node].dead) return;
-    machine->apply_transition(transition);
+    Traits::apply(*machine, transition, position);
     if (s.work_) s.work_->applies(node);
     std::uint64_t number = s.number_of(transition.get_id());
+    if constexpr (Traits::keeps_own_state) s.ghost_.keeps(node, position, number);
     if constexpr (std::equality_comparable<Transition>) {
         bool same = number != unknown_number && transition == s.transitions_[number];
         s.ghost_.require(Law::state_machine_safety, same,
@@ -166,26 +266,81 @@ void SimulatedMachineBase<S>::abandon_read(const Read& read) {
 
 template <class S>
 auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term last_included_term,
-                                                const auto&... membership) -> SnapshotData {
+                                                const auto&... membership) -> Created {
     Simulator<S>& s = *this->simulator;
-    SnapshotData data;
-    if constexpr (SubjectTraits<S>::keeps_membership) {
-        data =
-            this->machine->create_snapshot(last_included_index, last_included_term, membership...);
-    } else {
-        data = this->machine->create_snapshot(last_included_index, last_included_term);
-    }
-    if (s.nodes_[this->node].dead) return data;
-    if (s.work_) s.work_->saves(this->node);
-    this->saved = Saved{{last_included_term, last_included_index}, data, membership...};
+    if (s.nodes_[this->node].dead) return Created();
+    Saved snapshot{{last_included_term, last_included_index}, {}, membership...};
     (s.ghost_.snapshot_taken(last_included_index, membership), ...);
+    if constexpr (SubjectTraits<S>::background) {
+        begin_saving(std::move(snapshot));
+    } else {
+        snapshot.data = SubjectTraits<S>::begin_snapshot(*this->machine, snapshot.last_included,
+                                                         snapshot.membership);
+        if (s.work_) s.work_->saves(this->node);
+        keep(std::move(snapshot));
+        return this->saved->data;
+    }
+}
+
+template <class S>
+void SimulatedMachine<S, true>::keep(Saved snapshot) {
+    Simulator<S>& s = *this->simulator;
+    this->saved = std::move(snapshot);
     check_saved();
     ++s.coverage()[Event::snapshot_created];
     if (s.record_) {
         s.note(Record::What::snapshot, this->node,
-               "saves a snapshot up to " + std::to_string(last_included_index.value));
+               "saves a snapshot up to " + std::to_string(this->saved->last_included.index.value));
     }
-    return data;
+}
+
+template <class S>
+void SimulatedMachine<S, true>::begin_saving(Saved snapshot) {
+    Simulator<S>& s = *this->simulator;
+    if (!s.ghost_.require(Law::calls_as_promised, !this->saving,
+                          "a snapshot is begun while another is under way", this->node))
+        return;
+    SubjectTraits<S>::begin_snapshot(*this->machine, snapshot.last_included, snapshot.membership);
+    s.ghost_.saves(this->node);
+    // A walk through all states must not depend on chance.
+    std::uint64_t polls = 2;
+    if (s.configuration_.untimed == 0) polls = 1 + s.random_.below(s.random_.one_in(2) ? 4 : 60);
+    this->saving = {std::move(snapshot), s.status(this->node).term, polls};
+    s.note(Record::What::snapshot, this->node, "begins a snapshot");
+}
+
+template <class S>
+void SimulatedMachine<S, true>::work() {
+    auto& under_way = this->saving;
+    if (under_way && !under_way->bytes && --under_way->polls_left == 0) end_saving();
+    // One that was given up may still be at work, and must not replace the last one.
+    if (!under_way && this->saved) check_saved();
+}
+
+template <class S>
+void SimulatedMachine<S, true>::end_saving() {
+    Simulator<S>& s = *this->simulator;
+    this->saving->bytes = SubjectTraits<S>::await_snapshot(*this->machine);
+    Saved snapshot = this->saving->snapshot;
+    if (auto made = this->machine->get_snapshot()) snapshot.data = std::move(made->data);
+    const Status& now = s.status(this->node);
+    if (now.last_applied > snapshot.last_included.index)
+        ++s.coverage()[Event::snapshot_outlasted_applies];
+    if (now.term > this->saving->begun_in) ++s.coverage()[Event::snapshot_outlasted_term];
+    keep(std::move(snapshot));
+}
+
+template <class S>
+std::optional<std::uint64_t> SimulatedMachine<S, true>::sync_snapshot() {
+    Simulator<S>& s = *this->simulator;
+    if (s.nodes_[this->node].dead) return std::nullopt;
+    if (!s.ghost_.require(Law::calls_as_promised, this->saving.has_value(),
+                          "sync_snapshot is asked though no snapshot is under way", this->node))
+        return std::nullopt;
+    s.ghost_.saves(this->node);
+    std::optional<std::uint64_t> bytes = this->saving->bytes;
+    if (bytes) this->saving.reset();
+    return bytes;
 }
 
 template <class S>
@@ -193,11 +348,14 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
     Simulator<S>& s = *this->simulator;
     if (s.nodes_[this->node].dead) return;
     if (s.work_) s.work_->saves(this->node);
-    if constexpr (std::is_same_v<typename SubjectTraits<S>::Given, Saved>) {
-        this->machine->set_snapshot(snapshot);
-    } else {
-        this->machine->set_snapshot({snapshot.last_included, snapshot.data});
+    if (std::exchange(this->saving, {})) ++s.coverage()[Event::snapshot_overtaken];
+    if constexpr (SubjectTraits<S>::keeps_own_state) {
+        s.ghost_.require(
+            Law::calls_as_promised, this->position.index < snapshot.last_included.index,
+            "a machine is given a snapshot though its own state has come as far", this->node);
+        this->position = snapshot.last_included;
     }
+    this->restore(snapshot);
     this->touched = true;
     if (snapshot.last_included.index.value > s.ghost_.committed().size()) {
         return s.ghost_.fail(Law::state_machine_safety,

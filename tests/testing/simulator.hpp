@@ -174,7 +174,7 @@ class Simulator {
         for (std::size_t i = 0; i < order.size(); ++i) order[i] = i;
         std::uint64_t hash = ghost_.fingerprint(order, [](ReplicaId id) { return id.value; });
         for (const Node& node : nodes_) {
-            hash = mix(hash, node.machine.applied_hash);
+            hash = mix(hash, node.machine.fingerprint());
             hash =
                 mix(hash, node.machine.saved ? node.machine.saved->last_included.index.value : 0);
             hash = mix(hash, node.unreachable * 4U + (node.paused ? 2U : 0U) +
@@ -247,6 +247,8 @@ class Simulator {
             machine.applied_hash = other.machine.applied_hash;
             machine.touched = other.machine.touched;
             machine.saved = other.machine.saved;
+            machine.position = other.machine.position;
+            machine.saving = other.machine.saving;
             if (other.machine.machine)
                 machine.machine = std::make_unique<typename Traits::M>(*other.machine.machine);
             disk = other.disk;
@@ -299,6 +301,7 @@ class Simulator {
         limits.uncommitted_entries = configuration.uncommitted_entries;
         limits.prevote = configuration.untimed != 2;
         limits.members_change = Traits::members_change;
+        limits.applies_synced = Traits::keeps_own_state;
         if (Traits::members_change) limits.newcomers = configuration.newcomers;
         return limits;
     }
@@ -424,11 +427,8 @@ class Simulator {
         options.seed = configuration_.seed + boots_++;
         options.incarnation = boots_;
         if (has_leases()) options.lease_reads = drift_max;
-        node.machine.machine.reset(new typename Traits::M(Traits::machine()));
-        node.machine.pending.clear();
-        node.machine.reads.clear();
-        node.machine.applied_hash = 0;
-        node.machine.touched = true;
+        node.machine.start();
+        Index kept = node.machine.position.index;
         node.cluster.inbox.clear();
         node.cluster.wanted.reset();
         node.disk.failed = false;
@@ -440,7 +440,7 @@ class Simulator {
                                                  node.disk, std::move(options));
         node.booting = false;
         LogPosition saved = node.machine.saved ? node.machine.saved->last_included : LogPosition{};
-        ghost_.booted(i, status(i), saved);
+        ghost_.booted(i, status(i), saved, kept);
         node.deadline = node.now;
         poll(i);
     }
@@ -451,7 +451,7 @@ class Simulator {
         ++coverage()[Event::crash];
         note(Record::What::crash, i, "dies");
         node.replica.reset();
-        node.machine.machine.reset();
+        node.machine.crash(entropy);
         node.dead = node.paused = false;
         node.disk.calls_left.reset();
         node.disk.slow = 0;
@@ -483,7 +483,7 @@ class Simulator {
         bool asks_later = node.disk.syncing && node.deadline <= now;
         bool fails = node.disk.failed && !asks_later;
         if (syncs_meanwhile() && !fails) node.disk.keep_up(*node.replica);
-        ghost_.polled(i, status(i), now + node.origin, deadline, fails);
+        ghost_.polled(i, status(i), now + node.origin, deadline, fails, node.disk.syncing);
         if (fails) return ghost_.read_out(i);
         // What its own snapshot covers may wait for the next poll, whenever that is.
         bool unsynced = !node.disk.unsynced.empty();
@@ -502,6 +502,7 @@ class Simulator {
         }
         if (node.machine.touched && !failure()) oracle_.check_machine(*this, i);
         Conduct<S>(*this).polled(i, now);
+        if constexpr (Traits::background) node.machine.work();
         // Without time, what it has to do at once is a part of the same step.
         if (configuration_.untimed == 0 || failure()) return;
         if (node.deadline <= now) poll(i);

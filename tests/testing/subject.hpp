@@ -12,7 +12,8 @@
 // - `equal(a, b)`: whether two machines are in the same state. Left out, `operator==`.
 // - `digest(machine)`: a number that differs where the states do; faster than `equal`, and the one
 //   to have where the machine cannot be copied.
-// - `machine()`: a new machine. Left out, `M{}`.
+// - `machine()`: a new machine. Left out, `M{}`. If it keeps files, each needs empty ones of its
+// own.
 // - `observe(machine, transition)`: what a client is answered once its transition was applied.
 // - `encode(message)` and `decode(text)`, an optional message: each message takes this way.
 // - `using Storage` and `open(directory)`, a std::unique_ptr<Storage>: your own disk. It is opened
@@ -36,6 +37,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -93,6 +95,9 @@ struct SubjectTraits {
     /// Whether the machine keeps the membership with its snapshots; otherwise the kit does.
     static constexpr bool keeps_membership = members_change && Snapshotting<M, Membership>;
     static constexpr bool snapshotting = Snapshotting<M> || keeps_membership;
+    static constexpr bool keeps_own_state = KeepsOwnState<M>;
+    static constexpr bool background =
+        snapshotting && (BackgroundSnapshots<M> || BackgroundSnapshots<M, Membership>);
     static constexpr bool draws = requires(Random & random, std::uint64_t number) {
         { S::transition(random, number) } -> std::convertible_to<T>;
     };
@@ -138,6 +143,11 @@ struct SubjectTraits {
             members_change || !Snapshotting<M, Membership>,
             "little_raft: the machine's snapshots have a Membership, so the subject needs "
             "static constexpr bool members_change = true");
+        if constexpr (
+            requires { &M::get_durable_position; } || requires { &M::register_log_position; })
+            static_assert(keeps_own_state,
+                          "little_raft: the machine needs both LogPosition get_durable_position() "
+                          "and register_log_position(LogPosition)");
         if constexpr (requires { &S::transition; })
             static_assert(draws,
                           "little_raft: the subject's transition is not "
@@ -222,6 +232,30 @@ struct SubjectTraits {
         } else {
             return DrawTransition<T>::draw(random);
         }
+    }
+
+    /// As a replica does it: a machine that keeps its own state is told the position first.
+    static void apply(M& machine, const T& transition, [[maybe_unused]] LogPosition at) {
+        if constexpr (keeps_own_state) machine.register_log_position(at);
+        machine.apply_transition(transition);
+    }
+
+    /// Calls create_snapshot, with the membership if the machine keeps it.
+    static auto begin_snapshot(M& machine, LogPosition at,
+                               [[maybe_unused]] const auto& membership) {
+        if constexpr (keeps_membership) {
+            return machine.create_snapshot(at.index, at.term, membership);
+        } else {
+            return machine.create_snapshot(at.index, at.term);
+        }
+    }
+
+    /// Waits for the snapshot that the machine makes in the background, and returns its size.
+    static std::uint64_t await_snapshot(M& machine) requires background {
+        return Watch::call("the machine's sync_snapshot()", [&] {
+            for (;; std::this_thread::yield())
+                if (std::optional<std::uint64_t> bytes = machine.sync_snapshot()) return *bytes;
+        });
     }
 
     static std::string encode(const Message& message) requires encodes {

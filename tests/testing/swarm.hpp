@@ -262,6 +262,13 @@ Coverage impossible_for() {
             coverage[event] = 1;
         coverage[Law::snapshots_come_back] = coverage[Law::bounded_memory] = 1;
     }
+    for (Event event : {Event::state_kept, Event::state_lost_in_part})
+        coverage[event] = Traits::keeps_own_state ? 0 : 1;
+    coverage[Event::state_behind_snapshot] =
+        Traits::keeps_own_state && Traits::snapshotting ? 0 : 1;
+    for (Event event : {Event::snapshot_outlasted_applies, Event::snapshot_outlasted_term,
+                        Event::snapshot_overtaken, Event::snapshot_crashed})
+        coverage[event] = Traits::background ? 0 : 1;
     if (!Traits::encodes) coverage[Law::messages_survive] = 1;
     if (!Traits::observes) coverage[Law::linearizability] = 1;
     if (!MachineModel<S>::is_possible) coverage[Event::history_decided] = 1;

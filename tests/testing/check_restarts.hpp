@@ -1,0 +1,249 @@
+// The contract of a machine's own files: after a crash they hold its last snapshot and, if it keeps
+// its state, a state together with its position.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "check_storage.hpp"
+#include "contract_basics.hpp"
+#include "crash_media.hpp"
+#include "little_raft.hpp"
+#include "random.hpp"
+#include "watch.hpp"
+
+namespace little_raft::testing {
+
+namespace detail {
+
+/// One machine, driven as a replica drives it, and started again from what each crash would leave.
+template <class S, class Medium>
+class RestartTrial {
+ public:
+    explicit RestartTrial(Medium& medium) : medium_(medium) {}
+
+    /// What is wrong; empty: nothing. Each seed is a call of the machine.
+    std::string run(const std::vector<std::uint64_t>& seeds) {
+        Place place = medium_.make(Image{});
+        std::string fault = drive(place, seeds);
+        medium_.drop(place);
+        return fault;
+    }
+    const std::string& trace() const { return trace_; }
+    std::uint64_t crashes() const { return crashes_; }
+
+ private:
+    using Traits = SubjectTraits<S>;
+    using M = typename Traits::M;
+    using Place = typename Medium::Place;
+    using Image = typename Medium::Image;
+
+    /// Terms rise along the log, so that a term which is not stored shows.
+    static LogPosition position_of(Index index) { return {Term{(index.value + 2) / 3}, index}; }
+    static Membership members_at(Index index) { return {{{ReplicaId{index.value}, "an address"}}}; }
+    Index last() const { return Index{log_.size()}; }
+
+    void apply(M& machine, Index after, Index end) const {
+        for (; after < end; ++after)
+            apply_as_follower<S>(machine, log_[static_cast<std::size_t>(after.value)],
+                                 position_of(after + 1));
+    }
+    auto model_at(Index index) const {
+        auto model = new_machine<S>();
+        apply(*model, {}, index);
+        return model;
+    }
+
+    std::string drive(Place& place, const std::vector<std::uint64_t>& seeds) {
+        std::string fault = recover(Image{});
+        if (!fault.empty()) return "on an empty disk " + fault;
+        auto machine = medium_.open(place);
+        for (std::uint64_t seed : seeds) {
+            Random random(seed);
+            Index promised_before = promised_;
+            if constexpr (Medium::loses_power) medium_.before_call(place);
+            call(*machine, random);
+            if constexpr (Medium::loses_power) {
+                for (auto& [when, image] : medium_.crashes(place, random)) {
+                    fault = recover(image, promised_before);
+                    if (!fault.empty()) return "in the last call, when " + when + ", " + fault;
+                }
+            }
+            // A directory cannot be copied while a thread of the machine may be writing to it.
+            if (!Medium::loses_power && may_be_writing_) continue;
+            fault = recover(medium_.after_power_loss(place, random), promised_);
+            if (!fault.empty()) return "after a crash behind the last call " + fault;
+        }
+        machine.reset();
+        fault = recover(medium_.image(place), promised_);
+        return fault.empty() ? fault : "after it was destroyed and opened again " + fault;
+    }
+
+    void call(M& machine, Random& random) {
+        if constexpr (Traits::snapshotting) {
+            if (random.one_in(8)) return install(machine, random);
+            if (!saving_ && promised_ < last() && random.one_in(4)) return save(machine);
+        }
+        if constexpr (Traits::background) {
+            if (saving_ && random.one_in(3)) {
+                trace_ += "    sync_snapshot, until it has ended\n";
+                Traits::await_snapshot(machine);
+                promised_ = *std::exchange(saving_, {});
+                may_be_writing_ = false;
+                return;
+            }
+        }
+        log_.push_back(Traits::transition(random, log_.size() + 1));
+        note("apply_transition of " + Traits::show(log_.back()));
+        apply(machine, last() - 1, last());
+    }
+
+    void save(M& machine) {
+        note("create_snapshot");
+        Traits::begin_snapshot(machine, position_of(last()), members_at(last()));
+        if constexpr (Traits::background) {
+            saving_ = last();
+            may_be_writing_ = true;
+        } else {
+            promised_ = last();
+        }
+    }
+
+    /// A leader's snapshot, of some transitions that this machine never sees.
+    void install(M& machine, Random& random) {
+        for (std::uint64_t left = 1 + random.below(3); left > 0; --left)
+            log_.push_back(Traits::transition(random, log_.size() + 1));
+        note("set_snapshot");
+        typename Traits::Given snapshot{position_of(last()), {}};
+        snapshot.data =
+            create_snapshot<S>(*model_at(last()), position_of(last()), members_at(last()));
+        if constexpr (Traits::keeps_membership) snapshot.membership = members_at(last());
+        machine.set_snapshot(snapshot);
+        saving_.reset();
+        installed_ = promised_ = last();
+    }
+
+    /// `promised`: the log may have been cut up to there.
+    std::string recover(const Image& image, Index promised = {}) {
+        ++crashes_;
+        Place place = medium_.make(image);
+        std::string fault;
+        auto error = thrown_by([&] {
+            auto machine = Watch::call("the machine's open()", [&] { return medium_.open(place); });
+            fault = machine ? resume(*machine, promised) : "it could not be opened";
+        });
+        medium_.drop(place);
+        return error.value_or(fault);
+    }
+
+    /// Does what a replica does at its start, and then applies the rest of the log.
+    std::string resume(M& machine, [[maybe_unused]] Index promised) const {
+        auto is_in_log = [&](LogPosition at) {
+            return at.index <= last() && at == position_of(at.index);
+        };
+        LogPosition kept;
+        if constexpr (Traits::keeps_own_state) kept = machine.get_durable_position();
+        if (!is_in_log(kept))
+            return "its position is " + show_position(kept) + ", which it was never told";
+        if constexpr (Traits::snapshotting) {
+            auto snapshot = machine.get_snapshot();
+            LogPosition at = snapshot ? snapshot->last_included : LogPosition{};
+            if (at.index < promised || !is_in_log(at))
+                return "its snapshot is of " + show_position(at) + ", though that of " +
+                       show_position(position_of(promised)) + " was durable";
+            // The replica's log does not reach a leader's snapshot.
+            if (at.index < installed_ && installed_ <= kept.index)
+                return "it has the state of a snapshot that it has not saved";
+            if (snapshot && !is_right(*snapshot))
+                return "its snapshot of " + show_position(at) + " is not what it was to save";
+            if (kept.index < at.index) machine.set_snapshot(*snapshot);
+            kept = std::max(kept, at);
+        }
+        if (!Traits::equal(machine, *model_at(kept.index)))
+            return "its state is not that of its position, " + show_position(kept);
+        apply(machine, kept.index, last());
+        return Traits::equal(machine, *model_at(last()))
+                   ? ""
+                   : "it goes another way under the rest of the log";
+    }
+
+    bool is_right(const typename Traits::Given& snapshot) const {
+        Index index = snapshot.last_included.index;
+        if constexpr (Traits::keeps_membership)
+            if (!same(snapshot.membership, members_at(index))) return false;
+        auto restored = new_machine<S>();
+        restored->set_snapshot(snapshot);
+        return Traits::equal(*restored, *model_at(index));
+    }
+
+    void note(const std::string& what) {
+        trace_ += "    " + what + " at " + show_position(position_of(last())) + "\n";
+    }
+
+    Medium& medium_;
+    std::vector<typename Traits::T> log_;
+    Index promised_;               // The latest snapshot that the machine has called durable.
+    Index installed_;              // The latest that it was given.
+    std::optional<Index> saving_;  // The one in the background.
+    bool may_be_writing_ = false;  // Also after that one was given up.
+    std::uint64_t crashes_ = 0;
+    std::string trace_;
+};
+
+template <class S, class Medium>
+Check check_restarts_in(Medium& medium, ContractSettings settings) {
+    using Trial = RestartTrial<S, Medium>;
+    SubjectTraits<S>::check();
+    static_assert(SubjectTraits<S>::keeps_own_state || SubjectTraits<S>::snapshotting,
+                  "little_raft: check_restarts is for a machine that keeps its state or snapshots");
+    Watch watch;
+    Random random(settings.seed);
+    std::uint64_t crashes = 0;
+    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
+        std::vector<std::uint64_t> seeds;
+        for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left)
+            seeds.push_back(random.next());
+        std::string text;
+        auto fails = [&](const std::vector<std::uint64_t>& calls) {
+            Trial trial(medium);
+            std::string fault = trial.run(calls);
+            crashes += trial.crashes();
+            if (!fault.empty()) text = fault + ". It had been given:\n" + trial.trace();
+            return !fault.empty();
+        };
+        if (!fails(seeds)) continue;
+        shrink(seeds, 1, fails);
+        return {false, "The machine does not survive a restart: " + text};
+    }
+    return {true, std::to_string(crashes) + " crashes"};
+}
+
+}  // namespace detail
+
+/// A machine must find in its files what a replica counts on after a crash: the last snapshot that
+/// it called durable, or a later one. If it keeps its own state, that must be the state of the
+/// position that it reports. `open(directory)` gives a std::unique_ptr to your machine.
+///
+/// It sees what the end of the process leaves between two calls. For crashes inside a call, and for
+/// power losses, see check_restarts_on_memory_disk.
+template <class S, class Open>
+Check check_restarts(Open open, const StorageSettings& settings = {}) {
+    detail::DirectoryMedium<Open> medium(open, settings.parent);
+    return detail::check_restarts_in<S>(medium, settings.contract);
+}
+
+/// The same for a machine that can be put on a MemoryDisk: `open(MemoryDisk&)`. It must use that
+/// disk only within the calls that it is given, and not from a thread.
+template <class S, class Open>
+Check check_restarts_on_memory_disk(Open open, ContractSettings settings = {.length = 12}) {
+    detail::MemoryMedium<Open> medium(open);
+    return detail::check_restarts_in<S>(medium, settings);
+}
+
+}  // namespace little_raft::testing
