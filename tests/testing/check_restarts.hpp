@@ -163,7 +163,7 @@ class RestartTrial {
             if (snapshot && !is_right(*snapshot))
                 return "its snapshot of " + show_position(at) + " is not what it was to save";
             if (kept.index < at.index) machine.set_snapshot(*snapshot);
-            kept = std::max(kept, at);
+            kept = (std::max)(kept, at);
         }
         if (!Traits::equal(machine, *model_at(kept.index)))
             return "its state is not that of its position, " + show_position(kept);

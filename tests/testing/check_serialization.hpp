@@ -93,11 +93,11 @@ Check check_serialization(ContractSettings settings = {}) {
                 return {false, "A message does not survive encode and decode:\n    " +
                                    detail::show_message<S>(message) + "\n" + what + "\n"};
             for (int i = 0; i < 10; ++i) {
-                std::string near = detail::damage(text, random);
+                std::string damaged_text = detail::damage(text, random);
                 ++damaged;
                 error = detail::thrown_by([&] {
                     // What is decoded is used, so that nothing of it can be left undefined.
-                    if (auto other = detail::decode_exactly<S>(near)) {
+                    if (auto other = detail::decode_exactly<S>(damaged_text)) {
                         static_cast<void>(SubjectTraits<S>::encode(*other));
                     }
                 });
@@ -105,7 +105,7 @@ Check check_serialization(ContractSettings settings = {}) {
                     return {false,
                             "decode must give nothing or a message, whatever it is given; "
                             "of " +
-                                std::to_string(near.size()) +
+                                std::to_string(damaged_text.size()) +
                                 " bytes made by damaging the encoding of\n    " +
                                 detail::show_message<S>(message) + "\n" + *error + "\n"};
             }

@@ -67,8 +67,8 @@ class Conduct {
         if (const auto* append = std::get_if<AppendEntries>(&message.body)) sent = append->sent;
         if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) sent = chunk->sent;
         if (sent == never) return;
-        seen.poll.leader_term = std::max(seen.poll.leader_term, message.term);
-        seen.latest_sent = std::max(seen.latest_sent, std::pair(message.term, sent));
+        seen.poll.leader_term = (std::max)(seen.poll.leader_term, message.term);
+        seen.latest_sent = (std::max)(seen.latest_sent, std::pair(message.term, sent));
     }
 
     void sends(std::size_t i, const Message& message) {

@@ -43,19 +43,21 @@ class Costs {
 
     /// The replica at this distance from the first leader; for 0, as many as there are: nobody.
     std::size_t replica(std::uint64_t distance) const {
-        return distance == 0 ? is_.replicas : (first_ + distance) % is_.replicas;
+        return as_size(distance == 0 ? is_.replicas : (first_ + distance) % is_.replicas);
     }
     std::size_t dead() const { return replica(is_.dead); }
 
-    Duration sync(std::size_t i) const { return std::min(time(is_.sync_us) * times(i), sync_max_); }
+    Duration sync(std::size_t i) const {
+        return (std::min)(time(is_.sync_us) * times(i), sync_max_);
+    }
     Duration apply(std::size_t i) const { return time(is_.apply_us) * times(i); }
     Duration delay() const { return time(is_.delay_us); }
     /// How long the link between two is busy with a message.
     Duration transit(std::size_t a, std::size_t b, std::uint64_t entries) const {
         if (is_.link_kbit == 0) return {};
         std::uint64_t bytes = 100 + entries * is_.entry_bytes;
-        std::uint64_t us = std::min(bytes * 8'000 / is_.link_kbit, std::uint64_t{1} << 40);
-        return time(us) * std::max(times(a), times(b));
+        std::uint64_t us = (std::min)(bytes * 8'000 / is_.link_kbit, std::uint64_t{1} << 40);
+        return time(us) * (std::max)(times(a), times(b));
     }
 
     /// To save a snapshot, or to load one.
@@ -65,7 +67,7 @@ class Costs {
     Duration chunk(std::uint64_t chunks, bool travels_whole) const {
         Duration all = std::chrono::milliseconds(is_.snapshot_ms);
         return travels_whole ? all
-                             : std::min(all / static_cast<std::int64_t>(chunks), 2 * heartbeat);
+                             : (std::min)(all / static_cast<std::int64_t>(chunks), 2 * heartbeat);
     }
 
     // Upper bounds, each for so many entries that a leader was just given or has not done yet.
@@ -73,8 +75,8 @@ class Costs {
     /// Until they are on a replica's disk, and the leader knows.
     Duration reach(std::size_t leader, std::size_t i, std::uint64_t entries) const {
         if (i == leader) return 2 * sync(i);  // One may have begun before.
-        std::uint64_t at_once = std::min(is_.inflight_messages * is_.entries_per_message,
-                                         is_.inflight_entries + is_.entries_per_message);
+        std::uint64_t at_once = (std::min)(is_.inflight_messages * is_.entries_per_message,
+                                           is_.inflight_entries + is_.entries_per_message);
         Duration round_trip = 2 * delay() + 2 * sync(i);
         return transit(leader, i, entries) +
                static_cast<std::int64_t>(entries / at_once + 2) * round_trip;
@@ -85,7 +87,7 @@ class Costs {
     }
     /// Until a replica has applied them.
     Duration apply(std::size_t leader, std::size_t i, std::uint64_t entries) const {
-        Duration known = std::max(commit(leader, entries) + delay(), reach(leader, i, entries));
+        Duration known = (std::max)(commit(leader, entries) + delay(), reach(leader, i, entries));
         return known + static_cast<std::int64_t>(entries) * apply(i) + saves(entries);
     }
     /// Until a replica that came back has a snapshot. Its leader notices it with a heartbeat, and
@@ -121,7 +123,7 @@ class Costs {
     /// waits for the disks of its candidate and its voters, and some elections fail.
     Duration elect() const {
         Duration sync_most = {};
-        for (std::size_t i = 0; i < is_.replicas; ++i) sync_most = std::max(sync_most, sync(i));
+        for (std::size_t i = 0; i < is_.replicas; ++i) sync_most = (std::max)(sync_most, sync(i));
         return 10 * (ElectionTimeoutRange{}.max + 2 * sync_most);
     }
     /// Whether an election can end in time, which takes some messages and syncs.
@@ -148,7 +150,7 @@ class Costs {
         for (std::size_t i = 0; i < is_.replicas; ++i)
             if (i != dead()) all.push_back(takes(i));
         std::sort(all.begin(), all.end());
-        return all[is_.replicas / 2];
+        return all[as_size(is_.replicas / 2)];
     }
 
     Configuration is_;
@@ -159,7 +161,7 @@ class Costs {
 /// Gives a cluster costs and work, so that it can bear them. Each kind strains another part of it.
 inline void draw_costs(Random& random, std::uint64_t kind, Configuration& is) {
     auto one_of = [&](std::initializer_list<std::uint64_t> values) {
-        return values.begin()[random.below(values.size())];
+        return values.begin()[random.index(values.size())];
     };
     is.finale = static_cast<std::uint64_t>(Finale::costs);
     is.replicas = one_of({3, 3, 5});
@@ -181,7 +183,7 @@ inline void draw_costs(Random& random, std::uint64_t kind, Configuration& is) {
             [[fallthrough]];
         case 6:  // Disks.
             is.sync_us = one_of({600'000, 1'000'000, 2'000'000});
-            is.slow_times = std::min(is.slow_times, 2'000'000 / is.sync_us);
+            is.slow_times = (std::min)(is.slow_times, 2'000'000 / is.sync_us);
             break;
         case 1:
         case 7:  // Links, which have some seconds to do. An entry takes 10 ms and more.
@@ -244,7 +246,7 @@ class Work {
           first_(leader),
           leader_(leader),
           term_(s_.status(leader).term),
-          places_(is_.replicas),
+          places_(s_.replicas()),
           begin_(s_.time_),
           next_ask_(begin_),
           next_read_(begin_),
@@ -258,7 +260,7 @@ class Work {
         if (is_.dead != 0) s_.bury(costs_.dead(), 0);
         if (costs_.dead() == first_) elect();
         while (!s_.failure() && !is_over()) {
-            go_on(std::min({next_ask_, next_read_, next_wish_, next_return_}));
+            go_on((std::min)({next_ask_, next_read_, next_wish_, next_return_}));
             if (s_.time_ >= next_return_) come_back();
             if (s_.time_ >= next_wish_) wish();
             if (s_.time_ >= next_ask_) ask();
@@ -285,8 +287,8 @@ class Work {
         if (travels_whole && chunk > Duration{})
             return void(wire_.emplace(begin + chunk + costs_.delay(), std::move(message)));
         Time& free_at = places_[from].links[to];
-        free_at = std::max(free_at, begin) + costs_.transit(from, to, entries) + chunk;
-        longest_queue_ = std::max(longest_queue_, free_at - s_.time_);
+        free_at = (std::max)(free_at, begin) + costs_.transit(from, to, entries) + chunk;
+        longest_queue_ = (std::max)(longest_queue_, free_at - s_.time_);
         wire_.emplace(free_at + costs_.delay(), std::move(message));
     }
     void applies(std::size_t i) { places_[i].spent += costs_.apply(i); }
@@ -313,9 +315,9 @@ class Work {
 
     /// The next thing happens, or it is `end`.
     void go_on(Time end) {
-        Time next = std::min(end, first_arrival());
-        for (std::size_t i = 0; i < places_.size(); ++i) next = std::min(next, due(i));
-        s_.pass(std::max(next - s_.time_, Duration{}));
+        Time next = (std::min)(end, first_arrival());
+        for (std::size_t i = 0; i < places_.size(); ++i) next = (std::min)(next, due(i));
+        s_.pass((std::max)(next - s_.time_, Duration{}));
         tell();
         for (; first_arrival() <= s_.time_; wire_.erase(wire_.begin())) arrive();
     }
@@ -350,9 +352,9 @@ class Work {
         const auto& node = s_.nodes_[i];
         if (!node.replica) return never;
         Time at = places_[i].called ? s_.time_ : never;
-        if (node.disk.begun) at = std::min(at, node.disk.begun->due);
-        if (node.deadline != never) at = std::min(at, s_.time_ + (node.deadline - node.now));
-        return std::max(at, places_[i].busy_until);
+        if (node.disk.begun) at = (std::min)(at, node.disk.begun->due);
+        if (node.deadline != never) at = (std::min)(at, s_.time_ + (node.deadline - node.now));
+        return (std::max)(at, places_[i].busy_until);
     }
 
     void arrive() {
@@ -387,7 +389,7 @@ class Work {
             std::uint64_t number = s_.new_transition(leader_);
             s_.nodes_[leader_].machine.pending.push_back(number);
             ++s_.coverage()[Event::proposed];
-            asked_.push_back({number, std::max(s_.time_, paused_until_) + slack});
+            asked_.push_back({number, (std::max)(s_.time_, paused_until_) + slack});
         }
         given_ += is_.burst;
         // They may get ahead of a read that is under way.
@@ -400,12 +402,11 @@ class Work {
 
     /// Those of the last ones that it took are on their way now, or refused.
     void look_at_taken() {
-        const auto& fates = s_.ghost_.fates();
         for (; given_ > 0; --given_) {
             auto it = asked_.end() - static_cast<std::ptrdiff_t>(given_);
-            if (!fates[it->number].taken) return;
+            if (!s_.ghost_.fate_of(it->number).taken) return;
             auto before = static_cast<std::uint64_t>(it - asked_.begin());
-            if (fates[it->number].last == TransitionState::abandoned_overloaded) {
+            if (s_.ghost_.fate_of(it->number).last == TransitionState::abandoned_overloaded) {
                 require(before >= is_.uncommitted_entries,
                         "a transition is refused as too much, though there is little to do",
                         leader_);
@@ -486,12 +487,12 @@ class Work {
     void judge() {
         bool hands_over = heir_ && s_.time_ < paused_until_ + ElectionTimeoutRange{}.min;
         require(is_led() || hands_over, "a leader is lost though a majority answers it", leader_);
-        const auto& fates = s_.ghost_.fates();
-        while (!asked_.empty() && fates[asked_.front().number].is_final()) asked_.pop_front();
+        while (!asked_.empty() && s_.ghost_.fate_of(asked_.front().number).is_final())
+            asked_.pop_front();
         require(asked_.empty() || s_.time_ <= asked_.front().until,
                 "a transition takes longer than its costs", leader_);
-        const auto& reads = s_.ghost_.reads();
-        while (!reads_.empty() && reads[reads_.front().number].ended) reads_.pop_front();
+        while (!reads_.empty() && s_.ghost_.read_fate(reads_.front().number).ended)
+            reads_.pop_front();
         require(reads_.empty() || s_.time_ <= reads_.front().until,
                 "a read takes longer than its costs", leader_);
         require(returned_at_ == Time{} || snapshots_sent_ <= 1,
@@ -506,7 +507,7 @@ class Work {
             std::uint64_t lacks = s_.status(leader_).last_log_index - s_.status(i).last_applied;
             Time& until = places_[i].until;
             if (until == Time{}) until = s_.time_ + 2 * costs_.apply(leader_, i, lacks) + slack;
-            if (i == costs_.dead()) until = std::max(until, catches_up_until());
+            if (i == costs_.dead()) until = (std::max)(until, catches_up_until());
             require(lacks == 0 || s_.time_ <= until, "a replica stays behind", i);
         }
     }

@@ -407,7 +407,7 @@ class Explorer {
         Usage used;
         for (std::size_t i = 0; i < cluster.replicas(); ++i) {
             Term term = cluster.is_alive(i) ? cluster.status(i).term : cluster.ghost().disk(i).term;
-            used.term = std::max(used.term, term.value);
+            used.term = (std::max)(used.term, term.value);
         }
         used.transitions = cluster.ghost().fates().size() - 1;
         used.crashes = cluster.ghost().coverage()[Event::crash];
@@ -422,9 +422,9 @@ class Explorer {
     /// Coverage counts from the start along a path, so the largest count stands for all.
     static void merge(Coverage& all, const Coverage& path) {
         for (std::size_t i = 0; i < event_kinds; ++i)
-            all.events[i] = std::max(all.events[i], path.events[i]);
+            all.events[i] = (std::max)(all.events[i], path.events[i]);
         for (std::size_t i = 0; i < law_kinds; ++i)
-            all.laws[i] = std::max(all.laws[i], path.laws[i]);
+            all.laws[i] = (std::max)(all.laws[i], path.laws[i]);
     }
 
     // ----- Moves
@@ -479,7 +479,7 @@ class Explorer {
         Cluster cluster(start_.configuration);
         while (start_.schedule.size() < wanted.harvest_steps) {
             std::vector<Move> moves = moves_of(cluster);
-            Op op = moves[random.below(moves.size())].op;
+            Op op = moves[random.index(moves.size())].op;
             if (cluster.messages_in_flight() > few)
                 op = {Step::drop, static_cast<std::uint32_t>(random.below(100)), 0};
             cluster.apply(op);

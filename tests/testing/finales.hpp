@@ -143,7 +143,7 @@ class Finales {
         if (s_.nodes_.size() < 4) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t bridge = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        std::size_t bridge = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
         if (s_.record_)
             s_.begin_step("All links break but those to and from " + s_.name_of(bridge) + '.');
         for (Node& node : s_.nodes_) node.unreachable = ~(1U << bridge);
@@ -159,7 +159,7 @@ class Finales {
         if (s_.nodes_.size() < 2) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        s_.slow_ = random.below(s_.nodes_.size());
+        s_.slow_ = random.index(s_.nodes_.size());
         if (s_.record_)
             s_.begin_step("All that " + s_.name_of(*s_.slow_) + " sends and is sent takes 150 ms.");
         s_.end_step();
@@ -171,7 +171,7 @@ class Finales {
             Steps<S>(s_).propose(leader, 1);
             Time limit = s_.nodes_[leader].now + patience;
             bool applied = healing_.run_until(everybody(), limit, [&] {
-                return s_.ghost_.fates()[number].last == TransitionState::applied;
+                return s_.ghost_.fate_of(number).last == TransitionState::applied;
             });
             bool agreed = applied && (i < 2 || healing_.run_until(everybody(), limit, [&] {
                               return healing_.agree(everybody());
@@ -217,7 +217,7 @@ class Finales {
         if (s_.nodes_.size() < 3) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t other = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        std::size_t other = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
         break_links(leader, other);
         stay_calm(everybody(), leader, Event::cut_off_ignored);
     }
@@ -230,7 +230,7 @@ class Finales {
         if (s_.failure()) return;
         Set few = {leader};
         while (few.size() < (s_.nodes_.size() - 1) / 2) {
-            std::size_t i = random.below(s_.nodes_.size());
+            std::size_t i = random.index(s_.nodes_.size());
             if (std::find(few.begin(), few.end(), i) == few.end()) few.push_back(i);
         }
         std::uint32_t side = 0;
@@ -266,7 +266,7 @@ class Finales {
         if (s_.nodes_.size() < 3 || !s_.has_leases()) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t other = (leader + 1 + random.below(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        std::size_t other = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
         break_links(leader, other);
         healing_.run_until(everybody(), s_.nodes_[leader].now + patience, [&] {
             return s_.flying_.empty() &&
@@ -279,7 +279,7 @@ class Finales {
             s_.bury(i, random.next());
             s_.boot(i);
         }
-        for (Node& node : s_.nodes_) node.now = std::max(node.now, s_.nodes_[other].deadline);
+        for (Node& node : s_.nodes_) node.now = (std::max)(node.now, s_.nodes_[other].deadline);
         s_.poll(other);
         s_.end_step();
         if (!s_.failure()) stay_calm(everybody(), leader, Event::lease_outlasted_restarts);
@@ -321,7 +321,7 @@ class Finales {
         s_.poll(leader);
         const AppendEntries* answer = append_for(follower);
         bool answered =
-            s_.ghost_.reads()[read].ended ||
+            s_.ghost_.read_fate(read).ended ||
             (answer && answer->read != Time{} && answer->read != AppendEntries::needs_no_response);
         s_.ghost_.require(Law::leases_exclude, !answered, "a lease lasts longer than it may",
                           leader);

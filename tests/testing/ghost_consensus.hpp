@@ -47,7 +47,7 @@ inline void Ghost::check_role(std::size_t i, const Status& status) {
                                                     log.hash_at(seen.last_index) == seen.last_hash),
             "a leader overwrites or deletes entries of its log", i);
         Index last = log.last_index();  // Of the transitions; memberships need no room.
-        while (last > std::max(seen.last_index, log.base.index) && is_hidden(log[last].number))
+        while (last > (std::max)(seen.last_index, log.base.index) && is_hidden(log[last].number))
             last = last - 1;
         if (last > seen.last_index) {
             require(Law::bounded_memory, last - seen.commit_index <= limits_.uncommitted_entries,
@@ -145,7 +145,7 @@ inline void Ghost::commit(std::size_t i, const Mark& mark, Index index, Term ter
         fail(Law::state_machine_safety, "what is committed was never proposed", i);
         return;
     }
-    Fate& fate = fates_[mark.number];
+    Fate& fate = fates_[as_size(mark.number)];
     require(Law::committed_once, fate.committed_at == Index{}, "a transition is committed twice",
             i);
     require(Law::exactly_one_final_state, !fate.is_abandoned(), "what was abandoned is committed",
@@ -155,7 +155,7 @@ inline void Ghost::commit(std::size_t i, const Mark& mark, Index index, Term ter
 
 inline void Ghost::settle_acks(std::size_t i) {
     for (std::uint64_t number : just_acked_) {
-        Index at = fates_[number].committed_at;
+        Index at = fates_[as_size(number)].committed_at;
         require(Law::state_machine_safety, at != Index{}, "what is applied is not committed", i);
     }
     just_acked_.clear();
@@ -170,8 +170,8 @@ inline void Ghost::check_log_matching(std::size_t i) {
     for (std::size_t k = 0; k < disks_.size(); ++k) {
         if (k == i) continue;
         const LogImage& other = disks_[k].log;
-        Index index = std::min(mine.last_index(), other.last_index());
-        Index base = std::max(mine.base.index, other.base.index);
+        Index index = (std::min)(mine.last_index(), other.last_index());
+        Index base = (std::max)(mine.base.index, other.base.index);
         while (index > base && mine.term_at(index) != other.term_at(index)) index = index - 1;
         // The last place with one term for both says all of what is before.
         if (index < base || mine.term_at(index) != other.term_at(index)) continue;
@@ -195,8 +195,7 @@ inline void Ghost::check_order(std::size_t i, const Status& status, bool is_due,
     require(law, status.commit_index >= seen_[i].commit_index, "the commit index falls", i);
     LogPosition snapshot = status.snapshot;
     if (snapshot.index != Index{} && snapshot.index.value <= committed_.size()) {
-        require(Law::state_machine_safety,
-                committed_[snapshot.index.value - 1].mark.term == snapshot.term,
+        require(Law::state_machine_safety, committed_at(snapshot.index).mark.term == snapshot.term,
                 "a snapshot's term is not that of its last entry", i);
     }
     require(law, status.first_log_index <= status.last_log_index + 1,

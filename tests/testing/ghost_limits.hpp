@@ -25,7 +25,7 @@ inline std::uint64_t Ghost::held_for_followers(std::size_t i, const Status& stat
         bool installs = peer.state == Progress::snapshot;
         Index has = installs ? peer.next_index - 1 : peer.match_index;
         if (has < status.last_applied)
-            held.entries = std::max(held.entries, status.last_applied - has);
+            held.entries = (std::max)(held.entries, status.last_applied - has);
     }
     return held.entries;
 }
@@ -36,14 +36,17 @@ inline void Ghost::check_memory(std::size_t i, const Status& status, Time now) {
     std::uint64_t kept =
         limits_.snapshot_delta + limits_.snapshot_trailing + held_for_followers(i, status, now);
     // The log grows for as long as a snapshot in the background takes.
-    if (seen_[i].saves) kept += status.last_applied - status.snapshot.index;
+    std::uint64_t unsaved = seen_[i].saves ? status.last_applied - status.snapshot.index : 0;
+    most_unsaved_ = (std::max)(most_unsaved_, unsaved);
+    kept += unsaved;
     Index base = status.first_log_index - 1;
     require(law, status.last_applied < base + std::max<std::uint64_t>(kept, 1),
             "more applied entries stay in the log than delta and trailing allow", i);
     std::uint64_t limit = limits_.uncommitted_entries + limits_.entries_per_message;
     // A leader that restarted knows of commits no more than its snapshot, and tells no more: a
     // follower that hears of them late may hold a delta more for each who led in between.
-    std::uint64_t unaware = limits_.snapshot_delta * disks_.size();
+    // Where a crash took a snapshot in the background, the last one is further back.
+    std::uint64_t unaware = (std::max)(limits_.snapshot_delta, most_unsaved_) * disks_.size();
     // A poll applies only so much, and one that was away is sent all that it lacks at once.
     kept += status.commit_index - status.last_applied;
     bool is_short = status.last_log_index.value <= committed_.size() + limit &&
@@ -56,7 +59,7 @@ inline void Ghost::check_memory(std::size_t i, const Status& status, Time now) {
     const LogImage& log = disks_[i].log;
     auto limit_after = [&](Index known) {
         std::uint64_t entries = limit;
-        for (Index k = std::max(log.base.index, known) + 1; k <= log.last_index(); ++k) {
+        for (Index k = (std::max)(log.base.index, known) + 1; k <= log.last_index(); ++k) {
             bool counts = log[k].number != noop_number && log[k].number < fates_.size();
             entries += counts ? 0 : 1;
         }
@@ -94,7 +97,7 @@ inline void Ghost::check_bookkeeping(std::size_t i, const Status& status) {
                 "a match index is beyond the leader's log", i);
         if (k == i) {
             // A snapshot of its own may be durable before the log that it covers is.
-            require(law, peer.match_index <= std::max(disk.synced_index, status.snapshot.index),
+            require(law, peer.match_index <= (std::max)(disk.synced_index, status.snapshot.index),
                     "a leader counts what its own disk does not have", i);
             continue;
         }

@@ -27,13 +27,13 @@ inline std::size_t Ghost::membership_at(std::size_t i, Index index) const {
     const LogImage& log = disks_[i].log;
     if (index > log.base.index) return known(log[index].number);
     if (log.base.index == Index{}) return seen_[i].first;
-    return committed_[log.base.index.value - 1].membership;
+    return committed_at(log.base.index).membership;
 }
 
 /// Whether replica i has a vote in a membership that it must take into account.
 inline bool Ghost::may_stand(std::size_t i) const {
     const LogImage& log = disks_[i].log;
-    Index commit = std::max(seen_[i].commit_index, log.base.index);
+    Index commit = (std::max)(seen_[i].commit_index, log.base.index);
     for (Index k = last_membership_at(i, log.last_index());; k = last_membership_at(i, k - 1)) {
         if (contains(electorates_[membership_at(i, k)].all_voters(), i)) return true;
         if (k <= commit) return false;
@@ -59,12 +59,11 @@ inline void Ghost::check_members(std::size_t i, const Status& status) {
             "votes are counted of others than the membership in force says", i);
     for (const auto& [index, which] : just_applied_) {
         bool right = index.value > 0 && index.value <= committed_.size() &&
-                     committed_[index.value - 1].mark.number == numbers_[which];
+                     committed_at(index).mark.number == numbers_[which];
         require(Law::changes_end_once, right, "a membership is called applied that is not", i);
     }
     for (const auto& [index, which] : just_saved_) {
-        require(law,
-                index.value <= committed_.size() && committed_[index.value - 1].membership == which,
+        require(law, index.value <= committed_.size() && committed_at(index).membership == which,
                 "a snapshot has another membership than the log up to there", i);
     }
     for (std::size_t change : just_committed_) {
@@ -82,7 +81,8 @@ inline void Ghost::check_members(std::size_t i, const Status& status) {
 inline void Ghost::check_new_memberships(std::size_t i, const Status& status) {
     constexpr Law law = Law::members_change_in_order;
     const LogImage& log = disks_[i].log;
-    for (Index k = std::max(seen_[i].last_index, log.base.index) + 1; k <= log.last_index(); ++k) {
+    for (Index k = (std::max)(seen_[i].last_index, log.base.index) + 1; k <= log.last_index();
+         ++k) {
         if (log[k].term != status.term) continue;
         bool begins = log.term_at(k - 1) < status.term;
         require(law, !begins || is_membership(log[k].number),

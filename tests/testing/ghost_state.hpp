@@ -37,7 +37,7 @@ struct LogImage {
     std::vector<Mark> marks;
 
     Index last_index() const { return base.index + marks.size(); }
-    const Mark& operator[](Index index) const { return marks[index - base.index - 1]; }
+    const Mark& operator[](Index index) const { return marks[as_size(index - base.index - 1)]; }
     Term term_at(Index index) const {
         return index == base.index ? base.term : (*this)[index].term;
     }

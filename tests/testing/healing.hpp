@@ -45,9 +45,9 @@ class Healing {
         if constexpr (Traits::members_change) return draw_members(random);
         Set core;
         std::size_t size = s_.nodes_.size() / 2 + 1;
-        if (random.one_in(2)) size += random.below(s_.nodes_.size() - size + 1);
+        if (random.one_in(2)) size += random.index(s_.nodes_.size() - size + 1);
         while (core.size() < size) {
-            std::size_t i = random.below(s_.nodes_.size());
+            std::size_t i = random.index(s_.nodes_.size());
             if (std::find(core.begin(), core.end(), i) == core.end()) core.push_back(i);
         }
         std::sort(core.begin(), core.end());
@@ -72,7 +72,7 @@ class Healing {
                               : "The faults are over. The others stay dead.");
         s_.healed_ = true;
         Time start{};
-        for (const Node& node : s_.nodes_) start = std::max(start, node.now);
+        for (const Node& node : s_.nodes_) start = (std::max)(start, node.now);
         if (s_.has_leases())
             start += ElectionTimeoutRange{}.max;  // Leases do not outlast the jump.
         for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
@@ -120,7 +120,7 @@ class Healing {
         s_.overflowed_ = false;
         Steps<S>(s_).propose(leader, 1);
         bool applied = run_until(running, limit, [&] {
-            return s_.ghost_.fates()[number].last == TransitionState::applied && at_rest();
+            return s_.ghost_.fate_of(number).last == TransitionState::applied && at_rest();
         });
         if (!check_time(applied, running.front(),
                         "a healed majority does not replicate a new transition"))
@@ -174,7 +174,7 @@ class Healing {
                 for (std::size_t other : running) {
                     if (s_.nodes_[other].deadline < s_.nodes_[next].deadline) next = other;
                 }
-                Time now = std::max(s_.nodes_[next].now, s_.nodes_[next].deadline);
+                Time now = (std::max)(s_.nodes_[next].now, s_.nodes_[next].deadline);
                 // What is slow comes before that; nothing that arrives at once is left.
                 bool arrives = !s_.flying_.empty() && s_.flying_.front().arrival < now;
                 if (arrives) now = s_.flying_.front().arrival;
@@ -204,7 +204,7 @@ class Healing {
         };
         for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
             const LogImage& log = s_.ghost_.disk(i).log;
-            for (Index k = std::max(committed, log.base.index) + 1; k <= log.last_index(); ++k)
+            for (Index k = (std::max)(committed, log.base.index) + 1; k <= log.last_index(); ++k)
                 add(log[k].number);
             // What was cut off may come back with a crash.
             for (const auto& write : s_.nodes_[i].disk.unsynced)
@@ -228,7 +228,7 @@ class Healing {
         ReplicaSet core = (ReplicaSet{1} << s_.nodes_.size()) - 1;
         std::uint64_t tries = random.one_in(2) ? 50 : random.below(10);
         for (; tries > 0; --tries) {
-            ReplicaSet less = core & ~(ReplicaSet{1} << random.below(s_.nodes_.size()));
+            ReplicaSet less = core & ~(ReplicaSet{1} << random.index(s_.nodes_.size()));
             if (suffices(less)) core = less;
         }
         Set found;
@@ -256,8 +256,8 @@ class Healing {
         if (core.size() > 1 && random.one_in(5)) return settle_echo(core, leader, limit, random);
         bool loses = core.size() > 1 && random.one_in(3);
         Set askers = core;
-        if (loses || random.one_in(2)) askers = {core[random.below(core.size())]};
-        while (loses && askers.front() == leader) askers = {core[random.below(core.size())]};
+        if (loses || random.one_in(2)) askers = {core[random.index(core.size())]};
+        while (loses && askers.front() == leader) askers = {core[random.index(core.size())]};
         // Reads that still wait from the time of the faults may need a heartbeat.
         bool idle = std::all_of(core.begin(), core.end(), [&](std::size_t i) {
             return s_.nodes_[i].machine.reads.empty() && Inspect::reads(*s_.nodes_[i].replica) == 0;
@@ -283,7 +283,7 @@ class Healing {
         if (loses && !s_.failure()) Steps<S>(s_).propose(leader, 1);
         bool answered = run_until(core, limit, [&] {
             for (std::uint64_t number = first; number < s_.ghost_.reads().size(); ++number)
-                if (!s_.ghost_.reads()[number].ended) return false;
+                if (!s_.ghost_.read_fate(number).ended) return false;
             return agree(core) && s_.flying_.empty();
         });
         s_.roomy_ = false;
@@ -303,7 +303,7 @@ class Healing {
     /// A follower must not take the answer to its last question for the answer to its next one.
     void settle_echo(const Set& core, std::size_t leader, Time limit, Random& random) {
         std::size_t i = leader;
-        while (i == leader) i = core[random.below(core.size())];
+        while (i == leader) i = core[random.index(core.size())];
         std::optional<std::pair<Message, std::uint32_t>> answer;
         auto asks = [&] {
             if (s_.record_) s_.begin_step(s_.name_of(i) + " is asked for a read.");
@@ -319,7 +319,7 @@ class Healing {
                 if (flying.to == i && append && append->read != Time{} && append->read != never)
                     answer = {*flying.message, flying.record};
             }
-            return s_.ghost_.reads()[number].ended;
+            return s_.ghost_.read_fate(number).ended;
         };
         s_.roomy_ = true;
         // The follower reads, and a copy of the leader's answer is kept.

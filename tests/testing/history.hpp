@@ -72,7 +72,7 @@ Linearizability check_history(const std::vector<ClientCall<S>>& calls,
     for (const ClientCall<S>& call : calls) {
         if (call.refused || !call.taken) continue;
         operations.push_back({.client = call.number,
-                              .input = {&transitions[call.number]},
+                              .input = {&transitions[as_size(call.number)]},
                               .output = call.answer,
                               .invoked = call.invoked,
                               .answered = call.answered});

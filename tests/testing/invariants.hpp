@@ -47,6 +47,8 @@ class Ghost {
     const std::vector<Committed>& committed() const { return committed_; }
     const std::vector<Fate>& fates() const { return fates_; }
     const std::vector<ReadFate>& reads() const { return reads_; }
+    const Fate& fate_of(std::uint64_t number) const { return fates_[as_size(number)]; }
+    const ReadFate& read_fate(std::uint64_t number) const { return reads_[as_size(number)]; }
     /// Which process of replica i is on, counted from 1.
     std::uint64_t incarnation(std::size_t i) const { return seen_[i].incarnation; }
 
@@ -63,15 +65,15 @@ class Ghost {
     void explain(std::string text) { failure_->explanation = std::move(text); }
 
     std::uint64_t committed_hash(Index index) const {
-        return index.value == 0 ? 0 : committed_[index.value - 1].mark.hash;
+        return index.value == 0 ? 0 : committed_at(index).mark.hash;
     }
     /// Precondition: the entry there is committed.
     const Committed& committed_at(Index index) const {
-        return committed_[static_cast<std::size_t>(index.value - 1)];
+        return committed_[as_size(index.value - 1)];
     }
     LogPosition position_of(Index index) const { return {committed_at(index).mark.term, index}; }
     std::uint64_t applied_hash(Index index) const {
-        return index.value == 0 ? 0 : committed_[index.value - 1].applied_hash;
+        return index.value == 0 ? 0 : committed_at(index).applied_hash;
     }
 
     // ----- Transitions
@@ -81,7 +83,7 @@ class Ghost {
         fates_.push_back({i, seen_[i].incarnation, std::nullopt, false, {}});
         return fates_.size() - 1;
     }
-    void taken(std::uint64_t number) { fates_[number].taken = true; }
+    void taken(std::uint64_t number) { fates_[as_size(number)].taken = true; }
 
     // ----- Members
 
@@ -158,7 +160,7 @@ class Ghost {
         ++coverage_[Event::read];
         return reads_.size() - 1;
     }
-    void read_taken(std::uint64_t number) { reads_[number].taken = true; }
+    void read_taken(std::uint64_t number) { reads_[as_size(number)].taken = true; }
 
     /// `sees`: up to where the machine has applied the log; nothing: the read is abandoned.
     void read_ended(std::size_t i, std::uint64_t number, std::optional<Index> sees) {
@@ -167,7 +169,7 @@ class Ghost {
             fail(law, "a read ends that nobody asked for", i);
             return;
         }
-        ReadFate& read = reads_[number];
+        ReadFate& read = reads_[as_size(number)];
         bool own = read.replica == i && read.incarnation == seen_[i].incarnation;
         require(law, own && read.taken, "a read ends where it was not taken", i);
         require(law, !read.ended, "a read ends twice", i);
@@ -185,7 +187,7 @@ class Ghost {
             fail(law, "a state is reported of a transition that nobody proposed", i);
             return;
         }
-        Fate& fate = fates_[number];
+        Fate& fate = fates_[as_size(number)];
         if (fate.replica != i || fate.incarnation != seen_[i].incarnation) {
             // Another replica, or a later process that knows nothing of having taken it.
             require(law, state == applied, "only `applied` is reported where it was not taken", i);
@@ -235,7 +237,7 @@ class Ghost {
             // One that lags may lose it to a leader of the past, and gets it back; but those who
             // made it committed, a majority, never do.
             ReplicaSet others = holders(first, committed_hash(first)) & ~(ReplicaSet{1} << i);
-            const Committed& entry = committed_[first.value - 1];
+            const Committed& entry = committed_at(first);
             require(Law::committed_is_never_cut, electorates_[entry.decided_by].is_majority(others),
                     "an entry that is committed is cut off where a majority needs it", i);
         }
@@ -274,13 +276,13 @@ class Ghost {
         const DiskImage& disk = disks_[i];
         constexpr Law law = Law::nothing_synced_is_lost;
         require(Law::faults_have_causes, !status.fault, "what a correct disk holds is refused", i);
-        require(law, status.term == std::max(disk.term, saved.term),
+        require(law, status.term == (std::max)(disk.term, saved.term),
                 "the term on disk is not taken up", i);
         Index last = disk.log.holds(saved) || saved.index < disk.log.base.index
                          ? disk.log.last_index()
                          : saved.index;
         require(law, status.last_log_index == last, "the log on disk is not taken up", i);
-        require(law, status.commit_index == std::max(saved.index, kept),
+        require(law, status.commit_index == (std::max)(saved.index, kept),
                 kept > saved.index ? "the machine's own state is not taken up"
                                    : "the snapshot is not taken up",
                 i);
@@ -391,7 +393,7 @@ class Ghost {
         if (other.term > status.term) return;
         // Times of polls in quick succession may run ahead of the clock.
         Time heard = little_raft::quorum(other.progress, &Progress::last_contact, now);
-        require(Law::leases_exclude, std::min(heard, now) + lease <= now,
+        require(Law::leases_exclude, (std::min)(heard, now) + lease <= now,
                 "one becomes leader while another's lease lasts", i);
     }
 
@@ -454,7 +456,7 @@ class Ghost {
     /// When the cluster has come to rest, for each replica that lives.
     void rested(std::size_t i) {
         for (std::size_t number = 1; number < fates_.size(); ++number) {
-            const Fate& fate = fates_[number];
+            const Fate& fate = fates_[as_size(number)];
             if (fate.replica != i || fate.incarnation != seen_[i].incarnation) continue;
             require(Law::exactly_one_final_state, fate.is_final(),
                     "a transition is left without a final state", i);
@@ -588,11 +590,11 @@ class Ghost {
         if (seen.sent_in != message.term) {
             seen.sent_in = message.term;
             for (std::size_t k = 0; k < replicas_max; ++k)
-                seen.sent[k] = std::max(disks_[i].log.last_index(), seen.added[k]);
+                seen.sent[k] = (std::max)(disks_[i].log.last_index(), seen.added[k]);
         }
         Index& sent = seen.sent[replica_of(message.to) % replicas_max];
-        Index before = std::max(sent, seen.commit_index);
-        sent = std::max(sent, end);
+        Index before = (std::max)(sent, seen.commit_index);
+        sent = (std::max)(sent, end);
         return before;
     }
 
@@ -600,8 +602,8 @@ class Ghost {
     template <class T, class D, class Config>
     void hand_over(std::size_t i, const Message<T, D, Config>& message) {
         std::size_t to = replica_of(message.to);
-        if (to >= seen_.size()) return;                                     // A stranger.
-        seen_[to].handed_in = std::max(seen_[to].handed_in, message.term);  // One may be late.
+        if (to >= seen_.size()) return;                                       // A stranger.
+        seen_[to].handed_in = (std::max)(seen_[to].handed_in, message.term);  // One may be late.
         if (disks_[to].term > message.term) return;  // It has heard of another, durably or not.
         const LogImage& own = disks_[i].log;
         const LogImage& other = disks_[to].log;
@@ -660,6 +662,7 @@ class Ghost {
     std::vector<DiskImage> disks_;
     std::vector<Seen> seen_;
     std::array<Held, replicas_max> held_{};
+    std::uint64_t most_unsaved_ = 0;  // Applied entries, while a snapshot was in the background.
     std::vector<Fate> fates_;
     std::vector<ReadFate> reads_;
     std::vector<Committed> committed_;

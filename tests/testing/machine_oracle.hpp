@@ -51,7 +51,7 @@ class MachineOracle {
                 model_.digests.push_back(S::digest(*model_.machine));
             }
             s.ghost_.require(Law::state_machine_safety,
-                             S::digest(*machine.machine) == model_.digests[index.value],
+                             S::digest(*machine.machine) == model_.digests[as_size(index.value)],
                              "a machine's state is not what its transitions make", i);
         } else {
             Shadow& shadow = shadows_[i];
@@ -130,9 +130,9 @@ class MachineOracle {
         if constexpr (Traits::shows_machine) {
             std::unique_ptr<typename Traits::M> right(new typename Traits::M(Traits::machine()));
             for (Index k{1}; k <= index; ++k) {
-                std::uint64_t number = s.ghost_.committed()[k.value - 1].mark.number;
+                std::uint64_t number = s.ghost_.committed_at(k).mark.number;
                 if (!is_hidden(number))
-                    Traits::apply(*right, s.transitions_[number], s.ghost_.position_of(k));
+                    Traits::apply(*right, s.transition(number), s.ghost_.position_of(k));
             }
             s.ghost_.explain("The machine of " + s.name_of(i) + ": " + S::show(s.machine(i)) +
                              "\nOne that applied the same: " + S::show(std::as_const(*right)) +
@@ -141,19 +141,21 @@ class MachineOracle {
     }
 
     void apply_to(Simulator<S>& s, typename Traits::M& machine, Index index) {
-        std::uint64_t number = s.ghost_.committed()[index.value - 1].mark.number;
+        std::uint64_t number = s.ghost_.committed_at(index).mark.number;
         if (is_hidden(number)) return;
-        Traits::apply(machine, s.transitions_[number], s.ghost_.position_of(index));
+        Traits::apply(machine, s.transition(number), s.ghost_.position_of(index));
         if constexpr (Traits::observes) {
-            if (expected_.size() <= number) expected_.resize(number + 1);
-            if (!expected_[number]) expected_[number] = S::observe(machine, s.transitions_[number]);
+            if (expected_.size() <= number) expected_.resize(as_size(number + 1));
+            if (!expected_[as_size(number)])
+                expected_[as_size(number)] = S::observe(machine, s.transition(number));
         }
     }
 
     void check_answers([[maybe_unused]] Simulator<S>& s, std::size_t i) {
         for (std::uint64_t number : answered_now) {
             if constexpr (std::equality_comparable<AnswerOf<S>>) {
-                s.ghost_.require(Law::linearizability, s.calls_[number].answer == expected_[number],
+                s.ghost_.require(Law::linearizability,
+                                 s.calls_[as_size(number)].answer == expected_[as_size(number)],
                                  "an answer is not that of one machine that applies all in order",
                                  i);
             }
@@ -170,10 +172,10 @@ class MachineOracle {
         for (const Committed& entry : s.ghost_.committed()) {
             ++index;
             if (is_hidden(entry.mark.number)) continue;
-            const ClientCall<S>& call = s.calls_[entry.mark.number];
-            const T& transition = s.transitions_[entry.mark.number];
+            const ClientCall<S>& call = s.calls_[as_size(entry.mark.number)];
+            const T& transition = s.transition(entry.mark.number);
             Traits::apply(*machine, transition, {entry.mark.term, index});
-            latest_call = std::max(latest_call, call.invoked);
+            latest_call = (std::max)(latest_call, call.invoked);
             if (call.refused) return false;
             if (!call.answered) continue;
             ++answers;

@@ -10,6 +10,10 @@
 
 namespace little_raft::testing {
 
+/// The kit counts in 64 bits on every machine. This is for such a number that stands for a place in
+/// memory, and so fits.
+constexpr std::size_t as_size(std::uint64_t number) { return static_cast<std::size_t>(number); }
+
 /// SplitMix64.
 class Random {
  public:
@@ -23,7 +27,7 @@ class Random {
     /// One of 0 to bound - 1. Precondition: bound > 0.
     std::uint64_t below(std::uint64_t bound) { return next() % bound; }
     /// The same, as a position in a container of this size.
-    std::size_t index(std::size_t size) { return static_cast<std::size_t>(below(size)); }
+    std::size_t index(std::size_t size) { return as_size(below(size)); }
     /// True once in so many times.
     bool one_in(std::uint64_t times) { return below(times) == 0; }
 

@@ -236,7 +236,7 @@ struct Configuration {
     static Configuration draw(Random& random, bool members_change = false) {
         static constexpr std::array<std::uint64_t, 12> sizes = {1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 6, 7};
         Configuration drawn;
-        drawn.replicas = sizes[random.below(sizes.size())];
+        drawn.replicas = sizes[random.index(sizes.size())];
         drawn.snapshot_delta = random.one_in(4) ? 0 : 1 + random.below(12);
         drawn.snapshot_trailing = random.below(6);
         drawn.chunk_bytes = random.one_in(2) ? 5 + random.below(8) : 1000;
@@ -245,7 +245,7 @@ struct Configuration {
         drawn.inflight_entries = random.one_in(4) ? 1 + random.below(6) : 100;
         drawn.uncommitted_entries = 2 + random.below(30);
         static constexpr std::array<std::uint64_t, 4> flying = {6, 12, 25, 60};
-        drawn.flying_max = flying[random.below(flying.size())];
+        drawn.flying_max = flying[random.index(flying.size())];
         drawn.fifo = random.one_in(3) ? 1 : 0;
         constexpr auto last_of_any = static_cast<std::uint64_t>(Finale::slow);
         drawn.finale = random.one_in(8) ? 1 + random.below(last_of_any) : 0;

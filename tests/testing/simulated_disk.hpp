@@ -268,7 +268,7 @@ void SimulatedDisk<S>::keep_up(const auto& replica) {
     put_vote(status.term, status.voted_for);
     // What a snapshot of its own covers may stay until the next poll writes.
     if (!simulator->ghost_.disk(node).log.holds(log.base)) put_base(log.base);
-    Index first = std::max(log.base.index + 1, Inspect::stable_index(replica) + 1);
+    Index first = (std::max)(log.base.index + 1, Inspect::stable_index(replica) + 1);
     put_entries(first, log.slice(first).first);
 }
 
@@ -311,8 +311,8 @@ void SimulatedDisk<S>::put_entries(Index first_index, const std::vector<LogEntry
         entries.erase(entries.begin() + cut, entries.end());
         simulator->note(Record::What::truncate, node, "cuts its log");
     }
-    image.synced_index = std::min(image.synced_index, first_index - 1);
-    if (begun) begun->synced.index = std::min(begun->synced.index, first_index - 1);
+    image.synced_index = (std::min)(image.synced_index, first_index - 1);
+    if (begun) begun->synced.index = (std::min)(begun->synced.index, first_index - 1);
     for (const LogEntry& entry : added) {
         if constexpr (SubjectTraits<S>::members_change)
             if (auto* membership = std::get_if<Config>(&entry.command))
@@ -348,8 +348,8 @@ void SimulatedDisk<S>::put_base(LogPosition last_included) {
     bool holds = log.holds(last_included);
     auto gone = static_cast<std::ptrdiff_t>(holds ? index - log.base.index : log.marks.size());
     if (!holds) {
-        image.synced_index = std::min(image.synced_index, index);
-        if (begun) begun->synced.index = std::min(begun->synced.index, index);
+        image.synced_index = (std::min)(image.synced_index, index);
+        if (begun) begun->synced.index = (std::min)(begun->synced.index, index);
     }
     unsynced.push_back({.kind = Write::compact, .base = log.base, .base_hash = log.base_hash});
     unsynced.back().marks.assign(log.marks.begin(), log.marks.begin() + gone);
@@ -454,14 +454,14 @@ void SimulatedDisk<S>::crash(std::uint64_t entropy) {
         return;
     }
     DiskImage& image = simulator->ghost_.disk(node);
-    std::size_t kept = entropy % (unsynced.size() + 1);
+    std::size_t kept = as_size(entropy % (unsynced.size() + 1));
     entropy /= unsynced.size() + 1;
     if (kept < unsynced.size()) ++simulator->coverage()[Event::unsynced_write_lost];
     while (unsynced.size() > kept + 1) undo();
     if (unsynced.size() > kept) {
         // Of the first write that was lost, some may be there.
         const Write& torn = unsynced.back();
-        std::size_t survive = torn.kind == Write::append ? entropy % (torn.added + 1) : 0;
+        std::size_t survive = torn.kind == Write::append ? as_size(entropy % (torn.added + 1)) : 0;
         if (survive > 0) {
             ++simulator->coverage()[Event::append_torn];
             entries.erase(entries.begin() + static_cast<std::ptrdiff_t>(torn.kept + survive),

@@ -187,14 +187,14 @@ void SimulatedMachineBase<S>::register_transition_state(const typename Traits::I
                "transition " + std::to_string(number) + ": " + Narration<S>::name_of(state));
     }
     if (number == noop_number || number >= s.calls_.size()) return;
-    const Fate& fate = s.ghost_.fates()[number];
+    const Fate& fate = s.ghost_.fate_of(number);
     if (fate.replica != node || fate.incarnation != s.ghost_.incarnation(node)) return;
-    ClientCall<S>& call = s.calls_[number];
+    ClientCall<S>& call = s.calls_[as_size(number)];
     call.refused = fate.is_abandoned();
     if (state == TransitionState::applied) {
         call.answered = ++s.moment_;
         if constexpr (Traits::observes) {
-            call.answer = S::observe(*machine, s.transitions_[number]);
+            call.answer = S::observe(*machine, s.transition(number));
             s.oracle_.answered_now.push_back(number);
         }
     }
@@ -209,7 +209,7 @@ void SimulatedMachineBase<S>::apply_transition(const Transition& transition) {
     std::uint64_t number = s.number_of(transition.get_id());
     if constexpr (Traits::keeps_own_state) s.ghost_.keeps(node, position, number);
     if constexpr (std::equality_comparable<Transition>) {
-        bool same = number != unknown_number && transition == s.transitions_[number];
+        bool same = number != unknown_number && transition == s.transition(number);
         s.ghost_.require(Law::state_machine_safety, same,
                          "what is applied is not what was proposed", node);
     }
@@ -225,9 +225,9 @@ auto SimulatedMachineBase<S>::get_pending_transitions() -> std::vector<Transitio
     std::vector<Transition> taken;
     if (pending.empty()) return taken;
     for (std::uint64_t number : pending) {
-        taken.push_back(simulator->transitions_[number]);
+        taken.push_back(simulator->transition(number));
         simulator->ghost_.taken(number);
-        simulator->calls_[number].taken = true;
+        simulator->calls_[as_size(number)].taken = true;
     }
     pending.clear();
     return taken;

@@ -212,7 +212,7 @@ class Steps {
                 s_.nodes_[i].machine.pending.push_back(number);
                 ++s_.coverage()[Event::proposed];
                 if (s_.record_)
-                    s_.note(Record::What::propose, i, Traits::show(s_.transitions_[number]));
+                    s_.note(Record::What::propose, i, Traits::show(s_.transition(number)));
             }
             s_.poll(i);
         }
@@ -332,7 +332,7 @@ class Steps {
         Node& node = s_.nodes_[a];
         if (s_.record_) s_.begin_step("A timer of " + s_.name_of(a) + " is due.");
         if (node.replica && node.deadline != never) {
-            Duration ahead = std::max(node.deadline - node.now, Duration{});
+            Duration ahead = (std::max)(node.deadline - node.now, Duration{});
             s_.note(Record::What::time_out, a, "reaches its deadline");
             if (s_.configuration_.untimed != 0) {
                 ahead = {};

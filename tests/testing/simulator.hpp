@@ -58,8 +58,8 @@ class Simulator {
     explicit Simulator(const Configuration& configuration, Record* record = nullptr)
         : configuration_(configuration),
           random_(configuration.seed),
-          ghost_(configuration.replicas, limits_of(configuration)),
-          nodes_(configuration.replicas),
+          ghost_(as_size(configuration.replicas), limits_of(configuration)),
+          nodes_(as_size(configuration.replicas)),
           calls_(1),
           oracle_(nodes_.size()),
           record_(record) {
@@ -139,7 +139,7 @@ class Simulator {
     const Message& message(std::size_t a) const { return *flying_[pick(a)].message; }
     /// What the clients of all transitions saw, in the order of their calls.
     std::vector<ClientCall<S>> history() const { return {calls_.begin() + 1, calls_.end()}; }
-    const T& transition(std::uint64_t number) const { return transitions_[number]; }
+    const T& transition(std::uint64_t number) const { return transitions_[as_size(number)]; }
     /// Whether some order explains a history of this run, by the machine itself as the model.
     Linearizability explain(const std::vector<ClientCall<S>>& calls) const requires
         MachineModel<S>::is_possible {
@@ -302,7 +302,7 @@ class Simulator {
         limits.prevote = configuration.untimed != 2;
         limits.members_change = Traits::members_change;
         limits.applies_synced = Traits::keeps_own_state;
-        if (Traits::members_change) limits.newcomers = configuration.newcomers;
+        if (Traits::members_change) limits.newcomers = as_size(configuration.newcomers);
         return limits;
     }
 
@@ -358,7 +358,7 @@ class Simulator {
                        "the subject draws the same id again and again", i);
         if constexpr (std::is_integral_v<typename Traits::Id>) {
             highest_id_ =
-                number == 1 ? transition.get_id() : std::max(highest_id_, transition.get_id());
+                number == 1 ? transition.get_id() : (std::max)(highest_id_, transition.get_id());
         }
         transitions_.push_back(std::move(transition));
         calls_.push_back({number, ++moment_, std::nullopt, std::nullopt, false, false});
@@ -378,7 +378,8 @@ class Simulator {
         if constexpr (std::is_integral_v<typename Traits::Id>) {
             auto guess = static_cast<std::uint64_t>(id) -
                          static_cast<std::uint64_t>(transitions_[0].get_id());
-            if (guess > 0 && guess < transitions_.size() && transitions_[guess].get_id() == id)
+            if (guess > 0 && guess < transitions_.size() &&
+                transitions_[as_size(guess)].get_id() == id)
                 return guess;
         }
         for (std::size_t k = transitions_.size(); k > 1; --k) {
@@ -412,7 +413,7 @@ class Simulator {
         std::vector<std::conditional_t<Traits::members_change, Member, ReplicaId>> peers;
         if constexpr (Traits::members_change) {
             if (i + configuration_.newcomers < nodes_.size())
-                peers = founders(nodes_.size(), configuration_.newcomers).members;
+                peers = founders(nodes_.size(), as_size(configuration_.newcomers)).members;
         } else {
             for (std::size_t k = 0; k < nodes_.size(); ++k) peers.push_back(id_of(k));
         }
@@ -512,19 +513,19 @@ class Simulator {
     /// counts as heard: whatever a clock could make of it, a schedule can.
     void set_timers(Node& node) {
         auto& replica = *node.replica;
-        constexpr Duration far = std::chrono::hours(1000);
+        constexpr Duration ages = std::chrono::hours(1000);
         Timer due = std::exchange(node.due, Timer::none);
-        Inspect::set_leader_contact(replica, node.now - far);
-        Inspect::election_deadline(replica) = due == Timer::election ? node.now : node.now + far;
+        Inspect::set_leader_contact(replica, node.now - ages);
+        Inspect::election_deadline(replica) = due == Timer::election ? node.now : node.now + ages;
         Time& heartbeat = Inspect::heartbeat_deadline(replica);
-        if (heartbeat != never) heartbeat = due == Timer::heartbeat ? node.now : node.now + far;
+        if (heartbeat != never) heartbeat = due == Timer::heartbeat ? node.now : node.now + ages;
         if (due != Timer::election) return;
         // A PreVote that fails changes nothing, so it is no loss of behaviour to take it for won.
         if (configuration_.untimed == 2 && replica.status().role != Role::leader) {
-            Inspect::election_deadline(replica) = node.now + far;
+            Inspect::election_deadline(replica) = node.now + ages;
             Inspect::campaign(replica);
         }
-        for (Progress& peer : Inspect::progress(replica)) peer.last_contact = node.now - far;
+        for (Progress& peer : Inspect::progress(replica)) peer.last_contact = node.now - ages;
     }
 
     /// Returns the number of the read.
@@ -554,7 +555,7 @@ class Simulator {
     /// long as messages move, that could be the same one again and again.
     std::uint64_t room() const {
         if (roomy_) return 1000;
-        return healed_ ? std::max(configuration_.flying_max, std::uint64_t{3} * nodes_.size())
+        return healed_ ? (std::max)(configuration_.flying_max, std::uint64_t{3} * nodes_.size())
                        : configuration_.flying_max;
     }
 
@@ -654,7 +655,7 @@ class Simulator {
                            "one that hears its leader helps another to depose it", to);
         }
         if (only_asks) {
-            ghost_.require(Law::stability, status(to).term <= std::max(term, sent_in),
+            ghost_.require(Law::stability, status(to).term <= (std::max)(term, sent_in),
                            "a PreVote brings about a term that nobody entered", to);
         }
         if (leads && sent_in == term) {
@@ -748,15 +749,15 @@ class Simulator {
             for (std::size_t i = 0; i < nodes_.size(); ++i) {
                 const Node& node = nodes_[i];
                 if (!node.replica || node.paused || node.busy || node.deadline == never) continue;
-                Duration left = std::max(node.deadline - node.now, Duration{});
+                Duration left = (std::max)(node.deadline - node.now, Duration{});
                 Time due = time_ + left * 100 / static_cast<Duration::rep>(node.rate) +
                            Duration{left > Duration{} ? 2 : 0};  // What the divisions cut off.
                 if (due < next) next = due, who = i;
             }
             std::size_t first = flying_.size();
             for (std::size_t k = 0; k < flying_.size(); ++k) {
-                if (std::max(flying_[k].arrival, time_) < next) {
-                    next = std::max(flying_[k].arrival, time_);
+                if ((std::max)(flying_[k].arrival, time_) < next) {
+                    next = (std::max)(flying_[k].arrival, time_);
                     first = k;
                 }
             }
@@ -764,8 +765,8 @@ class Simulator {
             if (syncs_meanwhile()) {
                 for (std::size_t i = 0; i < nodes_.size(); ++i) {
                     const auto& begun = nodes_[i].disk.begun;
-                    if (!begun || std::max(begun->due, time_) >= next) continue;
-                    next = std::max(begun->due, time_);
+                    if (!begun || (std::max)(begun->due, time_) >= next) continue;
+                    next = (std::max)(begun->due, time_);
                     syncs = i;
                 }
             }

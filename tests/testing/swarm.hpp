@@ -84,7 +84,7 @@ class Mix {
         // Whatever is dead or paused must have a way back, or nothing happens any more.
         auto need = [&](Step fault, Step way_back) {
             auto& back = weights[static_cast<std::size_t>(way_back)];
-            back = std::max(back, weights[static_cast<std::size_t>(fault)]);
+            back = (std::max)(back, weights[static_cast<std::size_t>(fault)]);
         };
         need(Step::crash, Step::restart);
         need(Step::fail_sync, Step::restart);
@@ -94,7 +94,8 @@ class Mix {
 
     Op op(Random& random) const {
         std::uint64_t drawn = random.next();
-        return {steps_[drawn % steps_.size()], static_cast<std::uint32_t>(drawn >> 16 & 0xffff),
+        return {steps_[as_size(drawn % steps_.size())],
+                static_cast<std::uint32_t>(drawn >> 16 & 0xffff),
                 static_cast<std::uint32_t>(drawn >> 32 & 0xffff)};
     }
 
@@ -143,7 +144,7 @@ inline void shorten_lives(Random& random, Schedule& schedule) {
         if (schedule[i].step != Step::crash) continue;
         const std::uint32_t replica = schedule[i].a;
         for (Step step : steps)
-            schedule[i += 1 + random.below(pause)] = {step, replica, step == Step::read ? 4U : 0U};
+            schedule[i += 1 + random.index(pause)] = {step, replica, step == Step::read ? 4U : 0U};
     }
 }
 
@@ -351,7 +352,7 @@ class Shrinker {
             for (std::size_t at = 0; at < best_.schedule.size() && runs_left_ > 0;) {
                 Case shorter = best_;
                 auto first = shorter.schedule.begin() + static_cast<std::ptrdiff_t>(at);
-                std::size_t count = std::min(piece, shorter.schedule.size() - at);
+                std::size_t count = (std::min)(piece, shorter.schedule.size() - at);
                 shorter.schedule.erase(first, first + static_cast<std::ptrdiff_t>(count));
                 if (try_case(std::move(shorter))) {
                     progress = true;
@@ -377,7 +378,7 @@ class Shrinker {
             // Of costs half may do, and half of that.
             std::uint64_t half = best_.configuration.*field.value / 2;
             std::uint64_t usual = Configuration{}.*field.value;
-            for (std::uint64_t value : {usual, field.is_cost ? std::max(half, usual) : usual}) {
+            for (std::uint64_t value : {usual, field.is_cost ? (std::max)(half, usual) : usual}) {
                 Case simpler = best_;
                 simpler.configuration.*field.value = value;
                 if (simpler.configuration == best_.configuration) continue;
@@ -493,7 +494,7 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
         if (length >= found.schedule.size()) break;
         for (std::uint64_t k = 0; k < 5'000; ++k) {
             Case drawn = draw_case(mix(seed, length), k, SubjectTraits<S>::members_change);
-            drawn.configuration.replicas = sizes[k % sizes.size()];
+            drawn.configuration.replicas = sizes[as_size(k % sizes.size())];
             drawn.configuration.newcomers %= drawn.configuration.replicas;
             drawn.configuration.finale = found.configuration.finale;
             drawn.configuration.leases = found.configuration.leases;
@@ -584,7 +585,7 @@ Result check(const Settings& settings = Settings::from_environment()) {
         for (std::size_t k = next++; k < blocks.size() && k <= last; k = next++) {
             std::uint64_t first = settings.first + k * block_size;
             std::uint64_t end = settings.first + settings.schedules;
-            blocks[k] = run_block<S>(settings, first, std::min(first + block_size, end));
+            blocks[k] = run_block<S>(settings, first, (std::min)(first + block_size, end));
             std::size_t before = last;
             while (blocks[k].failed && k < before && !last.compare_exchange_weak(before, k)) {
             }

@@ -119,7 +119,7 @@ inline std::vector<std::string> wrapped(std::string_view text, std::size_t width
         const std::size_t space = text.rfind(' ', end);
         if (space != std::string_view::npos && space > end / 2) end = space;
         lines.push_back(escaped(text.substr(0, end)));
-        text.remove_prefix(std::min(text.size(), end + (end < text.size() && text[end] == ' ')));
+        text.remove_prefix((std::min)(text.size(), end + (end < text.size() && text[end] == ' ')));
     }
     if (!text.empty()) lines.push_back(escaped(text, width));
     return lines;
@@ -208,12 +208,12 @@ class Page {
     explicit Page(const Record& record) : record_(record) {
         if (record.steps.size() > timeline_steps) first_ = record.steps.size() - timeline_steps;
         for (const Record::Step& step : record.steps) {
-            replicas_ = std::max(replicas_, step.states.size());
+            replicas_ = (std::max)(replicas_, step.states.size());
         }
         space_ = replicas_ <= 5 ? 130 : 96;  // Seven fit beside the panel on most screens.
         const int lanes = space_ * static_cast<int>(replicas_);
         text_width_ = std::clamp(900 - lanes, 252, 420);
-        width_ = text_width_ + 30 + std::max(static_cast<int>(replicas_), 1) * space_ + 18;
+        width_ = text_width_ + 30 + (std::max)(static_cast<int>(replicas_), 1) * space_ + 18;
         before_.resize(replicas_);
         for (std::size_t r = 0; r < replicas_; ++r) before_[r] = beginning(r);
         sent_.resize(record.messages.size());
@@ -342,7 +342,7 @@ class Page {
         const auto width = static_cast<std::size_t>(text_width_ - 54) / 6;
         std::vector<std::string> text = wrapped(step.text, width, 2);
         if (line_ == timeline_lines) text.push_back("(the rest: beside)");
-        const std::size_t lines = std::max(line_ + 1, text.size() + (is_wrong(i) ? 1 : 0));
+        const std::size_t lines = (std::max)(line_ + 1, text.size() + (is_wrong(i) ? 1 : 0));
         const int height = 10 + line_height * static_cast<int>(lines);
         rows_ += text_of("<a id='s", i + 1, "' href='#s", i + 1, "' class='row",
                          is_wrong(i) ? " wrong" : "", "' data-y='", top_, "'><rect y='", top_,
@@ -455,7 +455,7 @@ class Page {
     static void add_log_changes(const State& before, const State& after, std::vector<Chip>& chips) {
         const std::uint64_t old_end = log_end(before);
         const std::uint64_t end = log_end(after);
-        std::uint64_t kept = std::max(before.first_log_index, after.first_log_index);
+        std::uint64_t kept = (std::max)(before.first_log_index, after.first_log_index);
         while (kept < old_end && kept < end && term_at(before, kept) == term_at(after, kept) &&
                content_at(before, kept) == content_at(after, kept)) {
             ++kept;
@@ -473,7 +473,7 @@ class Page {
         };
         // What a snapshot took away was not cut off.
         add_range(before, "&#8722;", "cut ", kept, old_end);
-        add_range(after, "+", "full ", std::min(kept, end), end);
+        add_range(after, "+", "full ", (std::min)(kept, end), end);
     }
 
     /// What is told by the event alone. The rest is seen in the states.
@@ -574,7 +574,7 @@ class Page {
         } else {
             const int slot = slot_for(message.to, direction, start, y);
             const int wait = to - direction * (14 + slot * 5);
-            const int there = std::min(start + 60, y - 30);
+            const int there = (std::min)(start + 60, y - 30);
             way = text_of("M", from, " ", start, "L", wait, " ", there, "M", wait, " ", y - 12, "L",
                           tip, " ", y);
             arrow(flight, "wait", text_of("M", wait, " ", there, "V", y - 12), {});
@@ -748,8 +748,8 @@ class Page {
         for (std::size_t r = 0; r < replicas_; ++r) {
             const State& now = state(i, r);
             if (now.log_terms.empty()) continue;
-            first = std::min(first, first_shown(now) - (now.first_log_index > 1 ? 1 : 0));
-            last = std::max(last, log_end(now) - 1);
+            first = (std::min)(first, first_shown(now) - (now.first_log_index > 1 ? 1 : 0));
+            last = (std::max)(last, log_end(now) - 1);
         }
         if (last >= first + 4 * timeline_entries) first = last - 4 * timeline_entries;
         if (last == 0) first = 1;
