@@ -1,6 +1,8 @@
 // Membership [PhD 4]: any set of members changes into any other, while the cluster works.
 //
 // The parts are one program, so that the Replica is compiled once for all of them.
-#include "membership/groups.hpp"
 #include "membership/one_replica.hpp"
+
+// These take longer, so they come later.
+#include "membership/groups.hpp"
 #include "membership/storm.hpp"

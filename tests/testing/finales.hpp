@@ -285,11 +285,11 @@ class Finales {
         if (!s_.failure()) stay_calm(everybody(), leader, Event::lease_outlasted_restarts);
     }
 
-    /// The first AppendEntries that is on its way to a replica; null: none is.
-    const AppendEntries* append_for(std::size_t i) const {
+    /// The first AppendEntries that is on its way to a replica from another; null: none is.
+    const AppendEntries* append_for(std::size_t i, std::size_t from) const {
         for (const auto& flying : s_.flying_) {
             const auto* append = std::get_if<AppendEntries>(&flying.message->body);
-            if (append && flying.to == i) return append;
+            if (append && flying.to == i && flying.from == from) return append;
         }
         return nullptr;
     }
@@ -319,7 +319,7 @@ class Finales {
             if (flying.to == leader) s_.hand_over(flying.take(), flying.record);
         s_.flying_.clear();
         s_.poll(leader);
-        const AppendEntries* answer = append_for(follower);
+        const AppendEntries* answer = append_for(follower, leader);
         bool answered =
             s_.ghost_.read_fate(read).ended ||
             (answer && answer->read != Time{} && answer->read != AppendEntries::needs_no_response);
@@ -364,13 +364,15 @@ class Finales {
         s_.roomy_ = true;
         Time died = s_.nodes_[leader].clock();
         bool beats = healing_.run_until(rest, s_.nodes_[leader].now + patience, [&] {
-            return append_for(lost) && append_for(lost)->sent > died + std::chrono::milliseconds(1);
+            return append_for(lost, leader) &&
+                   append_for(lost, leader)->sent > died + std::chrono::milliseconds(1);
         });
         if (!healing_.check_time(beats, leader, "a leader sends a follower no heartbeat")) return;
 
         const Status& led = s_.status(leader);
-        AppendEntriesResponse response{false, led.last_log_index, {}, 0, append_for(lost)->sent};
-        s_.ghost_.disk_lost(lost);
+        AppendEntriesResponse response{
+            false, led.last_log_index, {}, 0, append_for(lost, leader)->sent};
+        s_.ghost_.disk_lost(lost, led.term);
         tell({id_of(lost), id_of(leader), led.term, response}, "A follower has lost its log.");
         for (int round = 0; round < 3 && !s_.failure(); ++round) {
             Steps<S>(s_).propose(leader, 1);

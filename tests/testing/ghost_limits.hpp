@@ -87,7 +87,7 @@ inline void Ghost::check_bookkeeping(std::size_t i, const Status& status) {
             return;
         }
         const DiskImage& disk = disks_[k];
-        if (seen_[k].disk_lost) {
+        if (seen_[k].disk_lost_in == status.term) {
             require(law, peer.lost && peer.match_index == Index{},
                     "a leader counts on a replica that lost its disk", i);
             continue;

@@ -244,8 +244,8 @@ class Ghost {
         return true;
     }
 
-    /// The leader is about to learn that this replica has lost what it acknowledged.
-    void disk_lost(std::size_t i) { seen_[i].disk_lost = true; }
+    /// The leader of this term is about to learn that replica i has lost what it acknowledged.
+    void disk_lost(std::size_t i, Term term) { seen_[i].disk_lost_in = term; }
 
     /// A sync ended well: of all that was written, or of what was when it began.
     void synced(std::size_t i) { synced(i, Synced::of(disks_[i])); }
@@ -570,7 +570,7 @@ class Ghost {
         bool says_unknown = false;
         bool installed = false;
         bool log_changed = false;
-        bool disk_lost = false;
+        std::optional<Term> disk_lost_in;
         bool saves = false;
     };
 

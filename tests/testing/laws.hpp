@@ -111,11 +111,14 @@ inline const LawText& text_of(Law law) {
          "Options"},
         {"Leader Bookkeeping",
          "What a leader believes a follower to have on disk, it has; it sends what comes next, "
-         "what waits for an answer is answered, and no disk is taken for lost that lost nothing.",
+         "what waits for an answer is answered, and no disk is taken for lost that lost nothing. "
+         "A lost disk never counts again in the term, and missed heartbeats are not made up.",
          "[Raft Figure 2: nextIndex, matchIndex]"},
         {"Calls as Promised",
          "A poll writes term, snapshot place and entries at most once each and then syncs; entries "
-         "follow each other; the log is cut only where a saved snapshot covers it.",
+         "follow each other; the log is cut only where a saved snapshot covers it. "
+         "One snapshot is under way at a time. A machine that keeps its own state is given only "
+         "what is synced, with its position.",
          "the Storage and Snapshotting concepts"},
         {"Faults Have Causes", "A replica stops itself only after its disk failed.",
          "the documentation of Status::fault"},
@@ -134,7 +137,8 @@ inline const LawText& text_of(Law law) {
          "[PhD 6.4]"},
         {"Leases Exclude",
          "While clocks keep to the bound on their drift, nobody becomes leader before the leases "
-         "of earlier leaders have ended.",
+         "of earlier leaders have ended. "
+         "No read is answered by a lease that has ended or was handed over.",
          "[PhD 6.4.1]"},
         {"Last Membership In Force",
          "The last membership in a replica's log, or else its snapshot's, is in force there at "
@@ -169,7 +173,8 @@ inline const LawText& text_of(Law law) {
          "poll applies transitions for longer than a heartbeat, and a dead replica that is to lead "
          "delays the work once. If the leader dies, the others elect another, however slow their "
          "disks are. A replica that was away is sent one snapshot at most, and catches up within "
-         "twice what that and the rest cost.",
+         "twice what that and the rest cost. "
+         "Reads of a machine that keeps its own state may wait for its replica's disk.",
          "[PhD 3.10, 6.2, 6.4, 10.2]"},
         {"Own Invariant", "The subject's own invariant of its machine.", "the subject's invariant"},
     }};
