@@ -7,7 +7,8 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "../testing/swarm.hpp"
+#include "kit_machines.hpp"
+#include "testing/swarm.hpp"
 
 using namespace little_raft::testing;
 
