@@ -13,14 +13,11 @@
 
 #include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <tuple>
 #include <unordered_map>
 #include <unordered_set>
@@ -36,6 +33,7 @@
 #include "simulator.hpp"
 #include "subject.hpp"
 #include "swarm.hpp"
+#include "threads.hpp"
 
 namespace little_raft::testing {
 
@@ -226,16 +224,13 @@ class Explorer {
 
         template <class Tell>
         Exploration run(Tell tell, std::uint64_t threads) {
-            threads_ = threads;
+            threads_ = threading::is_available ? threads : 1;
             auto start = std::make_unique<Cluster>(explorer_.start_.configuration);
             for (const Op& op : explorer_.start_.schedule) start->apply(op);
             links_.push_back({});
             Print print = explorer_.print_of(*start);
             add({}, {std::move(start), {}, std::move(print)});
-            std::vector<std::thread> others;
-            for (std::uint64_t k = 1; k < threads; ++k) others.emplace_back([&] { work(tell); });
-            work(tell);
-            for (std::thread& other : others) other.join();
+            threading::run(threads, [&] { work(tell); });
             result_.maximal = seen_.size();
             result_.complete = !result_.failure && heap_.empty();
             return std::move(result_);
@@ -258,7 +253,7 @@ class Explorer {
         template <class Tell>
         void work(Tell& tell) {
             Deliveries without_effect;
-            std::unique_lock lock(mutex_);
+            threading::Lock lock(mutex_);
             while (std::optional<State> state = next(lock)) {
                 lock.unlock();
                 Exploration part;
@@ -282,7 +277,7 @@ class Explorer {
         }
 
         /// Nothing once all are walked.
-        std::optional<State> next(std::unique_lock<std::mutex>& lock) {
+        std::optional<State> next(threading::Lock& lock) {
             ++idle_;
             while (true) {
                 changed_.wait(lock, [&] { return over_ || !heap_.empty() || idle_ == threads_; });
@@ -388,8 +383,8 @@ class Explorer {
         bool shortest_ = false;
         std::uint64_t states_max_ = 0;
         std::uint64_t threads_ = 1;
-        std::mutex mutex_;  // Of what follows.
-        std::condition_variable changed_;
+        threading::Mutex mutex_;  // Of what follows.
+        threading::Condition changed_;
         std::uint64_t idle_ = 0;
         bool over_ = false;
         std::vector<State> heap_;

@@ -37,7 +37,6 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <thread>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -45,6 +44,7 @@
 
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "threads.hpp"
 #include "watch.hpp"
 
 namespace little_raft::testing {
@@ -253,7 +253,7 @@ struct SubjectTraits {
     /// Waits for the snapshot that the machine makes in the background, and returns its size.
     static std::uint64_t await_snapshot(M& machine) requires background {
         return Watch::call("the machine's sync_snapshot()", [&] {
-            for (;; std::this_thread::yield())
+            for (;; threading::yield())
                 if (std::optional<std::uint64_t> bytes = machine.sync_snapshot()) return *bytes;
         });
     }

@@ -16,7 +16,6 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -27,6 +26,7 @@
 #include "schedule.hpp"
 #include "simulator.hpp"
 #include "subject.hpp"
+#include "threads.hpp"
 #include "watch.hpp"
 
 namespace little_raft::testing {
@@ -591,10 +591,7 @@ Result check(const Settings& settings = Settings::from_environment()) {
             }
         }
     };
-    std::vector<std::thread> threads;
-    for (std::uint64_t k = 1; k < settings.threads; ++k) threads.emplace_back(work);
-    work();
-    for (std::thread& thread : threads) thread.join();
+    threading::run(settings.threads, work);
 
     Result result;
     for (const Block& block : blocks) {

@@ -6,18 +6,17 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <cstdio>
-#include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "little_raft.hpp"
+#include "threads.hpp"
 
 namespace little_raft::testing {
 
+#ifdef __cpp_lib_shared_mutex
 /// While it lives, it looks after the calls that its thread makes. The kit's own checks make one
 /// each; to be told sooner or elsewhere, make another one before you call them: it takes their
 /// place.
@@ -90,6 +89,13 @@ class Watch {
     bool over_ = false;
     std::thread watcher_;
 };
+#else
+/// Without a second thread, calls are not watched.
+struct Watch {
+    explicit Watch(std::chrono::milliseconds = {}, std::FILE* = nullptr) {}
+    static decltype(auto) call(const char*, auto&& function) { return function(); }
+};
+#endif
 
 /// A user's Storage as the kit calls it: under watch, and until a sync has ended.
 template <class Storage>
@@ -112,7 +118,7 @@ class WatchedStorage {
     /// One that syncs in the background is asked again, as a replica does.
     bool sync() {
         return Watch::call("the Storage's sync()", [&] {
-            for (;; std::this_thread::yield())
+            for (;; threading::yield())
                 if (std::optional<bool> durable = storage_.sync()) return *durable;
         });
     }
