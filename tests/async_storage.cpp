@@ -403,6 +403,7 @@ TEST_CASE("while a disk hangs and nobody leads, few messages wait for it") {
         std::uint64_t term = node.status().term.value;
         node.poll({node.from(3, term, RequestVote{true, {Term{1}, Index{1}}}),
                    node.from(3, term - 1, RequestVote{true, {Term{1}, Index{1}}}),
+                   node.from(3, term - 1, RequestVote{false, {Term{1}, Index{1}}}),
                    node.from(2, term - 1, AppendEntries{{Term{1}, Index{1}}, {}, {}})});
         most = std::max(most, lr::Inspect::waiting(*node.replica));
     }

@@ -662,6 +662,7 @@ TEST_CASE("[PhD 4.2.2]: a candidate that is no member does not count its own vot
 
 TEST_CASE(
     "[PhD 4.2.2]: a leader that is removed leads until that is committed, not counting itself") {
+    // The joint membership is committed at index 2. The new one, without the leader, is at 3.
     MemberNode node = leading();
     ask(node, of({2, 3, 4}));
     acknowledge(node, {2, 3, 4});
@@ -669,12 +670,14 @@ TEST_CASE(
     CHECK(node.status().commit_index == Index{2});
     acknowledge(node, {2});
     CHECK(node.status().commit_index == Index{2});  // It and 2 are no majority.
+    // For five seconds all respond, but none acknowledges more.
     for (int i = 0; i < 100; ++i) {
         node.advance(50ms);
         for (std::uint64_t id : Ids{2, 3, 4})
             node.poll({node.from(id, 1, AppendEntriesResponse{true, Index{2}, {}})});
     }
     CHECK(node.status().role == Role::leader);
+    // It still takes a transition, at index 4. In each case below its removal is then committed.
     node.machine.pending = {{7, 7}};
     node.poll();
     node.sent();
