@@ -1,0 +1,44 @@
+# little_raft::node is headers alone. little_raft::node_compiled is the same with its engine compiled once.
+include(dependencies.cmake)
+if(little_raft_node_missing)
+    message(STATUS "${little_raft_node_missing}")
+    return()
+endif()
+
+add_library(little_raft_node INTERFACE)
+add_library(little_raft::node ALIAS little_raft_node)
+set_target_properties(little_raft_node PROPERTIES EXPORT_NAME node)
+target_include_directories(little_raft_node INTERFACE "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>")
+target_link_libraries(little_raft_node INTERFACE little_raft little_raft::node_dependencies)
+
+add_library(little_raft_node_compiled STATIC EXCLUDE_FROM_ALL little_raft_node/engine.cpp)
+add_library(little_raft::node_compiled ALIAS little_raft_node_compiled)
+set_target_properties(little_raft_node_compiled PROPERTIES POSITION_INDEPENDENT_CODE ON)
+target_compile_definitions(little_raft_node_compiled PUBLIC LITTLE_RAFT_NODE_COMPILED)
+target_link_libraries(little_raft_node_compiled PUBLIC little_raft::node)
+
+if(LITTLE_RAFT_EXAMPLES)
+    add_executable(little_raft_task_queue EXCLUDE_FROM_ALL ../task_queue.cpp)
+    set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
+    target_link_libraries(little_raft_task_queue PRIVATE little_raft::node_compiled)
+endif()
+if(NOT LITTLE_RAFT_INSTALL)
+    return()
+endif()
+
+# Its headers lie where those of little_raft do.
+file(CONFIGURE OUTPUT little_raft_node.pc CONTENT [[
+Name: little_raft_node
+Description: A state machine as a replicated service
+Version: @PROJECT_VERSION@
+Requires: little_raft = @PROJECT_VERSION@, openssl >= 3, fmt >= 8
+]])
+set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
+install(FILES little_raft_node.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(DIRECTORY little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
+install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
+install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")
+install(FILES little_raft-node.cmake DESTINATION "${package_dir}")
+install(FILES dependencies.cmake DESTINATION "${package_dir}" RENAME little_raft-node-dependencies.cmake)
+install(TARGETS little_raft_node EXPORT little_raft-node-targets)
+install(EXPORT little_raft-node-targets NAMESPACE little_raft:: DESTINATION "${package_dir}")

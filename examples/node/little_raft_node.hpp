@@ -1,0 +1,230 @@
+// A state machine as a replicated service: durable, exactly once, with TLS.
+//
+//     struct Stock {
+//         struct Command { std::string item; int change = 0; };
+//         int apply(const Command& c) { return items[c.item] += c.change; }
+//         std::map<std::string, int> items;
+//     };
+//
+//     little_raft::Node<Stock> node(little_raft::node_options(argc, argv));
+//     int apples = node.submit({"apples", 3}).get();
+//     auto kinds = node.read([](const Stock& s) { return s.items.size(); }).get();
+//
+// The guide is examples/guide/node.md. It needs Linux, Asio, fmt, msgpack-cxx and OpenSSL 3.
+//
+// SPDX-License-Identifier: MIT
+#ifndef LITTLE_RAFT_NODE_HPP
+#define LITTLE_RAFT_NODE_HPP
+
+#include <future>
+
+#include "little_raft_node/administer.hpp"
+#include "little_raft_node/command_line.hpp"
+#include "little_raft_node/engine.hpp"
+#include "little_raft_node/service.hpp"
+#ifndef LITTLE_RAFT_NODE_COMPILED
+#include "little_raft_node/engine_impl.hpp"
+#endif
+
+namespace little_raft {
+
+/// One replica of the machine M, which has
+/// - a type `Command`, and `apply(const Command&)`, which returns the answer or nothing. Its effect
+///   and its answer depend on the state and the command alone;
+/// - its state as the members of a plain struct, or `std::string save() const` and
+///   `void load(std::string_view)`, which replaces the whole state or throws.
+/// codec.hpp says which types commands, answers and members may have.
+///
+/// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
+/// or a NodeError. It returns a future, or takes a callback that is given the future when that is
+/// ready. Callbacks, reads and `apply` run on the loop, and must not wait for the node. A call that
+/// never reaches the loop, because the node has stopped or the command is refused, calls back at
+/// once.
+template <class M>
+class Node {
+    static_assert(
+        requires { typename node::AnswerOf<M>; },
+        "little_raft: a machine needs a type Command and apply(const Command&)");
+
+ public:
+    using Command = typename M::Command;
+    using Answer = node::AnswerOf<M>;
+    template <class T>
+    using Callback = std::function<void(std::future<T>)>;
+    template <class Read>
+    using ResultOf = std::remove_cvref_t<std::invoke_result_t<Read&, const M&>>;
+    using Timeout = std::optional<Duration>;  ///< Empty: as in the options.
+
+    /// Reads the disk, listens, and starts the loop in a thread. Throws what prevents that; but see
+    /// NodeOptions::program. `initial` is the state before the first command, equal on all
+    /// replicas. The destructor does as stop(), and waits for it.
+    explicit Node(NodeOptions options, M initial = M())
+        : Node(nullptr, std::move(options), std::move(initial)) {}
+
+    /// On your loop, which one thread runs and which outlives this. Construct and destroy the node
+    /// in that thread or while the loop does not run, and not in one of the node's own callbacks.
+    Node(asio::io_context& io, NodeOptions options, M initial = M())
+        : Node(&io, std::move(options), std::move(initial)) {}
+
+    /// The command takes effect once, and after those that were submitted here before.
+    void submit(const Command& command, Callback<Answer> done, Timeout timeout = {}) {
+        submit_to({{}, std::move(done)}, command, timeout);
+    }
+    std::future<Answer> submit(const Command& command, Timeout timeout = {}) {
+        return submit_to({}, command, timeout);
+    }
+
+    /// Calls `look(const M&)` on a state that has every command that was answered before, on any
+    /// replica. What `look` returns or throws is the result; it must not point into the state.
+    template <class Read>
+    void read(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
+        read_to({{}, std::move(done)}, std::move(look), timeout);
+    }
+    template <class Read>
+    std::future<ResultOf<Read>> read(Read look, Timeout timeout = {}) {
+        return read_to({}, std::move(look), timeout);
+    }
+
+    /// Adds a replica that was started with `join`. Unless it is a learner, it votes once it has
+    /// caught up.
+    void add(const Member& member, Callback<void> done) {
+        order({Call::add, {}, member}, std::move(done));
+    }
+    std::future<void> add(const Member& member) { return order({Call::add, {}, member}); }
+
+    /// Removes a member, dead or alive. Its id can never be used again.
+    void remove(ReplicaId id, Callback<void> done) {
+        order({Call::remove, {}, {id}}, std::move(done));
+    }
+    std::future<void> remove(ReplicaId id) { return order({Call::remove, {}, {id}}); }
+
+    /// Ends when that member leads.
+    void transfer(ReplicaId id, Callback<void> done) {
+        order({Call::transfer, {}, {id}}, std::move(done));
+    }
+    std::future<void> transfer(ReplicaId id) { return order({Call::transfer, {}, {id}}); }
+
+    /// Writes a file with every command that was answered before, for NodeOptions::restore.
+    void backup(const std::string& file, Callback<void> done) {
+        order({Call::backup, file}, std::move(done));
+    }
+    std::future<void> backup(const std::string& file) { return order({Call::backup, file}); }
+
+    /// What this replica knew at the last turn of its loop.
+    NodeStatus status() const { return engine_.status(); }
+
+    /// Begins to stop: calls that are under way end, and a leader hands over. That takes four
+    /// election timeouts at most.
+    void stop() { engine_.ask({Call::stop}); }
+
+    /// Waits until the replica has stopped; meanwhile SIGTERM and SIGINT stop it. Returns an exit
+    /// status: 0 if it was told to stop, 1 after a fault.
+    int wait() { return engine_.wait(); }
+
+    /// Carries out `restore`, `alone` or `moves` on the data of a replica that does not run.
+    /// Returns what the operator must know, and throws what prevents it.
+    static std::string recover(const NodeOptions& options, M initial = M()) {
+        return node::Engine::recover(options, node::service_of(initial));
+    }
+
+ private:
+    using Call = node::Call;
+
+    template <class T>
+    struct Receiver {
+        std::promise<T> promise;
+        Callback<T> done;  // Without one, the caller has the future.
+    };
+
+    Node(asio::io_context* io, NodeOptions options, M initial)
+        : options_(std::move(options)),
+          machine_(std::move(initial)),
+          engine_(options_, node::service_of(machine_), io) {}
+
+    std::future<Answer> submit_to(Receiver<Answer> receiver, const Command& command,
+                                  Timeout timeout) {
+        Call call{Call::submit};
+        auto future = prepare(call, std::move(receiver), timeout,
+                              []([[maybe_unused]] std::string_view bytes) {
+                                  if constexpr (!std::is_void_v<Answer>)
+                                      return node::decoded<Answer>(bytes, "the answer");
+                              });
+        try {
+            // Safety: in the log, a command that cannot be read would stop every replica.
+            call.bytes = node::to_bytes(command);
+            if (!node::from_bytes<Command>(call.bytes))
+                throw std::invalid_argument("the command cannot be decoded again");
+        } catch (const std::exception& wrong) {
+            call.fail(NodeError::refused, wrong.what());
+            return future;
+        }
+        engine_.ask(std::move(call));
+        return future;
+    }
+
+    template <class Read>
+    std::future<ResultOf<Read>> read_to(Receiver<ResultOf<Read>> receiver, Read look,
+                                        Timeout timeout) {
+        Call call{Call::read};
+        auto future = prepare(call, std::move(receiver), timeout,
+                              [this, look = std::move(look)](std::string_view) mutable {
+                                  return std::invoke(look, std::as_const(machine_));
+                              });
+        engine_.ask(std::move(call));
+        return future;
+    }
+
+    std::future<void> order(Call call, Callback<void> done = {}) {
+        Duration timeout = call.kind == Call::transfer ? options_.timeout : options_.change_timeout;
+        auto future = prepare<void>(call, {{}, std::move(done)}, timeout, [](std::string_view) {});
+        engine_.ask(std::move(call));
+        return future;
+    }
+
+    /// Gives the call its deadline and its end. `make` turns the bytes of an answer into the
+    /// result.
+    template <class T, class Make>
+    std::future<T> prepare(Call& call, Receiver<T> receiver, Timeout timeout, Make make) {
+        auto future = receiver.done ? std::future<T>() : receiver.promise.get_future();
+        const Time now = Clock::now();
+        call.deadline = now + std::min(timeout.value_or(options_.timeout), never - now);
+        auto shared =
+            std::make_shared<std::pair<Receiver<T>, Make>>(std::move(receiver), std::move(make));
+        call.ended = [this, shared](const NodeError* error, std::string_view bytes) {
+            deliver(shared->first, shared->second, error, bytes);
+        };
+        return future;
+    }
+
+    template <class T, class Make>
+    void deliver(Receiver<T>& receiver, Make& make, const NodeError* error,
+                 std::string_view bytes) const {
+        try {
+            if (error) {
+                receiver.promise.set_exception(std::make_exception_ptr(*error));
+            } else if constexpr (std::is_void_v<T>) {
+                make(bytes);
+                receiver.promise.set_value();
+            } else {
+                receiver.promise.set_value(make(bytes));
+            }
+        } catch (...) {
+            receiver.promise.set_exception(std::current_exception());
+        }
+        try {
+            if (receiver.done) receiver.done(receiver.promise.get_future());
+        } catch (const std::exception& thrown) {
+            node::Logger{options_.on_event}.error("a callback threw: {}", thrown.what());
+        } catch (...) {
+            node::Logger{options_.on_event}.error("a callback threw");
+        }
+    }
+
+    NodeOptions options_;
+    M machine_;
+    node::Engine engine_;
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_HPP

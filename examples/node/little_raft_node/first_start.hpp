@@ -1,0 +1,241 @@
+// Whether a replica whose disk is empty is there for the first time, or has lost its disk.
+//
+// One that has lost its disk may have voted, or acknowledged writes, and no longer knows. It must
+// not take part again, or writes could be lost. And if most of them lost their disks, they could
+// begin a second history beside the first. So a replica with an empty disk first asks the others.
+//
+//     started with the members of a new cluster
+//         another replica has a log                       its disk was lost: it takes no part
+//         all others say twice that they have none        it writes a mark to its disk
+//         it has the mark, and so have all others         the cluster begins
+//         it has the mark, and another one has a log      they began without it: it goes on there
+//     started to join
+//         a replica with a log counts on its vote         its disk was lost: it takes no part
+//         no such replica is heard for a while            it waits to be added
+//
+// Safety: when a replica writes its mark, there was a moment since its disk was empty in which no
+// other one in the list had a log. So there is no promise that it could have forgotten. They are
+// asked twice because a log can move: from a replica that is asked later to one that was asked
+// before. Whatever is said the second time was said after all had answered the first time.
+//
+// The mark makes the order not matter in which they begin, and a process may die at any moment: all
+// that it does not have on disk it finds out again.
+#ifndef LITTLE_RAFT_NODE_FIRST_START_HPP
+#define LITTLE_RAFT_NODE_FIRST_START_HPP
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "events.hpp"
+#include "handshake.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft::node {
+
+/// Transport and Storage are those beside this file; the tests have others.
+template <class Transport, class Storage>
+class FirstStart {
+ public:
+    using Peer = typename Transport::Peer;
+
+    /// What only the program knows.
+    struct Program {
+        /// No replica ever had this id or a higher one. 0: it cannot say.
+        std::function<std::uint64_t()> next_id;
+        /// How an operator's `add` and `remove` begin, if they are given to this replica.
+        std::function<std::string(const Peer&)> command_at;
+        std::string name, members_option;  ///< As on its command line.
+    };
+
+    /// `bootstrap`: the members that begin the cluster, this one among them; none for one that
+    /// joins. All others outlive this.
+    FirstStart(ReplicaId id, const std::vector<Member>& bootstrap, Transport& transport,
+               Storage& storage, Program program, const Status& status)
+        : id_(id),
+          bootstrap_(bootstrap),
+          transport_(transport),
+          storage_(storage),
+          program_(std::move(program)),
+          status_(status) {
+        introduce();
+    }
+
+    /// Called in each turn of the loop, from when the others can reach this replica. True: it takes
+    /// part.
+    bool advance(Time now) {
+        if (!has_log()) decide(now);
+        introduce();
+        return takes_part_;
+    }
+    bool takes_part() const { return takes_part_; }
+
+ private:
+    using Disk = Introduction::Disk;
+
+    /// Whoever has a log dials its members at least once a second.
+    static constexpr std::chrono::milliseconds listening_time =
+        Transport::backoff_max + std::chrono::milliseconds(200);
+
+    bool has_log() {
+        has_log_ = has_log_ || storage_.has_log() || status_.term.value > 0 ||
+                   status_.last_log_index.value > 0;
+        takes_part_ = takes_part_ || has_log_;
+        return has_log_;
+    }
+
+    void decide(Time now) {
+        if (listens_until_ == Time{}) listens_until_ = now + listening_time;
+        if (is_lost_ || (takes_part_ && !bootstrap_.empty())) return;
+        const std::vector<Peer> peers = transport_.peers();
+        const Peer* witness = find_witness(peers);
+        bool listened = now >= listens_until_;
+        if (storage_.is_marked())
+            takes_part_ = witness || bootstrap_.empty() || all_are(Introduction::marked, peers);
+        else if (witness)
+            stay_out(*witness);
+        else if (bootstrap_.empty())
+            takes_part_ = listened;
+        else if (listened && all_are(Introduction::empty, peers))
+            ask_again_or_mark();
+        if (!takes_part_ && listened) log_missing(peers);
+    }
+
+    /// Until it is started again.
+    void stay_out(const Peer& witness) {
+        is_lost_ = true;
+        takes_part_ = false;
+        if (asks_for_mark_) storage_.save_mark(false);  // It may still be on its way to the disk.
+        tell_how_to_replace(witness);
+    }
+
+    /// A replica that shows that the cluster has begun; of those the one that knows most.
+    const Peer* find_witness(const std::vector<Peer>& peers) const {
+        const Peer* found = nullptr;
+        for (const Peer& peer : peers) {
+            // kv_server 0.1.0 cannot say whether it has a log, nor whether this one votes.
+            bool shows = peer.said ? peer.said->disk == Introduction::log &&
+                                         (!bootstrap_.empty() || peer.said->you_vote)
+                                   : !bootstrap_.empty();
+            if (shows && (!found || next_id(peer) > next_id(*found))) found = &peer;
+        }
+        return found;
+    }
+    static std::uint64_t next_id(const Peer& peer) { return peer.said ? peer.said->next_id : 0; }
+
+    /// Whether all others of the list have answered the last question, and have this on their disks
+    /// or, where `empty` will do, the mark.
+    bool all_are(Disk disk, const std::vector<Peer>& peers) const {
+        return std::all_of(bootstrap_.begin(), bootstrap_.end(), [&](const auto& member) {
+            const Introduction* said = find(member.id, peers);
+            return member.id == id_ || (may_begin(said) && said->answer == question_ &&
+                                        (said->disk == disk || said->disk == Introduction::marked));
+        });
+    }
+    bool may_begin(const Introduction* said) const {
+        return said && said->disk != Introduction::lost && !disagrees(*said);
+    }
+    /// Safety: majorities of two different lists need not meet.
+    bool disagrees(const Introduction& said) const {
+        return said.founders != 0 && said.founders != founders_;
+    }
+    /// The same in any order, and 0 of nobody.
+    static std::uint64_t digest_of(const std::vector<Member>& members) {
+        std::uint64_t sum = 0;
+        for (const Member& member : members) {
+            std::uint64_t part = 0;
+            for (char byte : sha256({std::to_string(member.id.value)}))
+                part = part << 8 | static_cast<unsigned char>(byte);
+            sum += part;
+        }
+        return sum;
+    }
+    static const Introduction* find(ReplicaId id, const std::vector<Peer>& peers) {
+        for (const Peer& peer : peers)
+            if (peer.id == id && peer.said) return &*peer.said;
+        return nullptr;
+    }
+
+    void ask_again_or_mark() {
+        if (!std::exchange(asked_twice_, true))
+            ++question_;
+        else if (!std::exchange(asks_for_mark_, true))
+            storage_.save_mark(true);
+    }
+
+    /// What others may count on.
+    void introduce() {
+        Disk disk = has_log()              ? Introduction::log
+                    : is_lost_             ? Introduction::lost
+                    : storage_.is_marked() ? Introduction::marked
+                                           : Introduction::empty;
+        std::uint64_t next_id = program_.next_id();
+        const Introduction& said = transport_.introduction();
+        bool same = said.disk == disk && said.next_id == next_id && said.question == question_ &&
+                    said.identity == storage_.identity();
+        if (!same)
+            transport_.introduce(
+                {disk, storage_.identity(), false, next_id, question_, 0, true, 0, founders_});
+    }
+
+    /// In commands that can be run as they are, but for the options that only the operator knows.
+    void tell_how_to_replace(const Peer& witness) const {
+        std::uint64_t free_id = std::max(next_id(witness), id_.value + 1);
+        for (const auto& member : bootstrap_) free_id = std::max(free_id, member.id.value + 1);
+        const std::string own = transport_.address().text();
+        const std::string raft = program_.command_at(witness);
+        log_.critical(
+            "this replica takes no part: its disk is empty, and replica {} {}. It may have voted, "
+            "or acknowledged writes, and no longer knows",
+            witness.id.value,
+            witness.said ? "has a log" : "is of a version that cannot say whether it has a log");
+        log_.critical(
+            "If its disk is only not mounted, stop it, mount the disk, and start it again. If the "
+            "disk is lost, remove this replica, stop it, start one with a new id in its place, "
+            "with the same other options, and add that:");
+        if (!witness.said || witness.said->you_vote)
+            log_.critical("    {} remove {}", raft, id_.value);
+        log_.critical("    {} --id {} --join --address {}", program_.name, free_id, own);
+        log_.critical("    {} add {} {}", raft, free_id, own);
+    }
+
+    /// Says for whom it waits, when that changes.
+    void log_missing(const std::vector<Peer>& peers) {
+        std::string missing;
+        for (const auto& member : bootstrap_) {
+            const Introduction* said = find(member.id, peers);
+            if (member.id == id_ || may_begin(said)) continue;
+            missing += (missing.empty() ? "" : ", ") + std::to_string(member.id.value);
+            if (said && disagrees(*said)) missing += " (it was started with other members)";
+        }
+        if (std::exchange(logged_, missing) == missing || missing.empty()) return;
+        log_.warn(
+            "waits for members {}: the disk here is empty, and they may have the cluster's data. "
+            "Start them, again if they run. A new cluster begins when all of its members are "
+            "there. Only if those have no data, it may begin without them: start the others again "
+            "with a {} that does not name them",
+            missing, program_.members_option);
+    }
+
+    ReplicaId id_;
+    std::vector<Member> bootstrap_;
+    Transport& transport_;
+    Storage& storage_;
+    Program program_;
+    Logger log_ = transport_.logger();
+    std::uint64_t founders_ = digest_of(bootstrap_);
+    const Status& status_;
+
+    bool takes_part_ = false, has_log_ = false, is_lost_ = false;
+    Time listens_until_ = {};  // Before that, nobody that was not heard is taken for absent.
+    // Others repeat the number of the last question that they have heard. Random, since a process
+    // before this one may have asked, too.
+    std::uint64_t question_ = random_number();
+    bool asked_twice_ = false, asks_for_mark_ = false;
+    std::string logged_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_FIRST_START_HPP

@@ -1,0 +1,194 @@
+// The user's machine as a Replica sees it: with sessions, the cluster's identity, and the ids that
+// were used.
+#ifndef LITTLE_RAFT_NODE_MACHINE_HPP
+#define LITTLE_RAFT_NODE_MACHINE_HPP
+
+#include <set>
+
+#include "commands.hpp"
+#include "handshake.hpp"
+#include "storage.hpp"
+
+namespace little_raft::node {
+
+/// Satisfies StateMachine, Snapshotting and LinearizableReads.
+class Machine {
+ public:
+    using Transition = Proposal;
+    using SnapshotData = SharedBytes;
+    using Snapshot = little_raft::Snapshot<SharedBytes, Membership>;
+    /// Stands for all reads that were asked for together.
+    struct Read {};
+
+    /// Storage and commands outlive this.
+    Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands)
+        : service_(std::move(service)), storage_(storage), commands_(commands) {}
+    Machine(const Machine&) = delete;
+
+    /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
+    /// more.
+    const std::string& error() const { return error_; }
+    /// The constructor of Replica has returned: the next snapshot is a leader's.
+    void started() { started_ = true; }
+
+    /// Each replica has one proposal under way, so a later one replaces it.
+    void propose(ReplicaId from, Proposal proposal) {
+        proposals_.insert_or_assign(from, std::move(proposal));
+    }
+
+    void add_read(Call call) { reads_.push_back(std::move(call)); }
+    bool has_reads() const { return !reads_.empty() || !asked_.empty(); }
+    /// Called while a leader is known. True: there is news for the replica.
+    bool ask_for_reads() {
+        if (round_ != Round::none || !has_reads()) return false;
+        for (Call& call : std::exchange(reads_, {})) asked_.push_back(std::move(call));
+        round_ = Round::wanted;
+        return true;
+    }
+    void expire_reads(Time now, const std::string& why) {
+        for (auto* calls : {&asked_, &reads_}) {
+            fail_overdue(*calls, now, NodeError::not_done, "not done: " + why);
+            std::erase_if(*calls, std::mem_fn(&Call::has_ended));
+        }
+    }
+
+    void note_members(const Membership& membership) {
+        for (const auto* half : {&membership.members, &membership.outgoing})
+            for (const Member& member : *half) cluster_.ids.insert(member.id);
+    }
+    bool was_member(ReplicaId id) const { return cluster_.ids.contains(id); }
+    std::uint64_t next_id() const {
+        return cluster_.ids.empty() ? 0 : cluster_.ids.rbegin()->value + 1;
+    }
+
+    /// The state becomes that of another cluster, which has had this replica alone.
+    void begin_anew(const std::string& identity, ReplicaId id) { cluster_ = {identity, {id}}; }
+    /// The whole state. Throws what the user's machine throws.
+    std::string save() { return sessions_.create_snapshot({}, {}); }
+
+    // ----- What the library calls ----------------------------------------------------------------
+
+    std::vector<Proposal> get_pending_transitions() {
+        std::vector<Proposal> all;
+        for (auto& [from, proposal] : std::exchange(proposals_, {}))
+            all.push_back(std::move(proposal));
+        return all;
+    }
+    void apply_transition(const Proposal& proposal) {
+        attempt([&] { sessions_.apply_transition(proposal); });
+    }
+    /// Whoever proposed it repeats it until it is applied.
+    void register_transition_state(const Proposal::Id&, TransitionState) {}
+
+    std::vector<Read> get_pending_reads() {
+        if (round_ != Round::wanted) return {};
+        round_ = Round::under_way;
+        return {Read{}};
+    }
+    void apply_read(const Read&) {
+        round_ = Round::none;
+        if (!error_.empty()) return;
+        for (Call& call : std::exchange(asked_, {})) call.succeed();
+    }
+    void abandon_read(const Read&) { round_ = Round::none; }
+
+    SharedBytes create_snapshot(Index index, Term term, const Membership& membership) {
+        SharedBytes data;
+        attempt([&] {
+            data = SharedBytes(save());
+            storage_.save_snapshot({{term, index}, data, membership});
+        });
+        return data;
+    }
+    std::optional<Snapshot> get_snapshot() {
+        std::optional<Snapshot> snapshot;
+        attempt([&] { snapshot = storage_.snapshot(); });
+        return snapshot;
+    }
+    void set_snapshot(const Snapshot& snapshot) {
+        attempt([&] {
+            sessions_.set_snapshot({snapshot.last_included, std::string(snapshot.data)});
+            if (sessions_.fault()) throw std::runtime_error("the snapshot is of another program");
+            if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+            if (started_) storage_.save_snapshot(snapshot);
+            commands_.on_snapshot();
+        });
+    }
+
+ private:
+    enum class Round { none, wanted, under_way };
+    struct ClusterState {
+        std::string identity;
+        std::set<ReplicaId> ids;
+    };
+
+    /// What stands below the sessions.
+    struct Inner {
+        using Transition = Batch;
+        using SnapshotData = std::string;
+        Machine* outer;
+
+        Answers apply_transition(const Batch& batch) { return outer->apply(batch); }
+        void register_answer(const SessionAnswer<Answers>& told) {
+            outer->commands_.on_answer(told);
+        }
+        std::string encode_answer(const Answers& answers) const { return to_bytes(answers); }
+        std::optional<Answers> decode_answer(std::string_view bytes) const {
+            return from_bytes<Answers>(bytes);
+        }
+        std::string create_snapshot(Index, Term) {
+            return to_bytes(outer->cluster_) + outer->service_.save();
+        }
+        void set_snapshot(const little_raft::Snapshot<std::string>& snapshot) {
+            std::string_view bytes = snapshot.data;
+            Reader in(bytes);
+            codec::take(in, outer->cluster_, 0);
+            if (in.failed()) throw std::runtime_error("the snapshot is of another program");
+            outer->service_.load(bytes.substr(bytes.size() - in.remaining()));
+        }
+        // Sessions requires these, but Machine does their work.
+        std::vector<Proposal> get_pending_transitions() { return {}; }
+        void register_transition_state(int, TransitionState) {}
+        std::optional<little_raft::Snapshot<std::string>> get_snapshot() { return std::nullopt; }
+    };
+
+    Answers apply(const Batch& batch) {
+        // The first identity counts. Two leaders may have proposed one each.
+        if (batch.identity.size() == identity_size && cluster_.identity.empty()) {
+            cluster_.identity = batch.identity;
+            storage_.save_identity(batch.identity);
+        }
+        Answers answers;
+        for (Reader in(batch.commands); in.remaining() > 0;)
+            answers.push_back(service_.apply(in.bytes()));
+        return answers;
+    }
+
+    /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
+    template <class Work>
+    void attempt(const Work& work) {
+        if (!error_.empty()) return;
+        try {
+            work();
+        } catch (const std::exception& wrong) {
+            error_ = std::string("the state machine cannot go on: ") + wrong.what();
+            storage_.fail(error_);
+        }
+    }
+
+    Service service_;
+    DiskStorage<Proposal>& storage_;
+    Commands& commands_;
+    ClusterState cluster_;
+    Sessions<Inner> sessions_{std::in_place, Inner{this}};
+    std::map<ReplicaId, Proposal> proposals_;
+    // Safety: a read joins no round that began before it came.
+    std::vector<Call> reads_, asked_;
+    Round round_ = Round::none;
+    bool started_ = false;
+    std::string error_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_MACHINE_HPP

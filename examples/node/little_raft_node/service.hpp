@@ -1,0 +1,71 @@
+// A user's machine as bytes in and bytes out.
+#ifndef LITTLE_RAFT_NODE_SERVICE_HPP
+#define LITTLE_RAFT_NODE_SERVICE_HPP
+
+#include "call.hpp"
+#include "codec.hpp"
+
+namespace little_raft::node {
+
+template <class M>
+using AnswerOf = std::remove_cvref_t<decltype(std::declval<M&>().apply(
+    std::declval<const typename M::Command&>()))>;
+
+// One of the two is enough here, so that a misspelled other one does not compile.
+template <class M>
+concept SavesItself = std::is_member_function_pointer_v<decltype(&M::save)> ||
+    std::is_member_function_pointer_v<decltype(&M::load)>;
+
+template <class T>
+T decoded(std::string_view bytes, const char* what) {
+    if (auto value = from_bytes<T>(bytes)) return std::move(*value);
+    throw std::runtime_error(std::string("this program cannot read ") + what +
+                             "; is that of another version?");
+}
+
+/// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
+/// the log would stop them again at each start. A lack of memory is this replica's alone.
+template <class M>
+Answer apply_to(M& machine, const typename M::Command& command) {
+    try {
+        if constexpr (std::is_void_v<AnswerOf<M>>) {
+            machine.apply(command);
+            return {};
+        } else {
+            return {node::to_bytes(machine.apply(command))};
+        }
+    } catch (const std::bad_alloc&) {
+        throw;
+    } catch (const std::exception& thrown) {
+        return {thrown.what(), true};
+    } catch (...) {
+        return {"apply threw what is no std::exception", true};
+    }
+}
+
+/// The machine outlives the result.
+template <class M>
+Service service_of(M& machine) {
+    Service service;
+    service.apply = [&machine](std::string_view bytes) {
+        return node::apply_to(machine, decoded<typename M::Command>(bytes, "a command"));
+    };
+    if constexpr (SavesItself<M>) {
+        static_assert(std::is_void_v<decltype(machine.load(std::string_view()))>,
+                      "little_raft: load returns nothing, and throws if it fails");
+        service.save = [&machine] { return std::string(std::as_const(machine).save()); };
+        service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
+    } else {
+        static_assert(std::is_aggregate_v<M> || codec::EncodesItself<M>,
+                      "little_raft: the machine is no plain struct, so it needs save and load");
+        service.save = [&machine] { return node::to_bytes(machine); };
+        service.load = [&machine](std::string_view bytes) {
+            machine = decoded<M>(bytes, "the snapshot");
+        };
+    }
+    return service;
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_HPP

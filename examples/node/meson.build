@@ -1,0 +1,49 @@
+# little_raft_node is headers alone. little_raft_node_compiled is the same with its engine compiled once.
+node_openssl = dependency('openssl', version: '>= 3', required: false)
+node_fmt = dependency('fmt', version: '>= 8', required: false)
+node_missing = []
+foreach name, found : {
+    'Linux': host_machine.system() == 'linux',
+    'Asio (libasio-dev)': meson.get_compiler('cpp').has_header('asio.hpp'),
+    'fmt (libfmt-dev)': node_fmt.found(),
+    'msgpack-cxx (libmsgpack-cxx-dev)': meson.get_compiler('cpp').has_header('msgpack.hpp'),
+    'OpenSSL 3 (libssl-dev)': node_openssl.found(),
+}
+    node_missing += found ? [] : [name]
+endforeach
+if node_missing.length() > 0
+    message('little_raft_node is left out, because it needs ' + ', '.join(node_missing) + '.')
+    subdir_done()
+endif
+
+little_raft_node_dep = declare_dependency(
+    include_directories: include_directories('.'),
+    dependencies: [little_raft_dep, node_openssl, node_fmt],
+    version: meson.project_version(),
+)
+meson.override_dependency('little_raft_node', little_raft_node_dep)
+
+little_raft_node_compiled_dep = declare_dependency(
+    compile_args: '-DLITTLE_RAFT_NODE_COMPILED',
+    link_with: static_library(
+        'little_raft_node_compiled',
+        'little_raft_node/engine.cpp',
+        cpp_args: '-DLITTLE_RAFT_NODE_COMPILED',
+        dependencies: little_raft_node_dep,
+        build_by_default: false,
+    ),
+    dependencies: little_raft_node_dep,
+    version: meson.project_version(),
+)
+meson.override_dependency('little_raft_node_compiled', little_raft_node_compiled_dep)
+
+install_headers('little_raft_node.hpp')
+install_headers('../sessions.hpp', subdir: 'little_raft_node')
+install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')
+import('pkgconfig').generate(
+    name: 'little_raft_node',
+    description: 'A state machine as a replicated service',
+    version: meson.project_version(),
+    requires: ['little_raft = ' + meson.project_version(), 'openssl >= 3', 'fmt >= 8'],
+    install_dir: get_option('datadir') / 'pkgconfig',
+)

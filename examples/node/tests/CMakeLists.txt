@@ -1,0 +1,22 @@
+# The tests of the node, as a project of their own; ./run builds and runs them.
+cmake_minimum_required(VERSION 3.21)
+project(little_raft_node_tests LANGUAGES CXX)
+
+set(CMAKE_CXX_EXTENSIONS OFF)
+add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+add_subdirectory(../../.. little_raft)
+if(NOT TARGET little_raft::node)
+    add_subdirectory(.. node)
+endif()
+find_package(doctest REQUIRED)
+
+add_executable(node_tests transport.cpp storage.cpp node.cpp commands.cpp codec.cpp)
+target_link_libraries(node_tests PRIVATE little_raft::node_compiled little_raft::testing doctest::doctest)
+set_source_files_properties(codec.cpp PROPERTIES COMPILE_DEFINITIONS DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN)
+
+add_executable(service service.cpp)
+target_link_libraries(service PRIVATE little_raft::node_compiled)
+add_executable(task_queue ../../task_queue.cpp)
+target_link_libraries(task_queue PRIVATE little_raft::node_compiled)
+add_library(broken_disk MODULE ../../kv/tests/broken_disk.cpp)
+target_compile_features(broken_disk PRIVATE cxx_std_20)

@@ -1,0 +1,177 @@
+"""Replicas of service.cpp as processes, on addresses of loopback that belong to this test."""
+import contextlib
+import itertools
+import os
+import pathlib
+import queue
+import re
+import socket
+import subprocess
+import threading
+import time
+
+BUILD = pathlib.Path(os.environ["NODE_BUILD"])
+SERVICE = str(BUILD / "service")
+PATIENCE = 60  # Seconds. It only bounds how long a broken replica makes a test wait.
+PORT = 7430
+
+
+def wait_until(condition, what):
+    end = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < end, f"waited in vain until {what}"
+        time.sleep(0.02)
+    return result
+
+
+def beside(work, *arguments):
+    thread = threading.Thread(target=work, args=arguments, daemon=True)
+    thread.start()
+    return thread
+
+
+def reserve_network():
+    """The first three numbers of addresses, and the socket that keeps other tests away from them."""
+    for number in range(250):
+        with contextlib.suppress(OSError):
+            return f"127.92.{number}", socket.create_server((f"127.92.{number}.254", PORT))
+    raise AssertionError("no addresses are free")
+
+
+class Replica:
+    def __init__(self, arguments, environment=None):
+        self.process = subprocess.Popen([SERVICE, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        stderr=subprocess.PIPE, env={**os.environ, **(environment or {})})
+        self.log, self.waiting, self.tags, self.gone = "", {}, itertools.count(), False
+        self.lock = threading.Lock()
+        self.readers = [beside(self.read_answers), beside(self.read_log)]
+
+    def read_answers(self):
+        for line in self.process.stdout:
+            if line.endswith(b"\n"):
+                tag, _, answer = line.decode().strip().partition(" ")
+                self.waiting.pop(tag).put(answer)
+        with self.lock:
+            self.gone = True
+            for box in self.waiting.values():
+                box.put("error maybe: the process ended")
+
+    def read_log(self):
+        for line in self.process.stderr:
+            self.log += line.decode()
+
+    def ask(self, line):
+        with self.lock:
+            if self.gone or self.process.stdin.closed:
+                return "error no: there is no process"
+            tag = str(next(self.tags))
+            box = self.waiting[tag] = queue.SimpleQueue()
+            with contextlib.suppress(BrokenPipeError):
+                os.write(self.process.stdin.fileno(), f"{tag} {line}\n".encode())
+        return box.get(timeout=2 * PATIENCE)
+
+    def insist(self, line):
+        """For what may be repeated."""
+        return wait_until(lambda: [a for a in [self.ask(line)] if not a.startswith("error")], f"'{line}' works")[0]
+
+    def status(self, name):
+        return re.search(f"{name} ([^,]*)", self.ask("status"))[1]
+
+    def says(self, text):
+        wait_until(lambda: text in self.log, f"the log says '{text}'")
+
+    def exit_status(self):
+        with self.lock:
+            self.process.stdin.close()
+        status = self.process.wait(PATIENCE)
+        for reader in self.readers:
+            reader.join()
+        return status
+
+    def kill(self):
+        self.process.kill()
+        assert self.exit_status() == -9, "it had ended by itself"
+
+    def stop(self):
+        """SIGTERM, once the program is in Node::wait."""
+        with self.lock:
+            self.process.stdin.close()
+        status = pathlib.Path(f"/proc/{self.process.pid}/status")
+        wait_until(lambda: int(re.search(r"SigCgt:\s*(\w+)", status.read_text())[1], 16) >> 14 & 1, "it takes SIGTERM")
+        self.process.terminate()
+        assert self.exit_status() == 0
+
+
+class Cluster(dict):
+    """The latest process of each id. The data are in the current directory."""
+
+    def __init__(self):
+        self.network, self.reservation = reserve_network()
+        self.all, self.broken_disks, self.proxied = [], False, False
+        self.cut, self.overheard = set(), bytearray()
+        self.trust = ["--secret-file", "secret"]
+        pathlib.Path("secret").write_text("the secret of this test\n")
+
+    def address(self, number):
+        return f"{self.network}.{number}:{PORT}"
+
+    def members(self, ids=(1, 2, 3)):
+        return ["--members", *(f"{i}={self.address(i)}" for i in ids)]
+
+    def start(self, i, how=None, directory=None):
+        directory = os.path.abspath(directory or f"data{i}")
+        arguments = ["--id", str(i), "--dir", directory, *self.trust, "--timeout", "1500", "--change-timeout", "3000",
+                     "--snapshot-every", "30", "--election-timeout", "300", *(self.members() if how is None else how)]
+        if self.proxied:
+            arguments += ["--bind", f"{self.network}.{100 + i}"]
+        os.makedirs(f"control{i}", exist_ok=True)
+        disk = {"LD_PRELOAD": str(BUILD / "libbroken_disk.so"), "KV_BROKEN_DISK": directory,
+                "KV_BROKEN_DISK_CONTROL": f"control{i}"}
+        self[i] = Replica(arguments, disk if self.broken_disks else None)
+        self.all.append(self[i])
+        return self[i]
+
+    def start_all(self, how=None):
+        for i in 1, 2, 3:
+            self.start(i, how)
+        for i in 1, 2, 3:
+            self[i].insist("length")
+
+    def stop_all(self):
+        for replica in self.values():
+            replica.stop()
+
+    def join(self, i, by):
+        self.start(i, ["--join", "--address", self.address(i)])
+        self[by].insist(f"add {i} {self.address(i)}")
+
+    def leader(self):
+        return wait_until(lambda: [i for i in self if f"leader {i}," in self[i].ask("status")], "one leads")[0]
+
+    def use_proxies(self):
+        """Nothing passes on a connection while (dialer, acceptor) is in `cut`."""
+        self.proxied = True
+        for i in 1, 2, 3:
+            beside(self.proxy, i, socket.create_server((f"{self.network}.{i}", PORT)))
+
+    def proxy(self, to, listener):
+        while True:
+            near, (host, _) = listener.accept()
+            try:
+                far = socket.create_connection((f"{self.network}.{100 + to}", PORT))
+            except OSError:
+                near.close()
+                continue
+            for source, sink in (near, far), (far, near):
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                beside(self.carry, source, sink, (int(host.split(".")[3]) - 100, to))
+
+    def carry(self, source, sink, link):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                while link in self.cut:
+                    time.sleep(0.02)
+                self.overheard += data
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,110 @@
+// What becomes of commands when proposals are lost, repeated or late, and when sessions expire.
+#include "little_raft_node/machine.hpp"
+#include "support.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace little_raft::node;
+using namespace std::chrono_literals;
+
+/// A machine that joins its commands. The test is its log and its clock.
+struct Side {
+    Scratch scratch;
+    DiskStorage<Proposal> storage{{scratch.path}, [] {}};
+    Commands commands{1000, 1s};
+    std::string state, heard;
+    Machine machine{{[this](auto bytes) { return Answer{state += bytes}; },
+                     [this] { return state; }, [this](auto bytes) { state = bytes; }},
+                    storage,
+                    commands};
+    Time now = {};
+
+    Call call(Call::Kind kind, const std::string& bytes) {
+        return {kind, bytes, {}, never, [this](const NodeError* error, std::string_view answer) {
+                    heard += !error ? answer : error->may_have_happened() ? "maybe" : "no";
+                    heard += ";";
+                }};
+    }
+    void submit(const std::string& bytes) { commands.add(call(Call::submit, bytes)); }
+    Proposal next() { return commands.next(now += 1min).value(); }
+    void step() { machine.apply_transition(next()); }
+    void copy(Side& from) { machine.set_snapshot({{}, SharedBytes(from.machine.save())}); }
+    void expire_sessions() { machine.apply_transition({{}, 0, 0, OpenSession{1, 1}}); }
+};
+
+/// "a" waits, and the session is open.
+struct Opened : Side {
+    Opened() {
+        submit("a");
+        Proposal open = next();
+        for (int i = 0; i < 2; ++i) machine.apply_transition(open);
+    }
+};
+
+}  // namespace
+
+TEST_CASE("commands_repeated") {
+    Opened side;
+    Proposal first = side.next();
+    side.submit("b");
+    CHECK(!side.commands.next(side.now));
+    for (int i = 0; i < 2; ++i) {
+        side.step();
+        side.machine.apply_transition(first);
+    }
+    CHECK(side.heard == "a;ab;");
+    CHECK(side.state == "ab");
+}
+
+TEST_CASE("commands_given_up") {
+    Opened side;
+    Proposal late = side.next();
+    side.submit(std::string(900, 'b'));
+    side.submit("too many");
+    CHECK(side.heard == "no;");
+    side.commands.expire(never, "");
+    side.submit("c");
+    side.submit("d");
+    side.step();
+    side.machine.apply_transition(late);
+    CHECK(side.heard == "no;maybe;no;c;cd;");
+    CHECK(side.state == "cd");
+}
+
+TEST_CASE("commands_in_a_snapshot") {
+    for (bool expires : {false, true}) {
+        Opened side;
+        Side leader;
+        leader.copy(side);
+        leader.machine.apply_transition(side.next());
+        if (expires) leader.expire_sessions();
+        side.copy(leader);
+        side.step();
+        CHECK(side.heard == (expires ? "maybe;" : "a;"));
+        CHECK(side.state == "a");
+        CHECK(side.commands.is_idle());
+    }
+}
+
+TEST_CASE("commands_after_expiry") {
+    Opened side;
+    side.expire_sessions();
+    Proposal old = side.next();
+    for (int i = 0; i < 3; ++i) side.step();
+    side.machine.apply_transition(old);
+    CHECK(side.heard == "a;");
+    CHECK(side.state == "a");
+}
+
+TEST_CASE("read_joins_no_earlier_round") {
+    Side side;
+    side.machine.add_read(side.call(Call::read, ""));
+    CHECK(side.machine.ask_for_reads());
+    CHECK(side.machine.get_pending_reads().size() == 1);
+    side.machine.add_read(side.call(Call::read, ""));
+    CHECK(!side.machine.ask_for_reads());
+    side.machine.apply_read({});
+    CHECK(side.heard == ";");
+    CHECK(side.machine.ask_for_reads());
+}

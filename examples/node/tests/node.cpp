@@ -1,0 +1,170 @@
+// Node's interface, within one process.
+#include <asio/io_context.hpp>
+#include <thread>
+
+#include "little_raft_node.hpp"
+#include "little_raft_node/mailbox.hpp"
+#include "support.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace std::chrono_literals;
+
+struct Length {
+    using Command = std::string;
+    std::size_t apply(const Command& text) {
+        if (text.empty()) throw std::invalid_argument("empty");
+        return sum += text.size();
+    }
+    std::size_t sum = 0;
+};
+
+/// It has no answers, and makes all its bytes itself.
+class Own {
+ public:
+    struct Command {
+        std::string word;
+        std::string encode() const { return word; }
+        static std::optional<Command> decode(std::string_view bytes) {
+            return bytes == "unreadable" ? std::nullopt
+                                         : std::optional(Command{std::string(bytes)});
+        }
+    };
+    explicit Own(bool saves) : saves_(saves) {}
+    void apply(const Command& command) { text_ += command.word; }
+    std::string save() const { return saves_ ? text_ : throw std::runtime_error("cannot save"); }
+    void load(std::string_view bytes) { text_ = bytes; }
+
+ private:
+    bool saves_;
+    std::string text_;
+};
+
+NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {
+    NodeOptions made{.id = {id},
+                     .directory = scratch.path + "/" + std::to_string(id),
+                     .timeout = 60s,
+                     .snapshot_every = 10};
+    for (std::uint64_t i = 1; i <= count; ++i) made.members.push_back({{i}, own_address(i)});
+    return made;
+}
+
+template <class T>
+std::optional<NodeError::Kind> error_of(std::future<T> future) {
+    try {
+        future.get();
+    } catch (const NodeError& error) {
+        return error.kind;
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+TEST_CASE("node_threads") {
+    Scratch scratch;
+    Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
+    std::vector<std::future<std::size_t>> answers[4];
+    std::vector<std::thread> threads(4);
+    for (std::size_t t = 0; t < 4; ++t)
+        threads[t] = std::thread([&, t] {
+            for (int i = 0; i < 2500; ++i) answers[t].push_back((t < 2 ? one : two).submit("x"));
+        });
+    for (std::thread& thread : threads) thread.join();
+    for (auto& of_thread : answers) {
+        std::size_t last = 0;
+        for (auto& future : of_thread) {
+            std::size_t answer = future.get();
+            REQUIRE(std::exchange(last, answer) < answer);
+        }
+    }
+    CHECK(two.read(&Length::sum).get() == 10'000);
+    for (auto* replica : {&one, &two}) {
+        CHECK(error_of(replica->submit("")) == NodeError::threw);
+        CHECK(error_of(replica->submit(std::string(17 << 20, 'x'))) == NodeError::refused);
+        replica->submit(std::string(3'000'000, 'x'), Duration::max()).get();
+    }
+    CHECK_THROWS_AS(one.read([](const Length&) { throw std::out_of_range(""); }).get(),
+                    std::out_of_range);
+    CHECK_THROWS_AS(one.read([&](const Length&) { one.wait(); }).get(), std::logic_error);
+    one.submit("x", [](auto) { throw std::runtime_error("in a callback"); });
+    CHECK(one.submit("x").get() == 6'010'002);
+}
+
+TEST_CASE("node_deadlines") {
+    Scratch scratch;
+    Node<Length> alone(options(scratch, 1, 3));
+    auto patient = alone.submit("x");
+    auto change = alone.remove({2});
+    auto backup = alone.backup(scratch.path + "/backup");
+    CHECK(error_of(alone.submit("x", 1ms)) == NodeError::not_done);
+    CHECK_THROWS_WITH(alone.read(&Length::sum, 1ms).get(),
+                      "not done: this replica waits for all members of a new cluster");
+    alone.stop();
+    CHECK(alone.wait() == 0);
+    CHECK(error_of(std::move(patient)) == NodeError::not_done);
+    CHECK(error_of(std::move(change)) == NodeError::not_done);
+    CHECK(error_of(std::move(backup)) == NodeError::not_done);
+    CHECK(error_of(alone.submit("x")) == NodeError::not_done);
+    CHECK_THROWS_AS(Node<Length>(options(scratch, 4, 3)), std::invalid_argument);
+    CHECK_THROWS_AS(Node<Length>(options(scratch, 1, 3)), std::runtime_error);
+}
+
+TEST_CASE("node_own_loop") {
+    Scratch scratch;
+    asio::io_context io;
+    std::size_t sum = 0;
+    bool ended = false;
+    {
+        Node<Length> one(io, options(scratch, 1, 2)), two(io, options(scratch, 2, 2));
+        one.submit("abc", [&](std::future<std::size_t> answer) {
+            CHECK(io.get_executor().running_in_this_thread());
+            CHECK(answer.get() == 3);
+            two.read(&Length::sum, [&](auto read) { sum = read.get(); });
+        });
+        for (Time end = Clock::now() + 60s; sum == 0 && Clock::now() < end;) io.run_one();
+        one.submit("x", [&](auto answer) { ended = error_of(std::move(answer)).has_value(); });
+    }
+    CHECK(sum == 3);
+    CHECK(ended);
+    // Nodes that are destroyed at any step of connecting leave nothing on the loop.
+    for (int steps = 0; steps < 60; ++steps) {
+        auto one = std::make_unique<Node<Length>>(io, options(scratch, 1, 2));
+        auto two = std::make_unique<Node<Length>>(io, options(scratch, 2, 2));
+        for (int i = 0; i < steps; ++i) io.poll_one();
+    }
+    io.run_for(60s);
+    CHECK(io.stopped());
+}
+
+TEST_CASE("node_failed_save_loses_nothing") {
+    Scratch scratch;
+    std::string answered;
+    {
+        Node<Own> broken(options(scratch, 1, 1), Own(false));
+        CHECK(error_of(broken.submit({"unreadable"})) == NodeError::refused);
+        while (!error_of(broken.submit({"x"}))) REQUIRE((answered += "x").size() < 100);
+        CHECK(broken.wait() == 1);
+        CHECK(broken.status().fault.ends_with("cannot save"));
+    }
+    REQUIRE(!answered.empty());
+    for (int start = 0; start < 2; ++start) {
+        Node<Own> mended(options(scratch, 1, 1), Own(true));
+        CHECK(mended.read(&Own::save).get() == answered);
+        mended.submit({"y"}).get();
+        answered += "y";
+    }
+    CHECK_THROWS_AS(Node<Length>(options(scratch, 1, 1)), std::runtime_error);
+}
+
+TEST_CASE("mailbox") {
+    int woken = 0;
+    node::Mailbox<int> mailbox([&] { ++woken; });
+    for (int round = 1; round <= 2; ++round) {
+        CHECK((mailbox.put(1) && mailbox.put(2) && woken == round));
+        CHECK((mailbox.take() == std::vector{1, 2}));
+    }
+    mailbox.close();
+    CHECK((!mailbox.put(3) && mailbox.take().empty() && woken == 2));
+}

@@ -1,0 +1,315 @@
+#!/usr/bin/env python3
+"""Tests with real processes: processes.py NAME runs test_NAME. See ./run."""
+import contextlib
+import os
+import pathlib
+import random
+import resource
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+
+from cluster import PATIENCE, PORT, SERVICE, Cluster, Replica, wait_until
+from history import Operation, Workload, check
+
+
+def ends(replica, status, text):
+    assert replica.exit_status() == status and text in replica.log, f"{status}, '{text}' expected:\n{replica.log}"
+
+
+def filled(c):
+    """A cluster with snapshots and logs; returns the workload."""
+    c.start_all()
+    with Workload(c) as load:
+        wait_until(lambda: all(os.path.exists(f"data{i}/snapshot") for i in c), "all have snapshots")
+    return load
+
+
+def offline(i, *arguments):
+    return subprocess.check_output([SERVICE, "--id", str(i), "--dir", f"data{i}", *arguments], text=True, timeout=PATIENCE)
+
+
+def test_control(_):
+    """The check of histories notices each kind of wrong one."""
+    a, b = Operation("a", 1, 2, "1"), Operation("b", 3, 4, "2")
+    check([a, b, Operation(None, 3, 5, "1")], "ab")
+    for history, final in (([a], "aa"), ([a, b], "a"), ([a, b._replace(answer="error no")], "ab"),
+                           ([a, Operation(None, 3, 4, "0")], "a"), ([a, b, Operation(None, 1, 2, "2")], "ab"),
+                           ([a._replace(answer="2"), b._replace(answer="error maybe")], "ba")):
+        with contextlib.suppress(AssertionError):
+            check(history, final)
+            sys.exit(f"passes: {history}")
+
+
+def test_kills(c):
+    c.start_all()
+    with Workload(c) as load:
+        for _ in range(2):
+            for end in Replica.kill, Replica.stop:
+                end(c[i := c.leader()])
+                load.goes_on(without=[i])
+                c.start(i)
+                load.goes_on()
+            for i in c.leader(), random.randint(1, 3):
+                c[i].process.send_signal(signal.SIGSTOP)
+                load.goes_on(without=[i])
+                c[i].process.send_signal(signal.SIGCONT)
+                load.goes_on()
+            for i in c:
+                c[i].kill()
+            c.start_all([])
+
+
+def test_power(c):
+    c.broken_disks = True
+    c.start_all()
+    undone = 0
+    with Workload(c) as load:
+        for hangs, kept in (False, "0"), (True, "0"), (False, "0.5"), (True, "0.5"):
+            # While the syncs hang, writes pile up that must not be acknowledged.
+            if hangs:
+                for i in c:
+                    pathlib.Path(f"control{i}/hang").touch()
+                wait_until(lambda: any(pathlib.Path().glob("control*/undo.*")), "something is not synced")
+                assert c[1].ask("append unsynced" + kept).startswith("error")
+                load.history.append(Operation("unsynced" + kept, 0, 0, "error maybe"))
+            for i in c:
+                c[i].kill()
+            for i in c:
+                pathlib.Path(f"control{i}/hang").unlink(missing_ok=True)
+                undone += int(subprocess.check_output([SERVICE, "lose-power", f"data{i}", f"control{i}", kept]))
+            c.start_all()
+            load.goes_on()
+    assert undone > 0
+
+
+def test_disk_fills(c):
+    c.start_all()
+    with Workload(c) as load:
+        for step in 0, 1:
+            i = (c.leader() + step - 1) % 3 + 1
+            size = os.path.getsize(f"data{i}/raft.1") + 100
+            resource.prlimit(c[i].process.pid, resource.RLIMIT_FSIZE, (size, size))
+            c[i].says("File too large")
+            ends(c[i], 1, "cannot write")
+            load.goes_on(without=[i])
+            c.start(i)
+            load.goes_on()
+
+
+def test_disk_fails(c):
+    c.broken_disks = True
+    c.start_all()
+    with Workload(c) as load:
+        for what in "fail", "fail_directories":
+            i = c.leader()
+            pathlib.Path(f"control{i}/{what}").touch()
+            c[i].says("Input/output error")
+            ends(c[i], 1, "cannot sync")
+            load.goes_on(without=[i])
+            os.remove(f"control{i}/{what}")
+            c.start(i)
+            load.goes_on()
+
+
+def test_partitions(c):
+    c.use_proxies()
+    c.start_all()
+    with Workload(c) as load:
+        for inward, outward in (True, True), (True, False), (False, True):
+            for step in 0, 1:
+                i = (c.leader() + step - 1) % 3 + 1
+                c.cut = {(j, i) for j in c if inward} | {(i, j) for j in c if outward}
+                load.goes_on(without=[i])
+                if inward and outward:
+                    assert c[i].ask("length").startswith("error no")
+                c.cut = set()
+                load.goes_on()
+    assert len(c.overheard) > 10000 and b"word-1" not in c.overheard, "the traffic is not encrypted"
+
+
+def test_members(c):
+    c.start_all()
+    with Workload(c, ids=(1, 2, 3, 4)) as load:
+        c.join(4, by=c.leader() % 3 + 1)
+        c[2].insist("transfer 1")
+        for i, by in (1, 4), (2, 2):  # The leader, and one that asks for it itself.
+            c[by].insist(f"remove {i}")
+            c.pop(i).stop()
+            load.goes_on()
+        assert "outcome unknown" in c[3].ask(f"add 5 {c.address(5)}")
+        c[3].insist(f"add 5 {c.address(5)} learner")
+        for line, why in ((f"add 1 {c.address(1)}", "a member's before"), (f"add 6 {c.address(3)}", "has that address"),
+                          ("add 6 nowhere", "host:port"), ("remove 9", "no member has"), ("transfer 5", "is a learner")):
+            for i in c:
+                wait_until(lambda: why in c[i].ask(line), f"'{line}' is refused")
+        c[4].insist("remove 5")
+    assert sorted(c[4].status("members").split()) == c.members((3, 4))[1:]
+
+
+def test_addresses(c):
+    load = filled(c)
+    c.stop_all()
+    c.start(1, ["--address", c.address(11)]).says("the others look for it at " + c.address(1))
+    c[1].stop()
+    ends(c.start(1, ["--move", f"7={c.address(7)}"]), 1, "knows no member 7")
+    for i in c:
+        offline(i, "--move", *(f"{j}={c.address(10 + j)}" for j in c))
+    c.start_all([])
+    with load:
+        assert c.address(12) in c[1].status("members")
+
+
+def test_wiped(c):
+    load = filled(c)
+    identity = c[3].status("identity")
+    c.stop_all()
+    os.rename("data1", "old1")
+    shutil.rmtree("data2")
+    ends(c.start(1, []), 2, "there is nothing in")
+    for replica in [c.start(1), c.start(2)]:
+        replica.says("waits for members 3")
+    assert c[1].ask("append never").startswith("error no")
+    c.start(3)
+    for i in 1, 2:
+        c[i].says("this replica takes no part")
+    assert "has lost its disk" in c[2].ask("append never")
+    c.stop_all()
+    ends(c.start(2, ["--alone"]), 1, "has no log")
+    for _ in range(2):
+        assert "MAY BE LOST" in offline(3, "--alone")
+    assert c.start(3).insist("list").split() == load.final
+    assert c[3].status("identity") != identity
+    c.start(1, directory="old1").says("this is another cluster of the same name")
+    c[1].kill()
+    for i in 1, 2:
+        shutil.rmtree(f"data{i}")
+        c.join(i, by=3)
+    with load:
+        pass
+
+
+def test_backup(c):
+    load = filled(c)
+    c[c.leader() % 3 + 1].insist("backup kept")
+    assert "outside the replica's directory" in c[1].ask("backup data1/snapshot")
+    wait_until(lambda: "No such file" in c[1].ask("backup nowhere/kept"), "it says why it failed")
+    c.stop_all()
+    restore = ["--address", c.address(1), "--restore"]
+    ends(c.start(1, [*restore, "kept"]), 1, "there is data in")
+    shutil.rmtree("data1")
+    pathlib.Path("torn").write_bytes(pathlib.Path("kept").read_bytes()[:-1])
+    ends(c.start(1, [*restore, "torn"]), 1, "torn is damaged")
+    ends(c.start(1, [*restore, "absent"]), 1, "there is no file")
+    offline(1, *restore, "kept")
+    assert c.start(1, []).insist("list").split() == load.final
+    shutil.copy("data1/snapshot", "data2/snapshot")
+    ends(c.start(2), 1, "snapshot belongs to another cluster")
+
+
+def test_copied(c):
+    load = filled(c)
+    ends(Replica(["--id", "1", "--dir", "data1"]), 1, "in use by another process")
+    c[1].stop()
+    shutil.copytree("data1", "copy")
+    ends(Replica(["--id", "2", "--dir", "copy"]), 1, "belongs to replica 1")
+    ends(c.start(1, ["--cluster", "other"]), 1, "of cluster 'node'")
+    twin = c.start(1, ["--address", c.address(9)], "copy")
+    c.start(1)
+    c[2].says("two processes run as replica 1")
+    twin.kill()
+    os.remove("copy/snapshot")
+    ends(Replica(["--id", "1", "--dir", "copy"]), 1, "do not meet")
+    with load:
+        pass
+
+
+def test_command_lines(c):
+    one = f"1={c.address(1)}"
+    pathlib.Path("short").write_text("short\n")
+    for line, text in {"": "--id is needed", "--id 1": "--dir is needed", "--id x": "takes a number", "1": "is no option",
+                       "--id -1": "takes a number", "--id 1 --id 2": "given twice", "--dir": "takes one value"}.items():
+        ends(Replica(line.split()), 2, text)
+    for line, text in {
+        "--member": "no option --member", "--members": "takes ID=HOST:PORT", f"--members {one[2:]}": "takes ID=HOST:PORT",
+        "--members 1=localhost": "host:port", "--members 1=localhost:65536": "host:port", "--join": "needs --address",
+        f"--members {one},{one}": "named twice", f"--members {one} 2{one}": "two members have the address",
+        f"--members 2{one}": "does not name replica 1", f"--members {one} --join": "exclude each other",
+        "--heartbeat 500": "must be below", "--timeout 5s": "takes a number", "--timeout 99999999999999": "a day at most",
+        "--secret-file short": "16 bytes", "--secret-file absent": "cannot read", "--secret-file .": "cannot read",
+        "--tls-ca short": "go together", "--alone=no": "takes no value", "--restore x": "needs --address",
+        f"--members {one} --bind here": "takes an IP address",
+    }.items():
+        ends(Replica(["--id=1", "--dir", "data1", *line.split()]), 2, text)
+    ends(Replica(["--id=1", "--dir", "data1", "--members", f"1={c.address(254)}"]), 1, "Address already in use")
+    assert "--members" in offline(1, "--help")
+    c.start(1, c.members((1, 2)))
+    c.start(2)
+    c[1].says("2 (it was started with other members)")
+    assert c[1].ask("append never").startswith("error no")
+    c.stop_all()
+    c.start_all()
+
+
+def test_hostile(c):
+    c.start_all()
+    target = (f"{c.network}.{c.leader()}", PORT)
+    with Workload(c):
+        silent = [socket.create_connection(target, PATIENCE) for _ in range(20)]
+        for front in [b"", b"\xff" * 4, b"GET / HTTP/1.1\r\n", b"\x16\x03\x01\x00\x40\x01"] * 20:
+            with socket.create_connection(target, PATIENCE) as stranger, contextlib.suppress(ConnectionError):
+                stranger.sendall(front + random.randbytes(random.choice([0, 3, 100, 50000])))
+        with contextlib.suppress(ssl.SSLError, ConnectionError):
+            ssl._create_unverified_context().wrap_socket(socket.create_connection(target, PATIENCE))
+            sys.exit("TLS without the key succeeds")
+        assert all(connection.recv(1) == b"" for connection in silent)
+        c[3].kill()
+        pathlib.Path("wrong").write_text("the secret of somebody else")
+        c.trust[1] = "wrong"
+        c.start(3).says("do both have the same secret?")
+        assert c[3].ask("length").startswith("error no")
+        c[3].kill()
+        pathlib.Path("edited").write_bytes(b"\xef\xbb\xbfthe secret of this test \r\n")
+        c.trust[1] = "edited"
+        c.start(3)
+
+
+def test_certificates(c):
+    def trust(name):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=" + name,
+                        "-keyout", name + ".key", "-out", name], check=True, capture_output=True)
+        c.trust = ["--tls-ca", name, "--tls-cert", name, "--tls-key", name + ".key"]
+
+    trust("ours")
+    filled(c)
+    c[3].kill()
+    trust("theirs")
+    c.start(3)
+    c[1].says("its certificate is refused")
+    assert c[3].ask("length").startswith("error no")
+
+
+def main():
+    random.seed(1)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("told to stop"))
+    with tempfile.TemporaryDirectory() as home:
+        os.chdir(home)
+        cluster = Cluster()
+        try:
+            globals()["test_" + sys.argv[1]](cluster)
+        except BaseException:
+            for replica in cluster.all[-6:]:
+                print("---", *replica.process.args[1:5], "\n" + replica.log[-1500:])
+            raise
+        finally:
+            for replica in cluster.all:
+                replica.process.kill()
+                replica.process.wait()
+
+
+if __name__ == "__main__":
+    main()

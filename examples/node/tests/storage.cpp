@@ -1,0 +1,162 @@
+// The log on disk: crashes, damage to each byte, files that are missing or another replica's.
+#include "little_raft_node/recovery.hpp"
+#include "subject.hpp"
+#include "support.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace little_raft::node;
+using Disk = DiskStorage<Put>;
+using Files = std::map<std::string, std::string>;
+
+std::unique_ptr<Disk> open(const std::string& directory, std::uint64_t segment_bytes = 100) {
+    return std::make_unique<Disk>(StorageOptions{directory, {1}, "test", {}, {}, segment_bytes},
+                                  [] {});
+}
+
+void append(Disk& disk, std::uint64_t index) {
+    disk.save_vote({1}, ReplicaId{2});
+    disk.append({index}, {{{1}, Put{index, "text"}}});
+    disk.sync_and_wait();
+}
+
+Files files_in(const Scratch& scratch) {
+    Files files;
+    for (const auto& file : std::filesystem::directory_iterator(scratch.path))
+        files[file.path().filename()] = File(file.path(), O_RDONLY).read_all();
+    return files;
+}
+
+/// How many entries are loaded from these files. -1: they are refused, and the log is left alone.
+int entries_of(const Files& files) {
+    Scratch scratch;
+    for (const auto& [name, bytes] : files)
+        File(scratch.path + "/" + name, O_WRONLY | O_CREAT).write(bytes);
+    std::size_t count = 0;
+    try {
+        auto disk = open(scratch.path);
+        count = disk->load().entries.size();
+        append(*disk, count + 1);
+    } catch (const DiskError& error) {
+        CHECK(std::string(error.what()).find(scratch.path) != std::string::npos);
+        CHECK((files_in(scratch) == files));
+        return -1;
+    }
+    CHECK(open(scratch.path)->load().entries.size() == count + 1);
+    return static_cast<int>(count);
+}
+
+/// Six batches in two segments, and a snapshot.
+struct Small {
+    Files early, crashed, stopped;
+    std::size_t last_begins, last_ends;
+
+    Small() {
+        Scratch scratch;
+        auto disk = open(scratch.path);
+        early = files_in(scratch);
+        disk->save_snapshot({{{1}, {1}}, SharedBytes(std::string("text"))});
+        for (std::uint64_t index = 1; index <= 6; ++index) append(*disk, index);
+        crashed = files_in(scratch);
+        disk.reset();
+        stopped = files_in(scratch);
+        last_ends = stopped.at("raft.2").size();
+        last_begins = last_ends / 3 * 2;
+        REQUIRE(!stopped.contains("raft.3"));
+        REQUIRE(entries_of(crashed) == 6);
+        REQUIRE(entries_of(stopped) == 6);
+    }
+};
+
+Files flipped(Files files, const std::string& name, std::size_t at) {
+    files[name][at] = static_cast<char>(files[name][at] ^ 1 << at % 8);
+    return files;
+}
+
+}  // namespace
+
+TEST_CASE("storage_contract") {
+    for (std::uint64_t segment_bytes : {1u, 300u, 1'000'000u}) {
+        Scratch scratch;
+        auto check = testing::check_storage<TextTest<Membership>>(
+            [&](const std::filesystem::path& place) { return open(place, segment_bytes); },
+            {{.seed = segment_bytes, .rounds = 10, .length = 12}, scratch.path});
+        CHECK_MESSAGE(check.passed, check.text);
+    }
+}
+
+TEST_CASE("storage_each_byte") {
+    const Small small;
+    for (const auto& [name, bytes] : small.stopped)
+        for (std::size_t at = 0; at < bytes.size(); ++at) {
+            CHECK(entries_of(flipped(small.stopped, name, at)) == -1);
+            Files cut = small.stopped;
+            cut[name].resize(at);
+            CHECK(entries_of(cut) == -1);
+        }
+    for (const char* name : {"raft.1", "raft.2"})
+        for (std::size_t at = 0; at < small.last_ends; ++at) {
+            bool may_be_torn = name == std::string("raft.2") && at >= small.last_begins;
+            CHECK(entries_of(flipped(small.crashed, name, at)) == (may_be_torn ? 5 : -1));
+        }
+}
+
+TEST_CASE("storage_torn") {
+    const Small small;
+    for (std::size_t at = small.last_begins + 9; at < small.last_ends; ++at) {
+        Files cut = small.crashed, front = cut, back = cut;
+        cut["raft.2"].resize(at);
+        std::fill(&front["raft.2"][at], &front["raft.2"][small.last_ends], '\0');
+        std::fill(&back["raft.2"][small.last_begins], &back["raft.2"][at], '\0');
+        for (const Files* torn : {&cut, &front, &back}) CHECK(entries_of(*torn) == 5);
+    }
+}
+
+TEST_CASE("storage_wrong_files") {
+    const Small small, other;
+    for (const char* name : {"raft.1", "raft.2", "raft.index", "replica"}) {
+        Files files = small.stopped;
+        files.erase(name);
+        CHECK(entries_of(files) == -1);
+        files[name] = other.stopped.at(name);
+        CHECK(entries_of(files) == -1);
+    }
+    Files swapped = small.stopped, stale = small.stopped, gap = small.crashed;
+    std::swap(swapped["raft.1"], swapped["raft.2"]);
+    stale["raft.index"] = small.early.at("raft.index");
+    gap["raft.2"].erase(0, small.last_ends / 3);
+    for (const Files* wrong : {&swapped, &stale, &gap}) CHECK(entries_of(*wrong) == -1);
+}
+
+TEST_CASE("storage_bounded") {
+    Scratch scratch;
+    auto disk = open(scratch.path, 500);
+    CHECK_THROWS_AS(open(scratch.path), DiskError);
+    for (std::uint64_t index = 1; index <= 500; ++index) {
+        if (index % 20 == 0) disk->compact({{1}, {index - 10}});
+        append(*disk, index);
+        REQUIRE(files_in(scratch).size() <= 3 + 4);
+    }
+    disk.reset();
+    CHECK(open(scratch.path)->load().entries.size() == 10);
+}
+
+TEST_CASE("recovery_skips_overruled_entries") {
+    struct Counts {
+        int applied = 0;
+        void set_snapshot(const Disk::Snapshot&) {}
+        void apply_transition(const Put&) { ++applied; }
+    };
+    for (std::uint64_t term : {1u, 2u}) {
+        Scratch scratch;
+        auto disk = open(scratch.path);
+        // A crash came between a leader's snapshot and the cut of the log.
+        disk->save_snapshot({{{term}, {2}}, {}});
+        for (std::uint64_t index = 1; index <= 5; ++index) append(*disk, index);
+        disk.reset();
+        Counts counts;
+        replay(*open(scratch.path), counts);
+        CHECK(counts.applied == (term == 1 ? 3 : 0));
+    }
+}

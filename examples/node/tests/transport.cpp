@@ -1,0 +1,90 @@
+// Messages as bytes, and the connections that carry them.
+#include "little_raft_node/transport.hpp"
+
+#include "little_raft_node/setup.hpp"
+#include "subject.hpp"
+#include "support.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace std::chrono_literals;
+using Test = TextTest<Membership>;
+using Transport = node::Transport<Put, std::string>;
+using Append = AppendEntries<Put, Membership>;
+
+struct Pair {
+    asio::io_context io;
+    Transport one{io, options(1)}, two{io, options(2)};
+
+    static node::TransportOptions<> options(std::uint64_t id) {
+        return {.id = {id},
+                .address = node::Address::parse(own_address(id)).value(),
+                .bind = own_host(),
+                .secret = "a secret of the tests",
+                .queue_max = 8 << 20,
+                .on_event = {}};
+    }
+
+    Pair() {
+        for (Transport* transport : {&one, &two}) {
+            transport->listen();
+            transport->set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
+        }
+        run_until([&] { return one.is_connected({2}) && two.is_connected({1}); });
+    }
+
+    void turn() {
+        one.flush();
+        two.flush();
+        io.run_for(2ms);
+    }
+    void run_until(const std::function<bool()>& holds) {
+        for (Time end = Clock::now() + 60s; !holds(); turn()) REQUIRE((Clock::now() < end));
+    }
+};
+
+}  // namespace
+
+TEST_CASE("wire_contract") {
+    for (const auto& check :
+         {testing::check_serialization<Test>(), testing::check_serialization<TextTest<Noop>>()})
+        CHECK_MESSAGE(check.passed, check.text);
+    const std::string now = Test::encode({{1}, {2}, {3}, TimeoutNow{}});
+    std::string later = now;
+    node::Writer(later).number(9).bytes("a field of the next version");
+    CHECK(Test::encode(Test::decode(later).value()) == now);
+    later.pop_back();
+    CHECK(!Test::decode(later));
+}
+
+TEST_CASE("transport_contract") {
+    Pair pair;
+    auto check =
+        testing::check_cluster<Test>(std::vector{&pair.one, &pair.two}, [&] { pair.turn(); });
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+TEST_CASE("transport_large") {
+    Pair pair;
+    Append large{{}, {}, {{{1}, Put{1, std::string(5 << 20, 'x')}}}};
+    for (int i = 0; i < 5; ++i) pair.one.send_message({2}, {{1}, {2}, {1}, large});
+    CHECK(pair.one.counters().dropped == 3);
+    std::vector<std::size_t> entries;
+    pair.run_until([&] {
+        for (const auto& message : pair.two.receive_messages())
+            entries.push_back(std::get<Append>(message.body).entries.size());
+        return entries.size() == 4;
+    });
+    // Heartbeats do not wait for them.
+    CHECK((entries == std::vector<std::size_t>{0, 0, 1, 1}));
+}
+
+TEST_CASE("secret_beyond_loopback") {
+    // This only derives options, and opens no socket.
+    const node::Start named{"replica.invalid:1"};
+    CHECK_THROWS_AS(node::transport_options({}, named), std::invalid_argument);
+    CHECK_THROWS_AS(node::transport_options({.bind = "::"}, {"[::1]:1"}), std::invalid_argument);
+    CHECK(node::transport_options({.secret = "sixteen bytes or more"}, named).tls());
+    CHECK(node::transport_options({}, {"[::1]:1"}).bind == "::1");
+}
