@@ -78,7 +78,7 @@ class LuaSandbox {
 
     static constexpr int period = 97;  // A prime, so that the hook sees all parts of a loop.
     static constexpr std::uint64_t unlimited = std::uint64_t{1} << 60;
-    static constexpr std::string_view rules = R"(
+    static constexpr std::string_view rules = R"lua(
         local function remove(from, names)
             for name in names:gmatch('%w+') do from[name] = nil end
         end
@@ -105,7 +105,7 @@ class LuaSandbox {
                       tostring(name) .. "'", 2)
             end,
             __newindex = function() error('Attempt to modify a readonly table', 2) end,
-        }))";
+        }))lua";
 
     static LuaSandbox& of(lua_State* lua) {
         void* self = nullptr;
