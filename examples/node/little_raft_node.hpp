@@ -32,7 +32,8 @@ namespace little_raft {
 /// - a type `Command`, and `apply(const Command&)`, which returns the answer or nothing. Its effect
 ///   and its answer depend on the state and the command alone;
 /// - its state as the members of a plain struct, or `std::string save() const` and
-///   `void load(std::string_view)`, which replaces the whole state or throws.
+///   `void load(std::string_view)`, which replaces the whole state or throws. Instead of the bytes,
+///   save may return a function that makes them in another thread, while commands go on.
 /// codec.hpp says which types commands, answers and members may have.
 ///
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer

@@ -55,11 +55,11 @@ class Backups {
         reads_ = false;
         if (error) return call_.fail(error->kind, error->what());
         try {
-            Machine::Snapshot snapshot{{status_.term, status_.last_applied},
-                                       SharedBytes(machine_.save())};
-            written_ = std::async(std::launch::async, [path = call_.bytes, snapshot] {
-                SnapshotFile<>(path).write(snapshot);
-            });
+            auto work = [path = call_.bytes,
+                         at = LogPosition{status_.term, status_.last_applied}](SavedState state) {
+                SnapshotFile<>(path).write({at, SharedBytes(state())});
+            };
+            written_ = std::async(std::launch::async, work, machine_.begin_save());
         } catch (const std::exception& wrong) {
             call_.fail(NodeError::refused, wrong.what());
         }

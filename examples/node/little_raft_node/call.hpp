@@ -43,10 +43,13 @@ struct Answer {
     bool threw = false;
 };
 
+/// Returns the bytes of a state as it was when this was made. Called once, in any thread.
+using SavedState = std::function<std::string()>;
+
 /// The user's machine. If one of these throws, the replica stops.
 struct Service {
     std::function<Answer(std::string_view command)> apply;
-    std::function<std::string()> save;
+    std::function<SavedState()> save;
     std::function<void(std::string_view state)> load;
 };
 

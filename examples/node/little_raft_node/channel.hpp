@@ -57,6 +57,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
         set_option(TCP_KEEPINTVL, 1);
         set_option(TCP_KEEPCNT, 3);
         if (!tls_) return read();
+        // Safety: with a pre-shared key no authority is trusted, so no certificate can replace it.
+        if (dialled) stream_.set_verify_mode(asio::ssl::verify_peer);
         auto type = dialled ? asio::ssl::stream_base::client : asio::ssl::stream_base::server;
         stream_.async_handshake(type, [self = shared_from_this()](std::error_code error) {
             if (error) return self->fail(error);

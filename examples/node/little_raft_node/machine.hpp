@@ -3,15 +3,17 @@
 #ifndef LITTLE_RAFT_NODE_MACHINE_HPP
 #define LITTLE_RAFT_NODE_MACHINE_HPP
 
+#include <future>
 #include <set>
 
 #include "commands.hpp"
 #include "handshake.hpp"
+#include "service.hpp"
 #include "storage.hpp"
 
 namespace little_raft::node {
 
-/// Satisfies StateMachine, Snapshotting and LinearizableReads.
+/// Satisfies StateMachine, BackgroundSnapshots and LinearizableReads.
 class Machine {
  public:
     using Transition = Proposal;
@@ -63,8 +65,14 @@ class Machine {
 
     /// The state becomes that of another cluster, which has had this replica alone.
     void begin_anew(const std::string& identity, ReplicaId id) { cluster_ = {identity, {id}}; }
-    /// The whole state. Throws what the user's machine throws.
-    std::string save() { return sessions_.create_snapshot({}, {}); }
+    /// The whole state: the node's own part, and then the user's. Both steps throw what the user's
+    /// machine throws.
+    SavedState begin_save() {
+        return [own = to_bytes(sessions_.create_snapshot({}, {})), users = service_.save()] {
+            return own + users();
+        };
+    }
+    std::string save() { return begin_save()(); }
 
     // ----- What the library calls ----------------------------------------------------------------
 
@@ -92,13 +100,20 @@ class Machine {
     }
     void abandon_read(const Read&) { round_ = Round::none; }
 
-    SharedBytes create_snapshot(Index index, Term term, const Membership& membership) {
-        SharedBytes data;
+    void create_snapshot(Index index, Term term, const Membership& membership) {
         attempt([&] {
-            data = SharedBytes(save());
-            storage_.save_snapshot({{term, index}, data, membership});
+            SavedState state = begin_save();
+            written_ = std::async(std::launch::async, &Machine::write, this, std::move(written_),
+                                  Snapshot{{term, index}, {}, membership}, std::move(state));
         });
-        return data;
+    }
+    /// One that has failed never ends, so the log is not cut.
+    std::optional<std::uint64_t> sync_snapshot() {
+        std::optional<std::uint64_t> bytes;
+        attempt([&] {
+            if (written_.wait_for(Duration{}) == std::future_status::ready) bytes = written_.get();
+        });
+        return bytes;
     }
     std::optional<Snapshot> get_snapshot() {
         std::optional<Snapshot> snapshot;
@@ -107,8 +122,12 @@ class Machine {
     }
     void set_snapshot(const Snapshot& snapshot) {
         attempt([&] {
-            sessions_.set_snapshot({snapshot.last_included, std::string(snapshot.data)});
-            if (sessions_.fault()) throw std::runtime_error("the snapshot is of another program");
+            const std::string_view bytes = snapshot.data;
+            Reader in(bytes);
+            sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
+            if (in.failed() || sessions_.fault())
+                throw std::runtime_error("the snapshot is of another program");
+            service_.load(bytes.substr(bytes.size() - in.remaining()));
             if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
             if (started_) storage_.save_snapshot(snapshot);
             commands_.on_snapshot();
@@ -136,15 +155,9 @@ class Machine {
         std::optional<Answers> decode_answer(std::string_view bytes) const {
             return from_bytes<Answers>(bytes);
         }
-        std::string create_snapshot(Index, Term) {
-            return to_bytes(outer->cluster_) + outer->service_.save();
-        }
+        std::string create_snapshot(Index, Term) { return to_bytes(outer->cluster_); }
         void set_snapshot(const little_raft::Snapshot<std::string>& snapshot) {
-            std::string_view bytes = snapshot.data;
-            Reader in(bytes);
-            codec::take(in, outer->cluster_, 0);
-            if (in.failed()) throw std::runtime_error("the snapshot is of another program");
-            outer->service_.load(bytes.substr(bytes.size() - in.remaining()));
+            outer->cluster_ = decoded<ClusterState>(snapshot.data, "the snapshot");
         }
         // Sessions requires these, but Machine does their work.
         std::vector<Proposal> get_pending_transitions() { return {}; }
@@ -164,6 +177,14 @@ class Machine {
         return answers;
     }
 
+    /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
+    std::uint64_t write(std::future<std::uint64_t> given_up, Snapshot snapshot, SavedState state) {
+        if (given_up.valid()) given_up.get();
+        snapshot.data = SharedBytes(state());
+        storage_.write_snapshot(snapshot);
+        return snapshot.data.size();
+    }
+
     /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
     template <class Work>
     void attempt(const Work& work) {
@@ -172,8 +193,10 @@ class Machine {
             work();
         } catch (const std::exception& wrong) {
             error_ = std::string("the state machine cannot go on: ") + wrong.what();
-            storage_.fail(error_);
+        } catch (...) {
+            error_ = "the state machine cannot go on: it threw what is no std::exception";
         }
+        if (!error_.empty()) storage_.fail(error_);
     }
 
     Service service_;
@@ -187,6 +210,7 @@ class Machine {
     Round round_ = Round::none;
     bool started_ = false;
     std::string error_;
+    std::future<std::uint64_t> written_;  // Its destructor waits for the thread.
 };
 
 }  // namespace little_raft::node

@@ -1,8 +1,7 @@
 // Batches of bytes that are appended to files, each with one write and one sync.
 //
-//     raft.index the index: which segments there are, and how many bytes of each are known to be
-//     whole raft.N     a segment: batches, each of marker, size, checksum and content; maybe zeros
-//     after them
+//     raft.index   which segments there are, and how many bytes of each are known to be whole
+//     raft.N       a segment: batches of marker, size, checksum and content; then maybe zeros
 //
 // A checksum covers the one before it, so no batch can be left out or moved. The marker is drawn at
 // random when the log is made, so no client can put it into a batch.

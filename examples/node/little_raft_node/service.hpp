@@ -43,6 +43,15 @@ Answer apply_to(M& machine, const typename M::Command& command) {
     }
 }
 
+/// For what a machine's save() returns: the bytes, or a function that makes them.
+template <class Saved>
+SavedState to_saved_state(Saved saved) {
+    if constexpr (std::is_invocable_v<Saved&>)
+        return saved;
+    else
+        return [bytes = std::string(std::move(saved))]() mutable { return std::move(bytes); };
+}
+
 /// The machine outlives the result.
 template <class M>
 Service service_of(M& machine) {
@@ -53,12 +62,12 @@ Service service_of(M& machine) {
     if constexpr (SavesItself<M>) {
         static_assert(std::is_void_v<decltype(machine.load(std::string_view()))>,
                       "little_raft: load returns nothing, and throws if it fails");
-        service.save = [&machine] { return std::string(std::as_const(machine).save()); };
+        service.save = [&machine] { return node::to_saved_state(std::as_const(machine).save()); };
         service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
     } else {
         static_assert(std::is_aggregate_v<M> || codec::EncodesItself<M>,
                       "little_raft: the machine is no plain struct, so it needs save and load");
-        service.save = [&machine] { return node::to_bytes(machine); };
+        service.save = [&machine] { return node::to_saved_state(node::to_bytes(machine)); };
         service.load = [&machine](std::string_view bytes) {
             machine = decoded<M>(bytes, "the snapshot");
         };

@@ -50,10 +50,8 @@ inline Options<Machine> raft_options(const NodeOptions& o) {
     raft.heartbeat_timeout = o.heartbeat;
     raft.election_timeout_range = {o.election_timeout, 2 * o.election_timeout};
     raft.seed = random_number();
-    // Replicas save their state at different places of the log, so that most go on meanwhile.
-    raft.snapshot_delta = o.snapshot_every + o.snapshot_every / 10 * (o.id.value % 5);
+    raft.snapshot_delta = o.snapshot_every;
     raft.snapshot_trailing = o.snapshot_every / 10;
-    raft.log_bytes_max -= raft.log_bytes_max / 3 * (o.id.value % 3);
     return raft;
 }
 

@@ -61,9 +61,9 @@ struct StorageOptions {
 /// Satisfies Storage. What it is told is collected, and sync() gives it to a thread that writes it
 /// as one batch, hence with one sync, and then calls `ended`.
 ///
-/// The snapshot is collected in the same way and written before that batch. So it is durable before
-/// the log that it replaces is cut on disk, and before an answer leaves that depends on it: this is
-/// what the library wants of a snapshot, and the replica does not wait for it.
+/// A leader's snapshot is collected in the same way and written before that batch. So it is durable
+/// before the log that it replaces is cut on disk, and before an answer leaves that depends on it:
+/// this is what the library wants of a snapshot, and the replica does not wait for it.
 template <class T, class Config = Membership>
 class DiskStorage {
  public:
@@ -138,6 +138,16 @@ class DiskStorage {
     void save_snapshot(Snapshot snapshot) {
         next_.snapshot = std::make_shared<const Snapshot>(std::move(snapshot));
         has_snapshot_ = true;
+    }
+
+    /// For a thread of the caller's; the log is synced meanwhile. On return this snapshot or a
+    /// newer one is durable. Throws DiskError.
+    void write_snapshot(const Snapshot& snapshot) {
+        std::unique_lock lock(mutex_);
+        origin_written_.wait(lock, [this] { return origin_is_durable_; });  // See identity().
+        if (!error_.empty()) throw DiskError(error_);
+        lock.unlock();
+        write_unless_older(snapshot);
     }
 
     /// Nothing is written any more, and each sync fails.
@@ -273,6 +283,7 @@ class DiskStorage {
     void save_origin() {
         std::lock_guard lock(mutex_);
         next_origin_ = origin_;
+        origin_is_durable_ = false;
         wakes_.notify_one();
     }
 
@@ -296,6 +307,8 @@ class DiskStorage {
                     origin_file_.write(to_bytes(*origin));
                     marked_ = origin->marked;
                 });
+                origin_is_durable_ = !next_origin_;
+                origin_written_.notify_all();
                 ended_();
                 continue;
             }
@@ -328,8 +341,17 @@ class DiskStorage {
         if (!error.empty()) error_ = std::move(error);
     }
 
+    /// Safety: the log may be cut up to the newer one already.
+    void write_unless_older(const Snapshot& snapshot) {
+        std::lock_guard lock(file_mutex_);
+        if (snapshot.last_included.index < file_index_) return;
+        file_.write(snapshot);
+        file_index_ = snapshot.last_included.index;
+        has_snapshot_ = true;
+    }
+
     void write() {
-        if (job_.snapshot) file_.write(*job_.snapshot);
+        if (job_.snapshot) write_unless_older(*job_.snapshot);
         log_->write(job_);
     }
 
@@ -338,11 +360,14 @@ class DiskStorage {
     std::string directory_;
     DirectoryLock lock_;
     SnapshotFile<Config> file_;
+    std::mutex file_mutex_;  // Held while it is written.
+    Index file_index_;       // Of the last one that this process wrote.
     CheckedFile origin_file_ = Origin::file_in(directory_);
     std::optional<LogFiles<T, Config>> log_;  // Only the thread uses it, once that is there.
     StoredState<T, Config> stored_;           // Until load() takes it.
     std::optional<Snapshot> saved_snapshot_;  // Until the library takes it, at its start.
-    bool has_snapshot_ = false, has_log_ = false;
+    std::atomic<bool> has_snapshot_ = false;
+    bool has_log_ = false;
     Start start_;
     Origin origin_;
     std::atomic<bool> marked_ = false;
@@ -352,9 +377,9 @@ class DiskStorage {
     bool busy_ = false;  // The replica waits for a sync.
 
     std::mutex mutex_;  // Of those below.
-    std::condition_variable wakes_;
+    std::condition_variable wakes_, origin_written_;
     std::atomic<bool> works_ = false;
-    bool stops_ = false;
+    bool stops_ = false, origin_is_durable_ = true;
     std::optional<Origin> next_origin_;  // What is to be written, besides jobs and before them.
     std::string error_;
     Figures figures_;

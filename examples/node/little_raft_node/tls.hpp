@@ -21,8 +21,6 @@ class SharedKey {
         SSL_CTX_set_num_tickets(native, 0);
         SSL_CTX_set_psk_server_callback(native, find);
         SSL_CTX_set_psk_client_callback(native, offer);
-        // Safety: no authority is trusted, so no certificate can take the place of the key.
-        context.set_verify_mode(asio::ssl::verify_peer);
         return context;
     }
 

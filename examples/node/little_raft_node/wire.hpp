@@ -10,7 +10,7 @@
 
 namespace little_raft::node {
 
-/// More than any cluster needs; what names more is no membership.
+/// More than any cluster needs.
 inline constexpr std::size_t members_max = 100;
 /// Of the text of an address: a name of 255 bytes, two ports, and what stands between.
 inline constexpr std::size_t address_bytes_max = 280;
@@ -26,8 +26,8 @@ inline void put_membership(Writer& out, const Membership& membership) {
 inline Membership take_membership(Reader& in) {
     Membership membership;
     for (auto* half : {&membership.members, &membership.outgoing})
-        for (auto count = in.number_below(members_max + 1); count > 0 && !in.failed(); --count) {
-            Member member{{in.number()}, std::string(in.bytes(address_bytes_max))};
+        for (auto count = in.number(); count > 0 && !in.failed(); --count) {
+            Member member{{in.number()}, std::string(in.bytes())};
             member.learner = in.number_below(2) == 1;
             half->push_back(std::move(member));
         }
@@ -183,6 +183,28 @@ void take_kind(Reader& in, std::uint64_t kind, Message& message) {
     }
 }
 }  // namespace wire
+
+inline bool is_within_limits(Noop) { return true; }
+inline bool is_within_limits(const Membership& membership) {
+    for (const auto* half : {&membership.members, &membership.outgoing})
+        for (const Member& member : *half)
+            if (half->size() > members_max || member.address.size() > address_bytes_max)
+                return false;
+    return true;
+}
+
+/// Whether a transport may dial all members that the message names. The codec itself has no limits,
+/// so that it reads whatever it has written.
+template <class T, class D, class Config>
+bool is_within_limits(const Message<T, D, Config>& message) {
+    if (const auto* append = std::get_if<AppendEntries<T, Config>>(&message.body))
+        for (const auto& entry : append->entries) {
+            const auto* config = std::get_if<Config>(&entry.command);
+            if (config && !is_within_limits(*config)) return false;
+        }
+    const auto* install = std::get_if<InstallSnapshot<D, Config>>(&message.body);
+    return !install || is_within_limits(install->membership);
+}
 
 /// Appends to `out`.
 template <class T, class D, class Config>

@@ -5,14 +5,13 @@ project(little_raft_node_tests LANGUAGES CXX)
 set(CMAKE_CXX_EXTENSIONS OFF)
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 add_subdirectory(../../.. little_raft)
-if(NOT TARGET little_raft::node)
-    add_subdirectory(.. node)
-endif()
 find_package(doctest REQUIRED)
 
 add_executable(node_tests transport.cpp storage.cpp node.cpp commands.cpp codec.cpp)
 target_link_libraries(node_tests PRIVATE little_raft::node_compiled little_raft::testing doctest::doctest)
-set_source_files_properties(codec.cpp PROPERTIES COMPILE_DEFINITIONS DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN)
+# As one file they compile in half the time.
+set_target_properties(node_tests PROPERTIES UNITY_BUILD ON)
+target_compile_definitions(node_tests PRIVATE DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN)
 
 add_executable(service service.cpp)
 target_link_libraries(service PRIVATE little_raft::node_compiled)

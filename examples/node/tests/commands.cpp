@@ -14,10 +14,11 @@ struct Side {
     DiskStorage<Proposal> storage{{scratch.path}, [] {}};
     Commands commands{1000, 1s};
     std::string state, heard;
-    Machine machine{{[this](auto bytes) { return Answer{state += bytes}; },
-                     [this] { return state; }, [this](auto bytes) { state = bytes; }},
-                    storage,
-                    commands};
+    Machine machine{
+        {[this](auto bytes) { return Answer{state += bytes}; },
+         [this] { return to_saved_state(state); }, [this](auto bytes) { state = bytes; }},
+        storage,
+        commands};
     Time now = {};
 
     Call call(Call::Kind kind, const std::string& bytes) {

@@ -41,6 +41,22 @@ class Own {
     std::string text_;
 };
 
+/// Its snapshots take until the test lets them end.
+struct Slow {
+    using Command = int;
+    int apply(int more) { return sum += more; }
+    auto save() const {
+        return [copy = *this] {
+            copy.may_end.wait();
+            return std::to_string(copy.sum);
+        };
+    }
+    void load(std::string_view bytes) { sum = std::stoi(std::string(bytes)); }
+
+    std::shared_future<void> may_end;
+    int sum = 0;
+};
+
 NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {
     NodeOptions made{.id = {id},
                      .directory = scratch.path + "/" + std::to_string(id),
@@ -156,6 +172,29 @@ TEST_CASE("node_failed_save_loses_nothing") {
         answered += "y";
     }
     CHECK_THROWS_AS(Node<Length>(options(scratch, 1, 1)), std::runtime_error);
+}
+
+TEST_CASE("node_saves_in_the_background") {
+    Scratch scratch;
+    std::promise<void> release;
+    const Slow initial{release.get_future().share()};
+    std::string log;
+    {
+        NodeOptions logged = options(scratch, 1, 1);
+        logged.on_event = [&](const node::Event& event) { log += event.text; };
+        Node<Slow> slow(logged, initial);
+        auto backup = slow.backup(scratch.path + "/backup");
+        for (int i = 1; i <= 50; ++i) CHECK(slow.submit(1).get() == i);
+        CHECK(slow.status().raft.snapshot.index.value == 0);
+        release.set_value();
+        backup.get();
+        for (Time end = Clock::now() + 60s; slow.status().raft.snapshot.index.value == 0;
+             std::this_thread::sleep_for(1ms))
+            REQUIRE((Clock::now() < end));
+    }
+    CHECK(log.find("election_won: ") != log.npos);
+    CHECK(log.find("snapshot_begun: ") != log.npos);
+    CHECK(Node<Slow>(options(scratch, 1, 1), initial).read(&Slow::sum).get() == 50);
 }
 
 TEST_CASE("mailbox") {

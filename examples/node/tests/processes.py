@@ -278,10 +278,14 @@ def test_hostile(c):
         c.start(3)
 
 
+def make_certificate(name):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=" + name,
+                    "-keyout", name + ".key", "-out", name], check=True, capture_output=True)
+
+
 def test_certificates(c):
     def trust(name):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=" + name,
-                        "-keyout", name + ".key", "-out", name], check=True, capture_output=True)
+        make_certificate(name)
         c.trust = ["--tls-ca", name, "--tls-cert", name, "--tls-key", name + ".key"]
 
     trust("ours")
@@ -291,6 +295,20 @@ def test_certificates(c):
     c.start(3)
     c[1].says("its certificate is refused")
     assert c[3].ask("length").startswith("error no")
+
+
+def test_certificate_is_no_secret(c):
+    """A server with a certificate, and without the key, is not talked to."""
+    make_certificate("own")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("own", "own.key")
+    with socket.create_server((f"{c.network}.2", PORT)) as listener:
+        listener.settimeout(PATIENCE)
+        c.start(1)
+        with contextlib.suppress(ssl.SSLError, ConnectionError):
+            context.wrap_socket(listener.accept()[0], server_side=True)
+            sys.exit("TLS without the key succeeds")
+    c[1].says("its certificate is refused")
 
 
 def main():

@@ -142,6 +142,24 @@ TEST_CASE("storage_bounded") {
     CHECK(open(scratch.path)->load().entries.size() == 10);
 }
 
+/// A replica's own snapshot and its leader's reach the disk in either order.
+TEST_CASE("snapshot_overtaken") {
+    Scratch scratch;
+    Disk storage({scratch.path}, [] {});
+    auto at = [](std::uint64_t index) { return Disk::Snapshot{{{1}, {index}}, {}, {}}; };
+    auto synced_index = [&] {
+        storage.sync_and_wait();
+        return storage.snapshot().value().last_included.index.value;
+    };
+    storage.save_snapshot(at(20));
+    CHECK(synced_index() == 20);
+    storage.write_snapshot(at(10));
+    CHECK(synced_index() == 20);
+    storage.save_snapshot(at(30));
+    storage.write_snapshot(at(40));
+    CHECK(synced_index() == 40);
+}
+
 TEST_CASE("recovery_skips_overruled_entries") {
     struct Counts {
         int applied = 0;

@@ -10,12 +10,12 @@ namespace {
 using namespace little_raft;
 using namespace std::chrono_literals;
 using Test = TextTest<Membership>;
-using Transport = node::Transport<Put, std::string>;
+using TextTransport = node::Transport<Put, std::string>;
 using Append = AppendEntries<Put, Membership>;
 
 struct Pair {
     asio::io_context io;
-    Transport one{io, options(1)}, two{io, options(2)};
+    TextTransport one{io, options(1)}, two{io, options(2)};
 
     static node::TransportOptions<> options(std::uint64_t id) {
         return {.id = {id},
@@ -27,7 +27,7 @@ struct Pair {
     }
 
     Pair() {
-        for (Transport* transport : {&one, &two}) {
+        for (TextTransport* transport : {&one, &two}) {
             transport->listen();
             transport->set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
         }
