@@ -59,7 +59,7 @@ set_target_properties(little_raft_testing PROPERTIES EXPORT_NAME testing)
 target_include_directories(little_raft_testing INTERFACE "$<BUILD_INTERFACE:${little_raft_testing_dir}>")
 target_link_libraries(little_raft_testing INTERFACE little_raft)
 
-if(LITTLE_RAFT_NODE AND EXISTS "${PROJECT_SOURCE_DIR}/examples/node")
+if(LITTLE_RAFT_NODE)
     add_subdirectory(examples/node)
 endif()
 if(LITTLE_RAFT_TESTS OR LITTLE_RAFT_EXAMPLES)

@@ -49,7 +49,8 @@ meson.override_dependency('little_raft_testing', little_raft_testing_dep)
 configure_file(
     input: 'examples/sessions.hpp',
     output: 'little_raft_sessions.hpp',
-    copy: true,
+    command: ['cat', '@INPUT@'],
+    capture: true,
     install_dir: get_option('includedir'),
 )
 install_data('LICENSE', 'examples/packages/usage', install_dir: get_option('datadir') / 'doc' / 'little_raft')
@@ -71,6 +72,4 @@ pkgconfig.generate(
     install_dir: get_option('datadir') / 'pkgconfig',
 )
 
-if import('fs').exists('examples/node')
-    subdir('examples/node')
-endif
+subdir('examples/node')
