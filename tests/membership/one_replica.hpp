@@ -845,8 +845,9 @@ TEST_CASE("regression: soon after its clock began a leader took those whom it ad
 
 TEST_CASE("a leader gives those whom it adds an election timeout to be heard") {
     MemberNode node = leading({2, 3}, {4, 5});
-    node.now += node.options.election_timeout_range.max - 10ms;
+    node.now += node.options.election_timeout_range.max - 110ms;
     acknowledge(node, {2, 3, 4, 5});
+    node.now += 100ms;  // The time counts from the change, not from their last response.
     ask(node, of({1, 4, 5}));
     lr::Time begun = node.now;
     while (node.status().role == Role::leader && node.now < begun + 10s) {

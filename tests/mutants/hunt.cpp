@@ -1,6 +1,6 @@
 // Built with a header that has a planted bug, and with -DSUBJECT=...: says in one line which law
 // the swarm sees broken, and after how many schedules.
-//   hunt COUNT    so many schedules at most
+//   hunt FIRST END    runs the schedules from number FIRST to the one before END
 // With -DSHRINK it also says in how many steps the shortest schedule found shows the bug.
 #include <cinttypes>
 #include <cstdint>
@@ -13,10 +13,11 @@
 using namespace little_raft::testing;
 
 int main(int count, char** arguments) {
-    if (count != 2) return 2;
+    if (count != 3) return 2;
     const std::uint64_t seed = Settings::from_environment().seed;
-    const std::uint64_t schedules = std::strtoull(arguments[1], nullptr, 10);
-    for (std::uint64_t index = 0; index < schedules; ++index) {
+    const std::uint64_t first = std::strtoull(arguments[1], nullptr, 10);
+    const std::uint64_t end = std::strtoull(arguments[2], nullptr, 10);
+    for (std::uint64_t index = first; index < end; ++index) {
         Case drawn = draw_case(seed, index, SubjectTraits<SUBJECT>::members_change);
         Simulator<SUBJECT> simulator(drawn.configuration);
         if (simulator.run(drawn.schedule)) continue;
