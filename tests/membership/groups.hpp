@@ -19,13 +19,13 @@
 
 namespace {
 
-std::string lasting(MemberGroup& group, std::uint64_t id) {
+inline std::string lasting(MemberGroup& group, std::uint64_t id) {
     const auto& told = group[id].wire.told;
     return told.empty() ? "" : text(told.back().membership) + ": " + text(told.back().state);
 }
 
 /// All subsets of 1 to 4 with a voter, each id being no member, a voter or a learner.
-std::vector<Membership> all_memberships() {
+inline std::vector<Membership> all_memberships() {
     std::vector<Membership> all;
     for (unsigned code = 0; code < 81; ++code) {
         Ids by_kind[3];

@@ -806,7 +806,7 @@ TEST_CASE("a read in a joint membership is answered by a majority of each set") 
 namespace {
 
 /// A leader with a lease answers reads while it adds 4 and 5, of whom it has heard nothing.
-void read_and_add(MemberNode& node) {
+inline void read_and_add(MemberNode& node) {
     REQUIRE(node.status().role == Role::leader);
     acknowledge(node, {2, 3});
     node.machine.asked = {11};
@@ -841,6 +841,22 @@ TEST_CASE("regression: soon after its clock began a leader took those whom it ad
                node.from(2, 1, TimeoutNow{})});
     node.poll({node.from(2, 2, RequestVoteResponse{false, true})});
     read_and_add(node);
+}
+
+TEST_CASE("soon after its clock began, a leader has no lease until a majority says what it heard") {
+    MemberNode node(1, {2, 3}, {.lease_reads = 10ms});
+    node.now += 1ms;
+    node.poll({node.from(2, 1, Append{{}, Index{1}, {config(1, of({1, 2, 3}))}}),
+               node.from(2, 1, TimeoutNow{})});
+    node.poll({node.from(2, 2, RequestVoteResponse{false, true})});
+    // This response names no time. Time{} is only a millisecond ago, but it means "never".
+    node.poll({{ReplicaId{2}, node.id, Term{2}, AppendEntriesResponse{true, last(node), {}}}});
+    REQUIRE(node.status().commit_index == last(node));
+    node.machine.asked = {11};
+    for (int polls = 0; polls < 3; ++polls) node.poll();
+    CHECK(node.machine.read.empty());
+    acknowledge(node, {2});
+    CHECK(node.machine.read == std::vector<std::uint64_t>{11});
 }
 
 TEST_CASE("a leader gives those whom it adds an election timeout to be heard") {

@@ -106,7 +106,7 @@ struct MemberWire {
     }
 };
 
-std::vector<Member> members_of(const Ids& voters, const Ids& learners = {}) {
+inline std::vector<Member> members_of(const Ids& voters, const Ids& learners = {}) {
     std::vector<Member> members;
     for (std::uint64_t id : voters) members.push_back({{id}, "at " + std::to_string(id), false});
     for (std::uint64_t id : learners) members.push_back({{id}, "at " + std::to_string(id), true});
@@ -125,12 +125,12 @@ struct MemberNode : NodeOf<MemberMachine, MemberDisk, MemberWire, Member> {
     }
 };
 
-Membership of(const Ids& voters, const Ids& learners = {}) {
+inline Membership of(const Ids& voters, const Ids& learners = {}) {
     return {members_of(voters, learners)};
 }
 
 /// "1 2 l3 <- 1 2": voters 1 and 2, 3 as a learner; going out: 1 and 2.
-std::string text(const Membership& membership) {
+inline std::string text(const Membership& membership) {
     std::string words;
     for (const auto* half : {&membership.members, &membership.outgoing}) {
         if (half == &membership.outgoing && !half->empty()) words += " <-";
@@ -142,7 +142,7 @@ std::string text(const Membership& membership) {
     return words;
 }
 
-const char* text(MembershipState state) {
+inline const char* text(MembershipState state) {
     switch (state) {
         case MembershipState::queued:
             return "queued";
@@ -165,7 +165,7 @@ const char* text(MembershipState state) {
 }
 
 /// What it was told of memberships since the last call.
-std::vector<std::string> told(MemberNode& node) {
+inline std::vector<std::string> told(MemberNode& node) {
     std::vector<std::string> lines;
     for (const Told& line : std::exchange(node.wire.told, {}))
         lines.push_back(text(line.membership) + ": " + text(line.state));
@@ -175,7 +175,7 @@ std::vector<std::string> told(MemberNode& node) {
 using Lines = std::vector<std::string>;
 
 /// Who votes now, and who votes in what goes out, as the replica sees it; its own id first.
-std::string voters(MemberNode& node) {
+inline std::string voters(MemberNode& node) {
     std::string now;
     std::string before;
     std::vector<lr::Progress> progress = node.status().progress;
@@ -188,10 +188,10 @@ std::string voters(MemberNode& node) {
     return now.substr(1) + (before.empty() ? "" : " <-" + before);
 }
 
-Index last(MemberNode& node) { return node.status().last_log_index; }
+inline Index last(MemberNode& node) { return node.status().last_log_index; }
 
 /// All that it has is answered by these.
-void acknowledge(MemberNode& node, const Ids& ids) {
+inline void acknowledge(MemberNode& node, const Ids& ids) {
     std::vector<MemberWire::Message> answers;
     for (std::uint64_t id : ids) {
         answers.push_back(
@@ -203,7 +203,7 @@ void acknowledge(MemberNode& node, const Ids& ids) {
 
 /// Replica 1, which leads the others in term 1, with its first entry committed. The learners have
 /// it too, so a change that gives them votes begins at once.
-MemberNode leading(const Ids& others = {2, 3}, const Ids& learners = {}) {
+inline MemberNode leading(const Ids& others = {2, 3}, const Ids& learners = {}) {
     MemberNode node(1, others);
     for (const Member& learner : members_of({}, learners)) node.peers.push_back(learner);
     if (!learners.empty()) node.restart();
@@ -218,21 +218,23 @@ MemberNode leading(const Ids& others = {2, 3}, const Ids& learners = {}) {
 }
 
 /// It is taken at the end of a poll, and sent in the next.
-void ask(MemberNode& node, const Membership& membership) {
+inline void ask(MemberNode& node, const Membership& membership) {
     node.wire.wanted = membership;
     node.poll();
     node.poll();
 }
 
-ConfigEntry config(std::uint64_t term, Membership membership) {
+inline ConfigEntry config(std::uint64_t term, Membership membership) {
     return {Term{term}, std::move(membership)};
 }
 
-ConfigEntry command(std::uint64_t term, std::uint64_t id) { return {Term{term}, Command{id, id}}; }
+inline ConfigEntry command(std::uint64_t term, std::uint64_t id) {
+    return {Term{term}, Command{id, id}};
+}
 
 /// A follower of 2, in term 1, that has these entries, as many of them committed as that.
-MemberNode following(const Ids& others, std::vector<ConfigEntry> entries, std::uint64_t commit = 0,
-                     std::uint64_t id = 1) {
+inline MemberNode following(const Ids& others, std::vector<ConfigEntry> entries,
+                            std::uint64_t commit = 0, std::uint64_t id = 1) {
     MemberNode node(id, others);
     node.poll({node.from(2, 1, Append{{}, Index{commit}, std::move(entries)})});
     node.sent();
@@ -240,7 +242,7 @@ MemberNode following(const Ids& others, std::vector<ConfigEntry> entries, std::u
 }
 
 /// Whether it asks others for their votes when it hears from nobody.
-bool campaigns(MemberNode& node) {
+inline bool campaigns(MemberNode& node) {
     node.sent();
     node.time_out();
     node.poll();

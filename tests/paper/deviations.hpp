@@ -312,8 +312,8 @@ TEST_CASE("[PhD 6.2]: a cluster of one answers itself") {
 TEST_CASE("Deviates: an append or a snapshot of a lower term frees the leader that is behind") {
     Node node = with_log({}, 8);
     node.poll();
-    for (auto body : {decltype(Message::body){append(0, 0, {})},
-                      decltype(Message::body){snapshot(9, 1, {7})}}) {
+    for (const auto& body : {decltype(Message::body){append(0, 0, {})},
+                             decltype(Message::body){snapshot(9, 1, {7})}}) {
         node.poll({node.from(2, 3, body)});
         auto answer = take_one<AppendEntriesResponse>(node);
         CHECK(answer.term == 8);

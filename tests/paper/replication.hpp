@@ -189,7 +189,7 @@ TEST_CASE("5.3: the leader skips its entries of terms that the follower cannot h
 namespace {
 
 /// The follower of that log beside the leader of figure 7 and another replica that has its log.
-void check_figure_7(const Numbers& follower, bool grants, std::size_t refusals_max) {
+inline void check_figure_7(const Numbers& follower, bool grants, std::size_t refusals_max) {
     const Numbers leader{1, 1, 1, 4, 4, 5, 5, 6, 6, 6};
     Group group(3);
     group.set_log(1, leader, 7);

@@ -77,7 +77,7 @@ namespace {
 
 /// Figure 8 up to (c): replica 1 leads in term 4, and a majority holds its entry of term 2 at 2;
 /// its entry of term 4 is on its own disk alone. Replica 5 has an entry of term 3 at 2.
-void make_figure_8(Group& group) {
+inline void make_figure_8(Group& group) {
     auto without_own_entry = [](const Message& message) {
         auto* request = std::get_if<AppendEntries>(&message.body);
         if (!request) return true;

@@ -27,7 +27,7 @@ using Numbers = std::vector<std::uint64_t>;
 // ----- Messages and logs in short ----------------------------------------------------------------
 
 /// The entries at prev + 1 and on, of these terms. An entry's id tells its term and its index.
-std::vector<Entry> entries_after(std::uint64_t prev, const Numbers& terms) {
+inline std::vector<Entry> entries_after(std::uint64_t prev, const Numbers& terms) {
     std::vector<Entry> entries;
     for (std::uint64_t term : terms) {
         std::uint64_t id = 100 * term + ++prev;
@@ -36,53 +36,56 @@ std::vector<Entry> entries_after(std::uint64_t prev, const Numbers& terms) {
     return entries;
 }
 
-AppendEntries append(std::uint64_t prev, std::uint64_t prev_term, const Numbers& terms,
-                     std::uint64_t leader_commit = 0) {
+inline AppendEntries append(std::uint64_t prev, std::uint64_t prev_term, const Numbers& terms,
+                            std::uint64_t leader_commit = 0) {
     return {{Term{prev_term}, Index{prev}}, Index{leader_commit}, entries_after(prev, terms)};
 }
 
-RequestVote vote(std::uint64_t last, std::uint64_t last_term) {
+inline RequestVote vote(std::uint64_t last, std::uint64_t last_term) {
     return {false, {Term{last_term}, Index{last}}};
 }
 
-RequestVote pre_vote(std::uint64_t last, std::uint64_t last_term) {
+inline RequestVote pre_vote(std::uint64_t last, std::uint64_t last_term) {
     return {true, {Term{last_term}, Index{last}}};
 }
 
-AppendEntriesResponse success(std::uint64_t match) { return {true, Index{match}, {}}; }
+inline AppendEntriesResponse success(std::uint64_t match) { return {true, Index{match}, {}}; }
 
-AppendEntriesResponse reject(std::uint64_t prev, std::uint64_t hint, std::uint64_t hint_term) {
+inline AppendEntriesResponse reject(std::uint64_t prev, std::uint64_t hint,
+                                    std::uint64_t hint_term) {
     return {false, Index{prev}, {Term{hint_term}, Index{hint}}};
 }
 
-LogPosition position(std::uint64_t index, std::uint64_t term) { return {Term{term}, Index{index}}; }
+inline LogPosition position(std::uint64_t index, std::uint64_t term) {
+    return {Term{term}, Index{index}};
+}
 
-constexpr RequestVoteResponse granted{false, true};
-constexpr RequestVoteResponse pre_granted{true, true};
+inline constexpr RequestVoteResponse granted{false, true};
+inline constexpr RequestVoteResponse pre_granted{true, true};
 
 /// The state of a Machine that applied these, as its snapshot's data.
-std::string data_of(const Numbers& ids) {
+inline std::string data_of(const Numbers& ids) {
     Machine machine;
     machine.applied = ids;
     return machine.serialize();
 }
 
 /// A whole snapshot in one chunk.
-InstallSnapshot snapshot(std::uint64_t index, std::uint64_t term, const Numbers& ids) {
+inline InstallSnapshot snapshot(std::uint64_t index, std::uint64_t term, const Numbers& ids) {
     return {position(index, term), 0, data_of(ids), true};
 }
 
 // ----- One replica -------------------------------------------------------------------------------
 
 /// Election timeouts that are all the same, so that a test can tell when one ends.
-Options sharp(Options options = {}) {
+inline Options sharp(Options options = {}) {
     options.election_timeout_range = {500ms, 500ms};
     return options;
 }
 
 /// Replica 1 as it comes back after a crash: with this log, term and vote.
-Node with_log(const Numbers& terms, std::uint64_t term, std::vector<std::uint64_t> others = {2, 3},
-              Options options = {}) {
+inline Node with_log(const Numbers& terms, std::uint64_t term,
+                     std::vector<std::uint64_t> others = {2, 3}, Options options = {}) {
     Node node{1, std::move(others), options};
     node.disk.written.term = Term{term};
     node.disk.written.entries = entries_after(0, terms);
@@ -91,8 +94,8 @@ Node with_log(const Numbers& terms, std::uint64_t term, std::vector<std::uint64_
 }
 
 /// The same behind a snapshot of the entries 1 to `base`, all of them of term 1.
-Node with_snapshot(std::uint64_t base, const Numbers& terms, std::uint64_t term,
-                   Options options = {}) {
+inline Node with_snapshot(std::uint64_t base, const Numbers& terms, std::uint64_t term,
+                          Options options = {}) {
     Node node{1, {2, 3}, options};
     Numbers ids;
     for (const Entry& entry : entries_after(0, Numbers(base, 1))) {
@@ -105,32 +108,34 @@ Node with_snapshot(std::uint64_t base, const Numbers& terms, std::uint64_t term,
 }
 
 /// The terms of the entries that its disk holds.
-Numbers log_of(const Node& node) { return terms_of(node.disk.durable.entries); }
+inline Numbers log_of(const Node& node) { return terms_of(node.disk.durable.entries); }
 
-std::uint64_t term_of(Node& node) { return node.status().term.value; }
-std::uint64_t commit_of(Node& node) { return node.status().commit_index.value; }
-Role role_of(Node& node) { return node.status().role; }
+inline std::uint64_t term_of(Node& node) { return node.status().term.value; }
+inline std::uint64_t commit_of(Node& node) { return node.status().commit_index.value; }
+inline Role role_of(Node& node) { return node.status().role; }
 
-std::uint64_t vote_of(const Node& node) {
+inline std::uint64_t vote_of(const Node& node) {
     return node.disk.durable.voted_for.value_or(ReplicaId{0}).value;
 }
 
-std::uint64_t leader_of(Node& node) { return node.status().leader.value_or(ReplicaId{0}).value; }
+inline std::uint64_t leader_of(Node& node) {
+    return node.status().leader.value_or(ReplicaId{0}).value;
+}
 
-const lr::Progress& progress_of(const lr::Status& status, std::uint64_t peer) {
+inline const lr::Progress& progress_of(const lr::Status& status, std::uint64_t peer) {
     auto is_it = [peer](const lr::Progress& member) { return member.id == ReplicaId{peer}; };
     return *std::find_if(status.progress.begin(), status.progress.end(), is_it);
 }
 
-std::uint64_t match_of(Node& node, std::uint64_t peer) {
+inline std::uint64_t match_of(Node& node, std::uint64_t peer) {
     return progress_of(node.status(), peer).match_index.value;
 }
 
-std::uint64_t next_of(Node& node, std::uint64_t peer) {
+inline std::uint64_t next_of(Node& node, std::uint64_t peer) {
     return progress_of(node.status(), peer).next_index.value;
 }
 
-void propose(Node& node, std::uint64_t id) { node.machine.pending.push_back({id, id}); }
+inline void propose(Node& node, std::uint64_t id) { node.machine.pending.push_back({id, id}); }
 
 template <class Body>
 struct Sent {
@@ -184,13 +189,13 @@ Sent<Answer> ask(Node& node, std::uint64_t peer, std::uint64_t term, Body body) 
     return take_one<Answer>(node);
 }
 
-Sent<AppendEntriesResponse> ask_append(Node& node, std::uint64_t peer, std::uint64_t term,
-                                       AppendEntries body) {
+inline Sent<AppendEntriesResponse> ask_append(Node& node, std::uint64_t peer, std::uint64_t term,
+                                              AppendEntries body) {
     return ask<AppendEntriesResponse>(node, peer, term, std::move(body));
 }
 
 /// Who hears a leader does not answer.
-bool is_granted(Node& node, std::uint64_t peer, std::uint64_t term, RequestVote body) {
+inline bool is_granted(Node& node, std::uint64_t peer, std::uint64_t term, RequestVote body) {
     node.sent();
     node.poll({node.from(peer, term, body)});
     auto answers = take<RequestVoteResponse>(node);
@@ -199,7 +204,7 @@ bool is_granted(Node& node, std::uint64_t peer, std::uint64_t term, RequestVote 
 }
 
 /// Brings it to where it asks for votes in the next term.
-void make_candidate(Node& node) {
+inline void make_candidate(Node& node) {
     node.poll();
     node.time_out();
     std::vector<Message> grants;
@@ -211,7 +216,7 @@ void make_candidate(Node& node) {
 }
 
 /// Makes it the leader of the next term. What it sends upon that is not taken yet.
-void make_leader(Node& node) {
+inline void make_leader(Node& node) {
     make_candidate(node);
     node.sent();
     std::vector<Message> grants;
@@ -223,7 +228,7 @@ void make_leader(Node& node) {
 }
 
 /// Brings a replica to a role in the term after the one it is in.
-void bring_to(Node& node, Role role) {
+inline void bring_to(Node& node, Role role) {
     node.poll();
     if (role == Role::pre_candidate) node.time_out();
     if (role == Role::candidate) make_candidate(node);
@@ -233,7 +238,7 @@ void bring_to(Node& node, Role role) {
 }
 
 /// A leader whose peers answered that they hold all its log.
-void make_followed_leader(Node& node) {
+inline void make_followed_leader(Node& node) {
     make_leader(node);
     std::uint64_t last = node.status().last_log_index.value;
     for (ReplicaId peer : node.peers) {
@@ -245,7 +250,7 @@ void make_followed_leader(Node& node) {
 // ----- Snapshots ---------------------------------------------------------------------------------
 
 /// A snapshot after every second entry, nothing of the log behind it, two commands a chunk.
-Options small_snapshots() {
+inline Options small_snapshots() {
     Options options;
     options.snapshot_delta = 2;
     options.snapshot_trailing = 0;
@@ -254,19 +259,19 @@ Options small_snapshots() {
 }
 
 /// One chunk of a snapshot.
-InstallSnapshot chunk(std::uint64_t index, std::uint64_t term, std::uint64_t offset,
-                      const Numbers& ids, bool done) {
+inline InstallSnapshot chunk(std::uint64_t index, std::uint64_t term, std::uint64_t offset,
+                             const Numbers& ids, bool done) {
     return {position(index, term), offset, data_of(ids), done};
 }
 
 /// A leader of term 2 whose log begins behind a snapshot of entries 101 to 104, and whose peer 2
 /// turned out to lack all of it. The first chunk is not taken yet.
-Node sending_snapshot(Options options = small_snapshots()) {
+inline Node sending_snapshot(Options options = small_snapshots()) {
     options.snapshot_delta = 0;
     return with_snapshot(4, {1}, 1, options);
 }
 
-void begin_to_send(Node& node) {
+inline void begin_to_send(Node& node) {
     make_leader(node);
     node.sent();
     node.poll({node.from(2, 2, reject(5, 0, 0))});
@@ -274,7 +279,7 @@ void begin_to_send(Node& node) {
     node.poll({node.from(2, 2, reject(4, 0, 0))});
 }
 
-AppendEntriesResponse got(std::uint64_t index, std::uint64_t offset) {
+inline AppendEntriesResponse got(std::uint64_t index, std::uint64_t offset) {
     return {false, Index{index}, {}, offset};
 }
 
