@@ -2,13 +2,7 @@
 #ifndef KV_ADDRESS_HPP
 #define KV_ADDRESS_HPP
 
-#define ASIO_STANDALONE
-#define ASIO_NO_DEPRECATED
-#include <asio.hpp>
-#include <optional>
-#include <string>
-
-#include "resp.hpp"
+#include "../node/little_raft_node/address.hpp"
 
 namespace kv {
 
@@ -20,24 +14,15 @@ struct Address {
     std::uint16_t peer_port = 0;  ///< For the other replicas.
 
     static std::optional<Address> parse(std::string_view text) {
-        Address address;
         std::size_t at = text.rfind('@');
-        std::string_view clients = text.substr(0, at);
-        std::size_t colon = clients.rfind(':');
-        if (colon == text.npos || colon == 0) return std::nullopt;
-        std::string_view host = clients.substr(0, colon);
-        if (host.size() > 2 && host.front() == '[' && host.back() == ']')
-            host = host.substr(1, host.size() - 2);
-        if (!is_host(host)) return std::nullopt;
-        address.host = host;
-        auto port = to_port(clients.substr(colon + 1));
-        if (!port) return std::nullopt;
-        address.port = *port;
-        auto peer =
-            at == text.npos ? to_port(std::to_string(*port + 10000)) : to_port(text.substr(at + 1));
-        if (!peer || *peer == *port) return std::nullopt;
-        address.peer_port = *peer;
-        return address;
+        auto clients = little_raft::node::Address::parse(text.substr(0, at));
+        if (!clients) return std::nullopt;
+        const auto& [name, number] = *clients;
+        const std::string usual = std::to_string(number + 10000);
+        auto peer = little_raft::node::to_positive(
+            at == text.npos ? std::string_view(usual) : text.substr(at + 1), UINT16_MAX);
+        if (!peer || *peer == number) return std::nullopt;
+        return Address{name, number, static_cast<std::uint16_t>(*peer)};
     }
 
     /// Whether two replicas would be in each other's way.
@@ -50,30 +35,10 @@ struct Address {
     /// brackets, for IPv6, too.
     std::string client_text() const { return host + ":" + std::to_string(port); }
     std::string text() const {
-        std::string bracketed = host.find(':') == host.npos ? host : "[" + host + "]";
-        return bracketed + ":" + std::to_string(port) + "@" + std::to_string(peer_port);
+        return little_raft::node::Address{host, port}.text() + "@" + std::to_string(peer_port);
     }
 
     friend bool operator==(const Address&, const Address&) = default;
-
- private:
-    /// Safety: it stands in logs, in INFO and in replies, so nothing in it may look like these.
-    static bool is_host(std::string_view host) {
-        static constexpr std::string_view others = ".-_:%";
-        for (char c : host)
-            if (!is_alphanumeric(c) && others.find(c) == others.npos) return false;
-        std::error_code error;
-        if (host.find(':') != host.npos) asio::ip::make_address_v6(host, error);
-        return !host.empty() && host.size() <= 255 && !error;
-    }
-    static bool is_alphanumeric(char c) {
-        return ('0' <= c && c <= '9') || ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z');
-    }
-    static std::optional<std::uint16_t> to_port(std::string_view text) {
-        auto value = to_integer(text);
-        if (!value || *value < 1 || *value > 65535) return std::nullopt;
-        return static_cast<std::uint16_t>(*value);
-    }
 };
 
 }  // namespace kv

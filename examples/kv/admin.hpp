@@ -13,8 +13,6 @@
 
 namespace kv {
 
-using little_raft::Time;
-
 struct ServerOptions {
     std::string bind = "127.0.0.1", directory;
     std::uint16_t port = 6379;
@@ -138,7 +136,7 @@ class Admin {
     bool is_password(std::string_view user, std::string_view password) const {
         return options_.password.empty()
                    ? user == "default"
-                   : user == "default" && equals_secret(password, options_.password);
+                   : user == "default" && node::equals_secret(password, options_.password);
     }
 
     static constexpr std::string_view wrong_password =
@@ -430,7 +428,7 @@ class Admin {
     }
 
     Fields stats_fields() {
-        const TransportCounters& peers = transport_.counters();
+        const node::TransportCounters& peers = transport_.counters();
         return {{"total_connections_received", to_text(figures_.clients_seen)},
                 {"writes_done", to_text(figures_.writes_ended[0])},
                 {"writes_redirected", to_text(figures_.writes_ended[1])},
@@ -495,7 +493,7 @@ class Admin {
             {"snapshot_term", to_text(status.snapshot.term.value)},
             {"first_log_index", to_text(status.first_log_index.value)},
             {"last_log_index", to_text(status.last_log_index.value)},
-            {"cluster_identity", to_hex(storage_.identity())},
+            {"cluster_identity", node::to_hex(storage_.identity())},
             {"disk", std::string(disks[transport_.introduction().disk])},
             {"elections_started", to_text(status.counters.elections_started)},
             {"members_change", transport_.membership().outgoing.empty() ? "no" : "yes"},

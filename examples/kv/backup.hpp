@@ -51,7 +51,7 @@ class Backup {
         std::exchange(ended_, nullptr)(saved.error.empty() ? "" : "ERR " + saved.error);
     }
 
-    SnapshotFile file_;
+    node::SnapshotFile<> file_;
     Ended ended_;  // None: none is being written.
     Saver saver_{[this](const Snapshot& snapshot) { file_.write(snapshot); }};
 };

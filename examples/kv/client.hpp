@@ -5,8 +5,8 @@
 #include <deque>
 
 #include "client_tls.hpp"
+#include "parts.hpp"
 #include "transactions.hpp"
-#include "transport.hpp"
 
 namespace kv {
 

@@ -3,7 +3,8 @@
 #ifndef KV_CLIENT_TLS_HPP
 #define KV_CLIENT_TLS_HPP
 
-#include "channel.hpp"
+#include <asio/ssl.hpp>
+#include <optional>
 
 namespace kv {
 

@@ -6,9 +6,10 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include <asio/executor_work_guard.hpp>
 #include <csignal>
 
-#include "recovery.hpp"
+#include "offline.hpp"
 #include "settings.hpp"
 
 namespace {
@@ -52,7 +53,11 @@ int serve(kv::Settings& s) {
     asio::io_context io(1);
     auto forever = asio::make_work_guard(io);
     // A sync that has ended wakes the loop up, which then asks how it went.
-    kv::Storage storage(s.directory, s.cluster, s.id, s.start, [&io] { asio::post(io, [] {}); });
+    kv::Storage storage = kv::open_storage(s.storage(), [&io] { asio::post(io, [] {}); });
+    if (storage.start().address.empty())
+        throw kv::DiskError(
+            s.directory +
+            " is of a replica that has not started yet: either --bootstrap or --join is needed");
     s.transport.address = kv::Address::parse(storage.start().address).value();
     s.server.port = s.transport.address.port;
     s.server.bootstrap = *storage.start().members;
@@ -68,10 +73,10 @@ int serve(kv::Settings& s) {
 }
 
 int recover(const kv::Settings& s) {
-    kv::Recovery recovery(s.directory, s.cluster, {s.id});
-    if (!s.restore.empty()) recovery.restore(s.restore, *kv::Address::parse(s.address));
-    if (s.alone) recovery.go_on_alone();
-    if (!s.moves.empty()) recovery.move(kv::parse_members(s.moves));
+    if (!s.restore.empty()) kv::restore(s.storage(), s.restore);
+    if (s.alone) kv::go_on_alone(s.storage());
+    if (!s.moves.empty()) kv::move_members(s.storage(), kv::parse_members(s.moves));
+    if (s.downgrade) kv::downgrade(s.storage());
     return 0;
 }
 

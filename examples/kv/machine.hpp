@@ -7,10 +7,7 @@
 #include <functional>
 
 #include "batches.hpp"
-#include "handshake.hpp"
-#include "little_raft.hpp"
 #include "saver.hpp"
-#include "storage.hpp"
 
 namespace kv {
 
@@ -65,6 +62,7 @@ class Machine {
         for (const auto* half : {&membership.members, &membership.outgoing})
             for (const auto& member : *half) store_.use_id(member.id.value);
     }
+    bool was_member(ReplicaId id) const { return store_.is_used(id.value); }
 
     /// Of the cluster; it counts if the log has none by then. Until it has ended, others are
     /// ignored.
@@ -212,7 +210,7 @@ class Machine {
 
     /// The first one in the log counts. Two leaders may have proposed one each.
     void take_identity() {
-        bool sound = words_.size() == 2 && words_[1].size() == identity_size;
+        bool sound = words_.size() == 2 && words_[1].size() == node::identity_size;
         if (!sound || !store_.identity().empty()) return;
         store_.set_identity(words_[1]);
         save_identity();
@@ -220,7 +218,7 @@ class Machine {
 
     void save_identity() {
         const std::string& identity = store_.identity();
-        if (!identity.empty() && identity != storage_.identity()) storage_.save_identity(identity);
+        if (!identity.empty()) storage_.save_identity(identity);
     }
 
     /// As many will come again, likely.

@@ -2,6 +2,8 @@
 #ifndef KV_METRICS_HPP
 #define KV_METRICS_HPP
 
+#include <asio/read_until.hpp>
+
 #include "admin.hpp"
 
 namespace kv {
@@ -88,7 +90,7 @@ inline void write_metrics(MetricsText& out, const little_raft::Status& status,
     out.family("reads_total", "counter", "Reads by how they ended.",
                {{"outcome=\"done\"", number(figures.reads_done)},
                 {"outcome=\"abandoned\"", number(figures.reads_abandoned)}});
-    const TransportCounters& peers = transport.counters();
+    const node::TransportCounters& peers = transport.counters();
     out.family("peers_refused_total", "counter", "Connections of replicas that were refused.",
                {{"reason=\"cluster\"", number(peers.refused_cluster)},
                 {"reason=\"tls\"", number(peers.refused_tls)},
@@ -106,7 +108,7 @@ class Metrics {
 
     /// Throws what prevents it.
     void listen(const std::string& bind, std::uint16_t port) {
-        listen_on(acceptor_, bind, port);
+        node::listen_on(acceptor_, bind, port);
         accept();
     }
 

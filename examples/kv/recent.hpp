@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "packed.hpp"
+#include "entry.hpp"
 
 namespace kv {
 

@@ -4,7 +4,8 @@
 
 #include <future>
 
-#include "disk.hpp"
+#include "parts.hpp"
+#include "store.hpp"
 
 namespace kv {
 

@@ -4,9 +4,9 @@
 
 #include <openssl/sha.h>
 
+#include "../node/little_raft_node/printable.hpp"
 #include "commands.hpp"
 #include "lua_sandbox.hpp"
-#include "printable.hpp"
 
 namespace kv {
 
@@ -37,7 +37,7 @@ class Scripts {
         unsigned char digest[SHA_DIGEST_LENGTH];
         if (!SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest))
             throw std::runtime_error("OpenSSL cannot compute SHA-1");
-        return to_hex({reinterpret_cast<const char*>(digest), sizeof(digest)});
+        return node::to_hex({reinterpret_cast<const char*>(digest), sizeof(digest)});
     }
 
     End refuse(std::string_view error) {

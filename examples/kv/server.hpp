@@ -7,12 +7,12 @@
 #ifndef KV_SERVER_HPP
 #define KV_SERVER_HPP
 
+#include <asio/signal_set.hpp>
+
+#include "../node/little_raft_node/first_start.hpp"
+#include "../node/little_raft_node/identity.hpp"
 #include "backup.hpp"
-#include "events.hpp"
-#include "first_start.hpp"
-#include "handover.hpp"
-#include "identity.hpp"
-#include "members.hpp"
+#include "changes.hpp"
 #include "metrics.hpp"
 #include "transactions.hpp"
 
@@ -20,7 +20,7 @@ namespace kv {
 
 class Server {
  public:
-    using Replica = little_raft::Replica<LoggingTransport, Machine, Storage>;
+    using Replica = little_raft::Replica<Transport, Machine, Storage>;
 
     Server(asio::io_context& io, Storage& storage, TransportOptions transport,
            ServerOptions options)
@@ -30,7 +30,7 @@ class Server {
           storage_(storage),
           transport_(io, std::move(transport)),
           machine_(
-              storage, random_number(),
+              storage, node::random_number(),
               [this](auto ticket, auto how, auto reply) { end_write(ticket, how, reply); },
               [this](auto ticket, auto how, auto reply) { end_read(ticket, how, reply); },
               [this](const auto& read) { return takes_back(read); }),
@@ -42,7 +42,7 @@ class Server {
         limits_.word_bytes = limits_.bytes = options_.request_bytes_max;
         transport_.on_leader = [this] {
             log_leader();
-            identity_.maybe_propose();
+            maybe_propose_identity();
         };
     }
 
@@ -72,6 +72,7 @@ class Server {
 
  private:
     using Clock = std::chrono::steady_clock;
+    using FirstStart = node::FirstStart<Transport, Storage>;
     /// What waits for the replica: a request of a client, or, without one, the server's own.
     struct Waiter {
         std::shared_ptr<Client> client;
@@ -156,15 +157,29 @@ class Server {
             resume_waiting();
         }
         expire_waiters(now);
-        news_ = member_changes_.advance(now) || news_;
-        news_ = handover_.advance(now) || news_;
-        identity_.maybe_propose();
+        news_ = changes_.members.advance(now) || news_;
+        news_ = changes_.handover.advance(now) || news_;
+        maybe_propose_identity();
         news_ = machine_.saver().advance() || news_;
         news_ = backup_.advance() || news_;
         if (stopping_) maybe_stop(now);
         transport_.flush();
         flush_clients();
         arm_timer(now);
+    }
+
+    FirstStart::Program program() const {
+        return {[this] { return machine_.store().next_id(); },
+                [](const Transport::Peer& peer) {
+                    return fmt::format("redis-cli -c -h {} -p {} raft", peer.address.host,
+                                       peer.address.port);
+                },
+                "kv_server", "--bootstrap"};
+    }
+
+    void maybe_propose_identity() {
+        if (auto identity = node::identity_to_propose(id_, transport_, storage_))
+            machine_.propose_identity(*identity);
     }
 
     bool takes_part() const { return first_start_.takes_part() && !ended_; }
@@ -235,6 +250,7 @@ class Server {
     bool is_sound() {
         auto fault = replica_.status().fault;
         if (!fault && machine_.has_failed()) fault = "a snapshot could not be saved or loaded";
+        if (!fault && !storage_.error().empty()) fault = "the storage has failed";
         if (!fault) return true;
         spdlog::critical("this replica stops: {}", *fault);
         if (!storage_.error().empty()) spdlog::critical("{}", storage_.error());
@@ -278,7 +294,7 @@ class Server {
     }
 
     void choose_heir() {
-        auto heir = is_leader() ? handover_.best_heir(time()) : std::nullopt;
+        auto heir = is_leader() ? changes_.handover.best_heir(time()) : std::nullopt;
         if (heir && heir != heir_) spdlog::info("handing over to replica {}", heir->value);
         heir_ = heir;
     }
@@ -297,8 +313,8 @@ class Server {
     /// Nobody is left without an answer: what still waits has an unknown outcome.
     void stop(int status) {
         machine_.refuse_pending_writes();
-        member_changes_.give_up();
-        handover_.give_up();
+        changes_.members.give_up();
+        changes_.handover.give_up();
         take_up_kept_reads();
         while (!writes_.waiters.empty()) end_write(writes_.first, Outcome::unknown, {});
         while (!reads_.waiters.empty()) end_read(reads_.first, Outcome::not_leader, {});
@@ -314,7 +330,7 @@ class Server {
     // ===== Clients' connections ==================================================================
 
     void listen() {
-        listen_on(acceptor_, options_.bind, options_.port);
+        node::listen_on(acceptor_, options_.bind, options_.port);
         accept();
     }
 
@@ -562,7 +578,7 @@ class Server {
         if (spec.kind == Kind::script) return take_script(client, spec, words);
         if (spec.kind == Kind::transaction) return take_transaction_command(client, spec, words);
         bool is_idle = client->reads + client->writes == 0;
-        if (spec.name == "raft" && (MemberChanges::is_change(words) || Handover::is_asked(words))) {
+        if (spec.name == "raft" && Changes::is_asked(words)) {
             ask_leader(client, words);
         } else if (spec.name == "raft" && Backup::is_asked(words)) {
             if (!is_idle) return false;
@@ -616,10 +632,7 @@ class Server {
             client->fill(slot, reply_);
             mark_dirty(client);
         };
-        std::string_view refusal = Handover::is_asked(words)
-                                       ? handover_.begin(words, time(), ended)
-                                       : member_changes_.begin(words, time(), ended);
-        if (!refusal.empty()) ended(refusal);
+        changes_.begin(words, time(), ended);
         news_ = true;
     }
 
@@ -923,7 +936,7 @@ class Server {
     ServerOptions options_;
     ReplicaId id_;
     Storage& storage_;
-    LoggingTransport transport_;
+    Transport transport_;
     Machine machine_;
     Replica replica_;
     std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
@@ -952,14 +965,12 @@ class Server {
     ServerFigures figures_;
     Admin admin_{options_,          id_,      transport_, machine_, storage_,
                  replica_.status(), figures_, reply_};
-    MemberChanges member_changes_{id_, transport_, machine_, replica_.status(),
-                                  options_.change_timeout};
-    Handover handover_{id_, transport_, replica_.status(),
-                       options_.raft.election_timeout_range.min};
-    FirstStart<Transport, Storage, Machine> first_start_{
-        id_, options_.bootstrap, transport_, storage_, machine_, replica_.status()};
+    Changes changes_{
+        {id_, transport_, machine_, replica_.status(), options_.change_timeout},
+        {id_, transport_, replica_.status(), options_.raft.election_timeout_range.min}};
+    FirstStart first_start_{id_,      options_.bootstrap, transport_,
+                            storage_, program(),          replica_.status()};
     Backup backup_{options_.directory};
-    ClusterIdentity identity_{id_, transport_, machine_, storage_};
     Waiters writes_, reads_;
     Metrics metrics_{io_, [this](MetricsText& text) {
                          count_waiters();

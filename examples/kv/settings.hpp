@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "config_file.hpp"
+#include "raft_db.hpp"
 #include "server.hpp"
 
 namespace kv {
@@ -21,14 +22,15 @@ struct Settings {
     std::optional<std::uint64_t> lease_drift_ms;
     std::string log_level = "info", log_file;
     std::string restore;
-    bool alone = false;
+    bool alone = false, downgrade = false;
     std::vector<std::string> moves;
-    Start start;
+    node::Start start;
     ServerOptions server;
-    TransportOptions transport;
+    TransportOptions transport = default_transport_options();
 
-    /// Whether this is no start, but one of --restore, --alone and --move.
-    bool recovers() const { return !restore.empty() || alone || !moves.empty(); }
+    /// Whether this is no start, but one of --restore, --alone, --move and --downgrade.
+    bool recovers() const { return !restore.empty() || alone || !moves.empty() || downgrade; }
+    node::StorageOptions storage() const { return {directory, {id}, cluster, start, log_event}; }
 };
 
 inline constexpr const char* description =
@@ -133,6 +135,10 @@ inline void add_recovery(CLI::App& app, Settings& s) {
                    "them, while none runs")
         ->type_name("ID=ADDRESS")
         ->check(check_members)
+        ->configurable(false);
+    app.add_flag("--downgrade", s.downgrade,
+                 "While a member still runs version 0.1.0: convert the data back for that version, "
+                 "and end")
         ->configurable(false);
 }
 
@@ -291,7 +297,7 @@ class ConfigFile : public CLI::ConfigBase {
         if (end == line.value.npos || std::filesystem::exists(line.value)) return;
         for (std::string before : {"", "\"", "'"}) {
             before += trim_back(std::string_view(line.value).substr(0, end));
-            if (std::filesystem::exists(before + "/raft.db"))
+            if (has_data(before))
                 throw ConfigMistake(line.number,
                                     "dir is '" + line.value +
                                         "', which is not there, but there is data in '" + before +
@@ -342,17 +348,18 @@ inline std::string read_secret(const std::string& path) {
 
 inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (s.join && !members.empty()) refuse("--bootstrap and --join exclude each other");
-    if (members.size() > members_max) refuse("--bootstrap names more than 100 members");
+    if (members.size() > node::members_max) refuse("--bootstrap names more than 100 members");
     auto self = members.find({s.id});
     if (!members.empty() && self == members.end())
         refuse("--bootstrap does not name replica " + std::to_string(s.id));
     if (s.join && s.address.empty()) refuse("--join needs --address");
-    if (int(!s.restore.empty()) + int(s.alone) + int(!s.moves.empty()) > 1)
-        refuse("--restore, --alone and --move exclude each other");
+    if (int(!s.restore.empty()) + int(s.alone) + int(!s.moves.empty()) + int(s.downgrade) > 1)
+        refuse("--restore, --alone, --move and --downgrade exclude each other");
     if (!s.restore.empty() && s.address.empty()) refuse("--restore needs --address");
+    if (!s.restore.empty()) s.start.address = Address::parse(s.address)->text();
     if (s.recovers()) return;
     // Safety: an empty directory may be a disk that is not mounted.
-    if (!s.join && members.empty() && !std::filesystem::exists(s.directory + "/raft.db"))
+    if (!s.join && members.empty() && !has_data(s.directory))
         refuse("there is nothing in '" + s.directory +
                "': if no disk is missing there, this is the first start, and either --bootstrap or "
                "--join is needed");
@@ -370,7 +377,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
                !s.transport.tls_key.empty();
     if (some != all) refuse("--tls-ca, --tls-cert and --tls-key go together");
     try {
-        make_tls_context(s.transport);
+        node::make_tls_context(s.transport);
         s.server.tls.make_context();
     } catch (const std::exception& wrong) {
         refuse(wrong.what());
@@ -386,7 +393,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
         refuse("--lease-drift must be below --election-timeout");
     using std::chrono::milliseconds;
     auto& raft = s.server.raft;
-    raft.seed = random_number();
+    raft.seed = node::random_number();
     raft.heartbeat_timeout = milliseconds(s.heartbeat_ms);
     raft.election_timeout_range = {milliseconds(s.election_ms), milliseconds(2 * s.election_ms)};
     if (s.lease_drift_ms) raft.lease_reads = milliseconds(*s.lease_drift_ms);

@@ -4,7 +4,7 @@
 #define KV_SHARD_HPP
 
 #include "commands.hpp"
-#include "transport.hpp"
+#include "parts.hpp"
 
 namespace kv {
 

@@ -17,7 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "packed.hpp"
+#include "../node/little_raft_node/handshake.hpp"
+#include "entry.hpp"
 #include "recent.hpp"
 #include "resp.hpp"
 
@@ -54,52 +55,7 @@ inline std::size_t cluster_slot(std::string_view key) {
     return crc16(key) % slot_count;
 }
 
-// ===== Commands ==================================================================================
-
-/// Names a command: the process that proposed it, by a number drawn when it started, and its place
-/// among those. So no replica takes another's command, or one of its last run, for its own.
-struct CommandId {
-    std::uint64_t process = 0;
-    std::uint64_t number = 0;
-    friend bool operator==(const CommandId&, const CommandId&) = default;
-};
-
-/// A write as the log holds it. The library copies commands freely, for each follower and for the
-/// disk; what they say is shared, so a copy costs the count of a reference.
-struct Command {
-    CommandId id;
-    std::shared_ptr<const std::string> body;
-
-    CommandId get_id() const { return id; }
-    std::uint64_t get_size() const { return sizeof(std::string) + 32 + body->size(); }
-};
-
-/// What a command says: the words of a request, and when it is, by the clock of the leader that
-/// took it, in milliseconds since 1970. Without words it only tells the time.
-inline std::string pack_command(std::uint64_t time, const Words& words) {
-    std::string body;
-    std::size_t size = 16;
-    for (std::string_view word : words) size += word.size() + 5;
-    make_room(body, size);
-    Writer writer(body);
-    writer.number(time);
-    for (std::string_view word : words) writer.bytes(word);
-    return body;
-}
-
-/// The other way; nothing if no pack_command wrote it. The words are views into the body.
-inline std::optional<std::uint64_t> unpack_command(std::string_view body, Words& words) {
-    Reader reader(body);
-    std::uint64_t time = reader.number();
-    words.clear();
-    while (reader.remaining() > 0) words.push_back(reader.bytes());
-    return reader.complete() ? std::optional(time) : std::nullopt;
-}
-
 // ===== Store =====================================================================================
-
-/// Of the random bytes that tell a cluster from all others, whatever their names are.
-inline constexpr std::size_t identity_size = 16;
 
 /// The keys. It has a clock of its own, which moves only by what commands say, so that all replicas
 /// see a key expire at the same place in the log, and reads on any of them agree.
@@ -213,7 +169,8 @@ class Store {
     /// From here on none is used; 0 if none is known at all.
     std::uint64_t next_id() const { return used_ids_.empty() ? 0 : *used_ids_.rbegin() + 1; }
 
-    /// The cluster's, once the log has said it; see ClusterIdentity. To clear the keys leaves it.
+    /// The cluster's, once the log has said it; see identity_to_propose. To clear the keys leaves
+    /// it.
     const std::string& identity() const { return identity_; }
     void set_identity(std::string_view identity) { identity_ = identity; }
 
@@ -372,7 +329,7 @@ class Store {
             std::uint64_t expires = reader.number();
             if (!reader.failed()) set(key, text, expires);
         }
-        if (reader.remaining() > 0) identity_ = reader.bytes(identity_size);
+        if (reader.remaining() > 0) identity_ = reader.bytes(node::identity_size);
         if (reader.remaining() > 0) {
             scripts_.load(reader);
             watched_.load(reader);

@@ -27,8 +27,7 @@ add_subdirectory("${CMAKE_CURRENT_SOURCE_DIR}/.." kv)
 find_package(doctest REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
-find_package(spdlog REQUIRED)
-find_package(SQLite3 REQUIRED)
+find_package(fmt REQUIRED)
 pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
 add_executable(kv_tests main.cpp background.cpp clients.cpp cluster.cpp commands.cpp config.cpp disks.cpp faults.cpp
                         first_start.cpp first_start_model.cpp history.cpp
@@ -40,7 +39,9 @@ target_compile_definitions(kv_tests PRIVATE "KV_TESTS_DIRECTORY=\"${CMAKE_CURREN
                            "KV_WRONG_CLOCK=\"$<TARGET_FILE:wrong_clock>\""
                            "KV_HIREDIS_CLIENT=\"$<TARGET_FILE:hiredis_client>\"")
 target_link_libraries(kv_tests PRIVATE kv_tests_settings little_raft::testing doctest::doctest OpenSSL::Crypto
-                      PkgConfig::hiredis SQLite::SQLite3 spdlog::spdlog)
+                      PkgConfig::hiredis fmt::fmt)
+target_precompile_headers(kv_tests PRIVATE faults.hpp)
+set_source_files_properties(main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 
 add_executable(hiredis_client clients/hiredis.cpp)
 target_link_libraries(hiredis_client PRIVATE kv_tests_settings PkgConfig::hiredis)

@@ -1,7 +1,7 @@
 // Snapshots that are made while the replica goes on, and the events in its log.
 #include <doctest/doctest.h>
 
-#include "../storage.hpp"
+#include "../../node/little_raft_node/snapshot_file.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -41,31 +41,13 @@ TEST_CASE("snapshot_hangs") {
 
     // So does one whose checksum is right and whose state is none: no empty store is served.
     cluster.process(0).kill_now();
-    kv::SnapshotFile file(cluster.directory(0) / "snapshot");
-    kv::Snapshot snapshot = file.read().value();
-    snapshot.data = kv::SharedBytes(std::string("no state"));
+    little_raft::node::SnapshotFile<> file(cluster.directory(0) / "snapshot");
+    auto snapshot = file.read().value();
+    snapshot.data = little_raft::node::SharedBytes(std::string("no state"));
     file.write(snapshot);
     cluster.start(0);
     CHECK(cluster.process(0).reap(patience).value().code == exit_code_of_fault);
     CHECK(log_says(cluster, 0, "the snapshot holds what is no state"));
-}
-
-/// A replica's own snapshot and its leader's reach the disk in either order.
-TEST_CASE("snapshot_overtaken") {
-    TemporaryDirectory directory;
-    kv::Storage storage(directory.path(), "kv", 1, {"127.0.0.1:1", {}}, [] {});
-    auto at = [](std::uint64_t index) { return kv::Snapshot{{{1}, {index}}, {}, {}}; };
-    auto synced_index = [&] {
-        REQUIRE(wait_until([&] { return storage.sync() == true; }));
-        return storage.snapshot().value().last_included.index.value;
-    };
-    storage.save_snapshot(at(20));
-    CHECK(synced_index() == 20);
-    storage.write_snapshot(at(10));
-    CHECK(synced_index() == 20);
-    storage.save_snapshot(at(30));
-    storage.write_snapshot(at(40));
-    CHECK(synced_index() == 40);
 }
 
 TEST_CASE("events") {

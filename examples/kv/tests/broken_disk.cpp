@@ -8,6 +8,7 @@
 // - the file `synced` lists what was synced, a path in each line, if it is there;
 // - the files `undo.*` tell how to take back what was written to a file since its last sync.
 //   Each is a list of records, struct UndoRecord and the old bytes; broken_disk.hpp takes it back.
+// KV_BROKEN_DISK_LAST_SYNC=N kills the process when it asks for its Nth sync.
 #include "broken_disk.hpp"
 
 #include <fcntl.h>
@@ -15,7 +16,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <mutex>
 #include <string>
@@ -95,6 +98,8 @@ void note_synced(int fd) {
 }
 
 int sync_file(long call, int fd) {
+    static std::atomic<int> syncs = 0;
+    if (std::to_string(++syncs) == setting("KV_BROKEN_DISK_LAST_SYNC")) std::raise(SIGKILL);
     while (there("hang")) usleep(5'000);
     struct stat status;
     bool is_directory = fstat(fd, &status) == 0 && S_ISDIR(status.st_mode);

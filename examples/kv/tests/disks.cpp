@@ -124,8 +124,8 @@ TEST_CASE("start_syncs") {
     };
     // The process may have died before it had synced what it wrote.
     restart();
-    CHECK(disk.synced(directory / "raft.db"));
-    CHECK(disk.synced(directory / "raft.db-wal"));
+    CHECK(disk.synced(directory / "raft.1"));
+    CHECK(disk.synced(directory / "raft.index.new"));
     CHECK(disk.synced(directory));
     // A directory that is made is durable once those around it are synced.
     std::filesystem::remove_all(directory);
@@ -145,9 +145,9 @@ TEST_CASE("disk_fails") {
         BrokenDisk& disk = cluster.disk(replica);
         std::string directory = cluster.directory(replica).string();
         std::vector<std::string> causes{directory + ": Input/output error"};
-        // A disk that fails as a whole may first be noticed by the log, as SQLite has it, by a
+        // A disk that fails as a whole may first be noticed by the log, by a
         // snapshot's file, or when that was renamed.
-        if (round < 2) causes.insert(causes.end(), {"disk I/O error", "snapshot.new: Input"});
+        if (round < 2) causes.insert(causes.end(), {"raft.1: Input", "snapshot.new: Input"});
         break_and_mend(
             cluster, workload, replica, [&] { round < 2 ? disk.fail() : disk.fail_directories(); },
             [&] { disk.mend(); }, causes);
@@ -258,15 +258,13 @@ TEST_CASE("damage") {
     int in_log = 0, in_snapshot = 0;
     for (int round = 0; round < rounds; ++round) {
         REQUIRE_MESSAGE(wait_until([&] { return written.is_served(); }), cluster.logs());
-        in_log += starts_with_flipped_bit(written, "raft.db", random) ? 0 : 1;
+        in_log += starts_with_flipped_bit(written, "raft.1", random) ? 0 : 1;
         REQUIRE_MESSAGE(wait_until([&] { return written.is_served(); }), cluster.logs());
         in_snapshot += starts_with_flipped_bit(written, "snapshot", random) ? 0 : 1;
     }
     REQUIRE_MESSAGE(wait_until([&] { return written.is_served(); }), cluster.logs());
-    // In the database there is free space; of the snapshot's file every bit means something.
+    CHECK(in_log == rounds);
     CHECK(in_snapshot == rounds);
-    MESSAGE("a bit flipped on disk was noticed at the start ", in_log, " of ", rounds,
-            " times in the log, ", in_snapshot, " in the snapshot; otherwise it meant nothing");
 }
 
 }  // namespace kv_tests

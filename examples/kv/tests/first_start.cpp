@@ -255,7 +255,7 @@ TEST_CASE("first_start_disks") {
     std::optional<Ended> ended = cluster.process(failing).reap(patience);
     REQUIRE_MESSAGE(ended, "it goes on with a broken disk", cluster.logs());
     CHECK(ended->code.value_or(0) == exit_code_of_fault);
-    CHECK_MESSAGE(log_says(cluster, failing, "disk I/O error"), cluster.logs());
+    CHECK_MESSAGE(log_says(cluster, failing, "Input/output error"), cluster.logs());
     check_stands_still(cluster);
     CHECK(raft_field(cluster, slow, "disk") == "empty");
     cluster.disk(failing).mend();

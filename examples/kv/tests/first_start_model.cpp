@@ -8,14 +8,15 @@
 #include <optional>
 #include <random>
 
-#include "../first_start.hpp"
+#include "../../node/little_raft_node/first_start.hpp"
+#include "../address.hpp"
 #include "processes.hpp"
 
 namespace kv_tests {
 
 namespace {
 
-using kv::Introduction, kv::ReplicaId;
+using little_raft::node::Introduction, little_raft::ReplicaId;
 constexpr std::size_t count = 3;
 
 struct Storage {
@@ -27,13 +28,6 @@ struct Storage {
     bool is_marked() const { return marked; }
     void save_mark(bool mark) { to_write = mark; }
     std::string identity() const { return {}; }
-};
-
-struct Store {
-    std::uint64_t next_id() const { return count + 1; }
-};
-struct Machine {
-    kv_tests::Store store() const { return {}; }
 };
 
 /// What each replica has heard last from the others, and what is on its way to them.
@@ -66,11 +60,12 @@ struct Transport {
             if (heard[i]) found.push_back({ReplicaId{i + 1}, {}, heard[i]});
         return found;
     }
+    little_raft::node::Logger logger() const { return {}; }
     kv::Address address() const { return {}; }
 };
 
 struct Replica {
-    using Start = kv::FirstStart<Transport, Storage, Machine>;
+    using Start = little_raft::node::FirstStart<Transport, Storage>;
 
     Storage storage = {};
     std::size_t forgotten = 0;  // The history that it had when its disk was lost.
@@ -104,7 +99,7 @@ class Model {
         replica.status = {};
         replica.start =
             std::make_unique<Replica::Start>(ReplicaId{i + 1}, members_, replica.transport,
-                                             replica.storage, machine_, replica.status);
+                                             replica.storage, program_, replica.status);
         for (std::size_t j = 0; j < count; ++j)
             if (j != i && replicas[j].start) replicas[j].transport.send(i);
     }
@@ -179,14 +174,14 @@ class Model {
     std::mt19937_64 random_;
     std::vector<little_raft::Member> members_;
     std::array<std::array<double, count>, count> speeds_;  // Of the links.
-    Machine machine_;
+    Replica::Start::Program program_{[] { return count + 1; }, [](const auto&) { return ""; }, "",
+                                     ""};
     little_raft::Time now_ = little_raft::Time{} + 1h;
 };
 
 }  // namespace
 
 TEST_CASE("first_start_model") {
-    spdlog::set_level(spdlog::level::off);
     Clock::time_point end = Clock::now() + settings.length;
     std::uint64_t runs = 0, lost = 0, begun = 0;
     for (; Clock::now() < end; ++runs) {

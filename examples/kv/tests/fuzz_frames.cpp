@@ -7,15 +7,15 @@
 #include <map>
 
 #include "../commands.hpp"
-#include "../wire.hpp"
 #include "fuzz.hpp"
 
 namespace {
 
 using little_raft::ReplicaId;
+using Frame = little_raft::Message<kv::Command, kv::SharedBytes, kv::Membership>;
 
 struct Network {
-    using Message = kv::Message;
+    using Message = Frame;
     std::vector<Message> incoming, outgoing;
 
     void send_message(ReplicaId, Message message) { outgoing.push_back(std::move(message)); }
@@ -25,8 +25,9 @@ struct Network {
     std::optional<kv::Membership> get_pending_membership() { return std::nullopt; }
     void register_membership(const kv::Membership& membership, little_raft::MembershipState) {
         for (const auto* half : {&membership.members, &membership.outgoing}) {
-            EXPECT(half->size() <= kv::members_max);
-            for (const auto& member : *half) EXPECT(member.address.size() <= kv::address_bytes_max);
+            EXPECT(half->size() <= kv::node::members_max);
+            for (const auto& member : *half)
+                EXPECT(member.address.size() <= kv::node::address_bytes_max);
         }
     }
 };
@@ -64,9 +65,9 @@ struct Machine {
     }
 };
 
-std::string encoded(const kv::Message& message) {
+std::string encoded(const Frame& message) {
     std::string bytes;
-    kv::encode(message, bytes);
+    kv::node::encode_message(message, bytes);
     return bytes;
 }
 
@@ -85,11 +86,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             static_cast<unsigned char>(rest[0]) * 256u + static_cast<unsigned char>(rest[1]);
         std::string_view frame = rest.substr(2, length);
         rest.remove_prefix(2 + frame.size());
-        if (auto message = kv::decode(frame)) {
+        if (auto message = kv::node::decode_message<Frame>(frame)) {
             std::string bytes = encoded(*message);
-            auto again = kv::decode(bytes);
+            auto again = kv::node::decode_message<Frame>(bytes);
             EXPECT(again && encoded(*again) == bytes);
-            network.incoming.push_back(std::move(*message));
+            if (kv::node::is_within_limits(*message))
+                network.incoming.push_back(std::move(*message));
         }
         // Frames come alone or in company; some come after an election timeout.
         if (frame.size() % 3 != 0) replica.poll(now += frame.size() % 5 == 0 ? 2'000ms : 10ms);
@@ -97,6 +99,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     replica.poll(now += 10ms);
     EXPECT(replica.status().last_applied <= replica.status().commit_index);
-    for (const kv::Message& message : network.outgoing) EXPECT(kv::decode(encoded(message)));
+    for (const Frame& message : network.outgoing)
+        EXPECT(kv::node::decode_message<Frame>(encoded(message)));
     return 0;
 }

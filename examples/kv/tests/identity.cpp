@@ -17,6 +17,19 @@ std::string identity_of(Cluster& cluster, std::size_t i) {
     return raft_field(cluster, i, "cluster_identity");
 }
 
+Ran downgrade(Cluster& cluster, std::size_t i) {
+    return run_command({settings.server, "--id", std::to_string(i + 1), "--dir",
+                        cluster.directory(i), "--downgrade"});
+}
+
+void check_refuses_data(Cluster& cluster, std::size_t i,
+                        const std::string& why = "is of another version of this program") {
+    cluster.start(i);
+    std::optional<Ended> ended = cluster.process(i).reap(patience);
+    CHECK((ended && ended->code == exit_code_of_fault));
+    CHECK_MESSAGE(tail_of(cluster.log(i), 1).find(why) != std::string::npos, cluster.logs());
+}
+
 }  // namespace
 
 TEST_CASE("namesake") {
@@ -63,6 +76,10 @@ TEST_CASE("upgrade") {
         REQUIRE(workload.writes_go_on());
         stop(cluster, i);
         cluster.set_server(server);
+        if (server == settings.released) {
+            check_refuses_data(cluster, i);
+            REQUIRE(downgrade(cluster, i).code == 0);
+        }
         cluster.start(i);
         CHECK(ask(cluster, i, {"GET", "nothing"}).is("nil"));
         REQUIRE_MESSAGE(workload.writes_go_on(), cluster.logs());
@@ -108,10 +125,8 @@ TEST_CASE("upgrade") {
     // From here on version 0.1.0 does not open the data, and is refused.
     stop(cluster, 2);
     cluster.set_server(settings.released);
-    cluster.start(2);
-    std::optional<Ended> ended = cluster.process(2).reap(patience);
-    CHECK((ended && ended->code == exit_code_of_fault));
-    CHECK_MESSAGE(log_says(cluster, 2, "is of another version of this program"), cluster.logs());
+    CHECK(downgrade(cluster, 2).output.find("cannot go back") != std::string::npos);
+    check_refuses_data(cluster, 2);
     std::filesystem::remove_all(cluster.directory(2));
     std::filesystem::rename(old, cluster.directory(2));
     cluster.start(2);
@@ -135,6 +150,57 @@ TEST_CASE("upgrade_before_start") {
     cluster.set_server(settings.server);
     for (std::size_t i : {0u, 1u, 2u}) cluster.start(i);
     CHECK(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    // Version 0.1.0 does not take a directory for empty that it has never had.
+    stop(cluster, 1);
+    cluster.set_server(settings.released);
+    check_refuses_data(cluster, 1);
+}
+
+/// Power is lost at each sync of the way forth and back.
+TEST_CASE("upgrade_interrupted") {
+    if (settings.released.empty())
+        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    namespace fs = std::filesystem;
+    Cluster cluster(
+        {.replicas = 1, .arguments = {"--snapshot-every", "20"}, .server = settings.released});
+    for (int i = 0; i < 30; ++i) REQUIRE(write(cluster, {"INCR", "counter"}).starts_with(":"));
+    stop(cluster, 0);
+    cluster.set_server(settings.server);
+    const fs::path directory = cluster.directory(0), old = cluster.files() / "old";
+    fs::copy(directory, old);
+    auto go_back = [&] {
+        cluster.process(0).kill_now();
+        fs::remove_all(directory);
+        fs::copy(old, directory);
+    };
+    int syncs = 0;
+    for (bool completed = false; !completed;) {
+        go_back();
+        auto environment = cluster.disk(0).environment();
+        environment.push_back("KV_BROKEN_DISK_LAST_SYNC=" + std::to_string(++syncs));
+        Ended ended =
+            Process::start({{settings.server, "--id", "1", "--dir", directory, "--downgrade"},
+                            cluster.log(0),
+                            environment})
+                .reap(patience)
+                .value();
+        completed = ended.code == 0;
+        REQUIRE_MESSAGE((completed || ended.signal == SIGKILL), cluster.logs());
+        cluster.disk(0).lose_power(syncs % 3 / 2.0);
+        cluster.start(0);
+        REQUIRE(ask(cluster, 0, {"GET", "counter"}).is("$30"));
+    }
+    CHECK(syncs > 20);
+
+    // An old raft.db does not replace the log, and a damaged one is not taken over.
+    stop(cluster, 0);
+    std::string bytes = read_file(old / "raft.db");
+    std::ofstream(directory / "raft.db", std::ios::binary) << bytes;
+    check_refuses_data(cluster, 0, "holds two logs");
+    go_back();
+    for (std::size_t at = 0; (at = bytes.find("counter", at)) != bytes.npos;) bytes[at] = 'C';
+    std::ofstream(directory / "raft.db", std::ios::binary) << bytes;
+    check_refuses_data(cluster, 0, "the log is damaged");
 }
 
 }  // namespace kv_tests

@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "../packed.hpp"
+#include "../entry.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
