@@ -185,9 +185,11 @@ class Server {
     bool takes_part() const { return first_start_.takes_part() && !ended_; }
 
     /// An election timeout is for others, who may lead; whoever has the only vote waits for nobody.
+    /// A leader that removes itself is left to hand over, or it would never learn the outcome.
     /// Safety: with leases it may be that the last process has promised another its patience.
     bool may_lead_at_once() const {
-        return replica_.status().role == little_raft::Role::follower && transport_.votes_alone() &&
+        return replica_.status().role == little_raft::Role::follower && !transport_.leader() &&
+               transport_.votes_alone() &&
                options_.raft.lease_reads == (little_raft::Duration::max)();
     }
 

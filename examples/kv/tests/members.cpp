@@ -384,6 +384,8 @@ TEST_CASE("last_voter") {
     change(cluster, {"RAFT", "REMOVE", "1"}, "-ERR the cluster would be left without a voter");
     change(cluster, {"RAFT", "ADD", "2", cluster.full_address(1)}, "+OK");
     change(cluster, {"RAFT", "REMOVE", "1"}, "+OK");
+    // The only voter has not deposed the leader, which had yet to hear its answer.
+    CHECK_MESSAGE(log_says(cluster, 1, "the leader hands over"), cluster.logs());
     cluster.process(0).kill_now();
     CHECK(write(cluster, {"SET", "kept", "2"}).is("+OK"));
     check_members(cluster, {1});
