@@ -1097,7 +1097,8 @@ class Overheard {
     bool said(std::string_view words) const {
         std::string text(10'000, '\0');
         auto size = ::pread(::fileno(file_.get()), text.data(), text.size(), 0);
-        return std::string_view(text).substr(0, size > 0 ? size : 0).find(words) != text.npos;
+        const std::size_t length = size > 0 ? static_cast<std::size_t>(size) : 0;
+        return std::string_view(text).substr(0, length).find(words) != text.npos;
     }
 
  private:
