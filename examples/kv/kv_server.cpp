@@ -1,14 +1,13 @@
 // A replicated key-value server that speaks Redis' protocol: one process for each replica. See
 // README.md, and kv_server --help.
-#include <fcntl.h>
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <asio/executor_work_guard.hpp>
-#include <csignal>
 
+#include "../node/little_raft_node/process.hpp"
 #include "offline.hpp"
 #include "settings.hpp"
 
@@ -17,13 +16,8 @@ namespace {
 /// Before any file is opened.
 void prepare_process() {
     umask(077);  // What is written is for nobody else to read.
-    // Errors of writing are told where they happen: a reader of the log that goes away ends
-    // nothing, and a file that may not grow is a disk that is full.
-    std::signal(SIGPIPE, SIG_IGN);
-    std::signal(SIGXFSZ, SIG_IGN);
-    // A file or a client in the place of standard error would get the log.
-    for (int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-        if (fcntl(standard, F_GETFD) < 0) open("/dev/null", O_RDWR);
+    kv::node::ignore_write_signals();
+    kv::node::open_standard_streams();
 }
 
 void start_log(const kv::Settings& s) {

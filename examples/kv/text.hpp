@@ -1,41 +1,20 @@
-// Text as people type it and editors save it: encodings, line ends, blanks, numbers.
+// Text as people type it: blanks, numbers and lists.
 #ifndef KV_TEXT_HPP
 #define KV_TEXT_HPP
 
-#include <algorithm>
-#include <boost/locale/encoding_utf.hpp>
-#include <cerrno>
 #include <charconv>
-#include <cstdint>
-#include <fstream>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <system_error>
 #include <vector>
+
+#include "../node/little_raft_node/text_file.hpp"
 
 namespace kv {
 
-// ===== Blanks and numbers ========================================================================
-
-/// How many bytes a blank at the beginning of a text has; 0: there is none. What is copied from a
-/// web page or a word processor holds blanks that do not break.
-inline std::size_t blank_size(std::string_view text) {
-    if (text.starts_with("\u00a0")) return 2;
-    return !text.empty() && std::string_view(" \t\n\r\v\f").find(text[0]) != text.npos ? 1 : 0;
-}
-
-inline bool ends_with_blank(std::string_view text) {
-    return text.ends_with("\u00a0") || (!text.empty() && blank_size(text.substr(text.size() - 1)));
-}
+namespace node = little_raft::node;
+using node::blank_size, node::ends_with_blank, node::is_legible, node::is_utf8, node::read_all,
+    node::to_secret, node::to_text, node::trim_back;
 
 inline std::string_view trim_front(std::string_view text) {
     while (std::size_t size = blank_size(text)) text.remove_prefix(size);
-    return text;
-}
-
-inline std::string_view trim_back(std::string_view text) {
-    while (ends_with_blank(text)) text.remove_suffix(text.ends_with("\u00a0") ? 2 : 1);
     return text;
 }
 
@@ -74,92 +53,6 @@ inline std::vector<std::string> to_words(std::string_view text) {
     }
     std::erase(words, "");
     return words;
-}
-
-// ===== Files =====================================================================================
-
-inline constexpr std::size_t text_bytes_max = 1024 * 1024;
-
-/// All that a stream holds; throws why it cannot be had.
-inline std::string read_all(std::istream& in) {
-    std::string bytes(text_bytes_max + 1, '\0');
-    errno = 0;
-    in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-    if (in.bad()) throw std::system_error(errno, std::generic_category());
-    bytes.resize(static_cast<std::size_t>(in.gcount()));
-    if (bytes.size() > text_bytes_max) throw std::runtime_error("it has more than 1 MiB");
-    return bytes;
-}
-
-inline std::string read_all(const std::string& path) {
-    errno = 0;
-    std::ifstream in(path, std::ios::binary);
-    if (!in) throw std::system_error(errno, std::generic_category());
-    return read_all(in);
-}
-
-inline bool is_utf8(const std::string& text) {
-    try {
-        boost::locale::conv::utf_to_utf<char32_t>(text, boost::locale::conv::stop);
-        return true;
-    } catch (const boost::locale::conv::conversion_error&) {
-        return false;
-    }
-}
-
-/// UTF-16 in UTF-8; nothing if it is none. `high` is where the higher byte of each two stands.
-inline std::optional<std::string> from_utf16(std::string_view bytes, std::size_t high) {
-    if (bytes.size() % 2 != 0) return std::nullopt;
-    std::u16string units;
-    for (std::size_t i = 0; i < bytes.size(); i += 2) {
-        auto byte = [&](std::size_t at) { return static_cast<unsigned char>(bytes[i + at]); };
-        units += static_cast<char16_t>(byte(high) << 8 | byte(1 - high));
-    }
-    try {
-        return boost::locale::conv::utf_to_utf<char>(units, boost::locale::conv::stop);
-    } catch (const boost::locale::conv::conversion_error&) {
-        return std::nullopt;
-    }
-}
-
-/// What a text file says, with lines that end in \n, whichever editor saved it; nothing if it is no
-/// text. UTF-16 becomes UTF-8. Other encodings cannot be told apart, and stay as they are.
-inline std::optional<std::string> to_text(std::string_view bytes) {
-    // Without its mark, UTF-16 can be told as long as each character has a byte of 0.
-    auto has_zeros = [&](std::size_t at) {
-        for (std::size_t i = at; i < bytes.size(); i += 2)
-            if (bytes[i] != '\0') return false;
-        return bytes.size() > at;
-    };
-    std::optional<std::string> text;
-    if (bytes.starts_with("\xff\xfe"))
-        text = from_utf16(bytes.substr(2), 1);
-    else if (bytes.starts_with("\xfe\xff"))
-        text = from_utf16(bytes.substr(2), 0);
-    else if (has_zeros(1) || has_zeros(0))
-        text = from_utf16(bytes, has_zeros(1) ? 1 : 0);
-    else
-        text = bytes.substr(bytes.starts_with("\xef\xbb\xbf") ? 3 : 0);
-    if (!text || text->find('\0') != text->npos) return std::nullopt;
-    for (std::size_t at = 0; (at = text->find('\r', at)) != text->npos; ++at)
-        text->replace(at, text->compare(at, 2, "\r\n") == 0 ? 2 : 1, "\n");
-    return text;
-}
-
-/// Whether it can be text in some encoding: random bytes hardly ever can.
-inline bool is_legible(std::string_view text) {
-    return std::none_of(text.begin(), text.end(), [](unsigned char c) {
-        return (c < ' ' && c != '\n' && c != '\t') || c == 127;
-    });
-}
-
-/// What replicas know each other by, so the same for all, whichever editor saved each one's file.
-/// A secret need not be text; then its bytes count.
-inline std::string to_secret(std::string bytes) {
-    std::optional<std::string> text = to_text(bytes);
-    if (text && is_utf8(*text) && is_legible(*text)) return std::string(trim_back(*text));
-    while (bytes.ends_with('\n') || bytes.ends_with('\r')) bytes.pop_back();
-    return bytes;
 }
 
 }  // namespace kv

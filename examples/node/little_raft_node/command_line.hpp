@@ -4,10 +4,10 @@
 #define LITTLE_RAFT_NODE_COMMAND_LINE_HPP
 
 #include <cstdlib>
-#include <fstream>
 #include <map>
 
 #include "options.hpp"
+#include "text_file.hpp"
 
 namespace little_raft {
 
@@ -106,15 +106,13 @@ class CommandLine {
     std::map<std::string, std::vector<std::string>> given_;
 };
 
-/// Without what editors add: a byte-order mark, and blanks and line breaks at the end.
 inline std::string read_secret_file(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    std::string secret(65536, '\0');
-    file.read(secret.data(), std::ssize(secret));
-    require(file.eof() && !file.bad(), "cannot read a secret in " + path);
-    secret.resize(static_cast<std::size_t>(file.gcount()));
-    if (secret.starts_with("\xef\xbb\xbf")) secret.erase(0, 3);
-    secret.erase(secret.find_last_not_of(" \t\r\n") + 1);
+    std::string secret;
+    try {
+        secret = to_secret(read_all(path));
+    } catch (const std::runtime_error& wrong) {
+        throw std::invalid_argument("cannot read the secret in " + path + ": " + wrong.what());
+    }
     require(secret.size() >= 16, path + " holds no secret of 16 bytes or more");
     return secret;
 }

@@ -9,6 +9,7 @@
 #include "command_line.hpp"
 #include "engine.hpp"
 #include "loop.hpp"
+#include "process.hpp"
 #include "recovery.hpp"
 
 namespace little_raft::node {
@@ -41,8 +42,8 @@ struct Engine::Parts {
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
                                        asio::io_context* io) {
     const bool is_program = !options.program.empty();
-    // A file that may not grow is a full disk, which is reported as such.
-    if (is_program) std::signal(SIGXFSZ, SIG_IGN);
+    if (is_program) ignore_write_signals();
+    open_standard_streams();
     try {
         if (options.recovers()) {
             require(is_program, "restore, alone and moves are options of Node::recover");

@@ -21,7 +21,7 @@ class Loop {
         : io_(io),
           options_(std::move(options)),
           on_end_(std::move(on_end)),
-          machine_(std::move(service), storage_, commands_) {
+          machine_(std::move(service), storage_, commands_, log_) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         machine_.started();
         transport_.on_news = [this] { wake(); };

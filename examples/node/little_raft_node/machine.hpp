@@ -23,8 +23,11 @@ class Machine {
     struct Read {};
 
     /// Storage and commands outlive this.
-    Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands)
-        : service_(std::move(service)), storage_(storage), commands_(commands) {}
+    Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands, Logger log = {})
+        : service_(std::move(service)),
+          storage_(storage),
+          commands_(commands),
+          log_(std::move(log)) {}
     Machine(const Machine&) = delete;
 
     /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
@@ -115,10 +118,15 @@ class Machine {
         });
         return bytes;
     }
+    /// The library asks again for one that cannot be read just now. The storage has already read
+    /// the one for the start.
     std::optional<Snapshot> get_snapshot() {
-        std::optional<Snapshot> snapshot;
-        attempt([&] { snapshot = storage_.snapshot(); });
-        return snapshot;
+        try {
+            return storage_.snapshot();
+        } catch (const std::exception& wrong) {
+            if (std::exchange(logged_, wrong.what()) != wrong.what()) log_.error("{}", logged_);
+            return std::nullopt;
+        }
     }
     void set_snapshot(const Snapshot& snapshot) {
         attempt([&] {
@@ -202,6 +210,8 @@ class Machine {
     Service service_;
     DiskStorage<Proposal>& storage_;
     Commands& commands_;
+    Logger log_;
+    std::string logged_;  // Why a snapshot could not be read.
     ClusterState cluster_;
     Sessions<Inner> sessions_{std::in_place, Inner{this}};
     std::map<ReplicaId, Proposal> proposals_;

@@ -40,6 +40,7 @@ struct NodeOptions {
 
     /// Set by node_options(). With it, Node's constructor acts for the whole program: it carries
     /// out a recovery and exits, and it prints what prevents a start and exits instead of throwing.
+    /// It also ignores SIGPIPE and SIGXFSZ.
     std::string program = {};
 
     bool recovers() const { return !restore.empty() || alone || !moves.empty(); }

@@ -13,8 +13,13 @@ using AnswerOf = std::remove_cvref_t<decltype(std::declval<M&>().apply(
 
 // One of the two is enough here, so that a misspelled other one does not compile.
 template <class M>
-concept SavesItself = std::is_member_function_pointer_v<decltype(&M::save)> ||
-    std::is_member_function_pointer_v<decltype(&M::load)>;
+concept SavesItself = (requires(M & m) { m.save(); }) ||
+                      (requires(M & m) { m.load(std::string()); });
+template <class M>
+concept SavesAndLoads = requires(M& m) {
+    std::as_const(m).save();
+    { m.load(std::string_view()) } -> std::same_as<void>;
+};
 
 template <class T>
 T decoded(std::string_view bytes, const char* what) {
@@ -60,8 +65,9 @@ Service service_of(M& machine) {
         return node::apply_to(machine, decoded<typename M::Command>(bytes, "a command"));
     };
     if constexpr (SavesItself<M>) {
-        static_assert(std::is_void_v<decltype(machine.load(std::string_view()))>,
-                      "little_raft: load returns nothing, and throws if it fails");
+        static_assert(SavesAndLoads<M>,
+                      "little_raft: a machine has both save() const and void "
+                      "load(std::string_view), or neither");
         service.save = [&machine] { return node::to_saved_state(std::as_const(machine).save()); };
         service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
     } else {

@@ -41,6 +41,16 @@ class Own {
     std::string text_;
 };
 
+struct Balancer {
+    int load() const;
+};
+struct Overloaded {
+    std::string save() const;
+    void save(int) const;
+    void load(const auto&);
+};
+static_assert(!node::SavesItself<Balancer> && node::SavesItself<Overloaded>);
+
 /// Its snapshots take until the test lets them end.
 struct Slow {
     using Command = int;

@@ -255,6 +255,20 @@ def test_command_lines(c):
     c.start_all()
 
 
+def test_events_without_a_reader(c):
+    reader, writer = os.pipe()
+    os.close(reader)
+    for count, how in enumerate([{"stderr": writer}, {"preexec_fn": lambda: os.close(2)}], 1):
+        with subprocess.Popen([SERVICE, "--id=1", "--dir=data1", *c.members([1])], bufsize=0, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, **how) as process:
+            try:
+                process.stdin.write(b"tag append word\n")
+                assert process.stdout.readline() == b"tag %d\n" % count
+                assert os.readlink(f"/proc/{process.pid}/fd/2").startswith(("pipe:", "/dev/null"))
+            finally:
+                process.kill()
+
+
 def test_hostile(c):
     c.start_all()
     target = (f"{c.network}.{c.leader()}", PORT)
@@ -273,7 +287,7 @@ def test_hostile(c):
         c.start(3).says("do both have the same secret?")
         assert c[3].ask("length").startswith("error no")
         c[3].kill()
-        pathlib.Path("edited").write_bytes(b"\xef\xbb\xbfthe secret of this test \r\n")
+        pathlib.Path("edited").write_bytes("the secret of this test \r\n".encode("utf-16"))
         c.trust[1] = "edited"
         c.start(3)
 
