@@ -14,7 +14,7 @@ project(little_raft
 option(LITTLE_RAFT_TESTS "Build the tests" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_EXAMPLES "Build the examples" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_INSTALL "Install the header and its packages" "${PROJECT_IS_TOP_LEVEL}")
-option(LITTLE_RAFT_NODE "Offer little_raft::node, if its packages are found" ON)
+option(LITTLE_RAFT_NODE "Offer little_raft::node, if its packages are found" "${PROJECT_IS_TOP_LEVEL}")
 if(PROJECT_IS_TOP_LEVEL AND DEFINED BUILD_TESTING AND NOT BUILD_TESTING)
     set(LITTLE_RAFT_TESTS OFF)
 endif()

@@ -4,6 +4,7 @@ project(little_raft_node_tests LANGUAGES CXX)
 
 set(CMAKE_CXX_EXTENSIONS OFF)
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+set(LITTLE_RAFT_NODE ON)
 add_subdirectory(../../.. little_raft)
 find_package(doctest REQUIRED)
 
