@@ -109,6 +109,7 @@ class Cluster(dict):
         self.network, self.reservation = reserve_network()
         self.all, self.broken_disks, self.proxied = [], False, False
         self.cut, self.overheard = set(), bytearray()
+        self.election_timeout = "300"
         self.trust = ["--secret-file", "secret"]
         pathlib.Path("secret").write_text("the secret of this test\n")
 
@@ -121,7 +122,8 @@ class Cluster(dict):
     def start(self, i, how=None, directory=None):
         directory = os.path.abspath(directory or f"data{i}")
         arguments = ["--id", str(i), "--dir", directory, *self.trust, "--timeout", "1500", "--change-timeout", "3000",
-                     "--snapshot-every", "30", "--election-timeout", "300", *(self.members() if how is None else how)]
+                     "--snapshot-every", "30", "--election-timeout", self.election_timeout,
+                     *(self.members() if how is None else how)]
         if self.proxied:
             arguments += ["--bind", f"{self.network}.{100 + i}"]
         os.makedirs(f"control{i}", exist_ok=True)

@@ -193,6 +193,31 @@ def test_wiped(c):
         pass
 
 
+def test_all_wiped(c):
+    filled(c)
+    identity = c[1].status("identity")
+    c.stop_all()
+    for i in c:
+        shutil.rmtree(f"data{i}")
+    c.start_all()
+    assert c[1].insist("length") == "0" and c[1].status("identity") != identity
+
+
+def test_older_copy(c):
+    c.election_timeout = "2000"  # Only a leader that has stayed can notice.
+    load = filled(c)
+    leader = c.leader()
+    i = leader % 3 + 1
+    c[i].kill()
+    shutil.copytree(f"data{i}", "older")
+    c.start(i)
+    with load:
+        pass
+    c[i].kill()
+    c.start(i, directory="older")
+    c[leader].says(f"replica {i} no longer has what it had acknowledged")
+
+
 def test_backup(c):
     load = filled(c)
     c[c.leader() % 3 + 1].insist("backup kept")
