@@ -108,7 +108,7 @@ std::string carry_out(little_raft::Node<Queue>& node, const std::string& line) {
 
 }  // namespace
 
-int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
+int main(int argc, char** argv) {
     little_raft::Node<Queue> node(little_raft::node_options(argc, argv, {.cluster = "tasks"}));
     const bool typed = isatty(STDIN_FILENO) != 0;
     for (std::string line; std::cout << (typed ? "> " : "") && std::getline(std::cin, line);) {

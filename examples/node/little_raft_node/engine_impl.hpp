@@ -39,6 +39,7 @@ struct Engine::Parts {
     std::thread thread;
 };
 
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or engine.cpp alone includes them.
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
                                        asio::io_context* io) {
     const bool is_program = !options.program.empty();
@@ -62,7 +63,6 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
     if (!io) parts_->thread = std::thread([this] { parts_->run(); });
 }
 
-// NOLINTNEXTLINE(bugprone-exception-escape): only when memory has run out.
 LITTLE_RAFT_NODE_INLINE Engine::~Engine() {
     if (parts_->thread.joinable()) {
         ask({Call::stop});
@@ -115,6 +115,7 @@ LITTLE_RAFT_NODE_INLINE std::string Engine::recover(const NodeOptions& given,
         "them.\n",
         o.id.value, old.last.index.value, warn_of_old_members(old.membership, o.id));
 }
+// NOLINTEND(misc-definitions-in-headers)
 
 }  // namespace little_raft::node
 

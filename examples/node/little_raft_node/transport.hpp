@@ -42,7 +42,7 @@ class Transport {
     Transport(asio::io_context& io, TransportOptions<Address> options)
         : home_{io, std::move(options)} {}
     Transport(const Transport&) = delete;
-    ~Transport() { stop(); }  // NOLINT(bugprone-exception-escape): to cancel a timer cannot fail.
+    ~Transport() { stop(); }
 
     /// How long it takes, at most, until whoever could not be reached is dialled again.
     static constexpr std::chrono::milliseconds backoff_max = Link::backoff_max;

@@ -44,7 +44,7 @@ extern "C" int connect(int fd, const sockaddr* to, socklen_t size) {
     return static_cast<int>(syscall(SYS_connect, fd, to, size));
 }
 
-int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
+int main(int argc, char** argv) {
     if (argc == 5 && argv[1] == std::string("lose-power")) {
         std::cout << kv_tests::BrokenDisk(argv[2], argv[3], "").lose_power(std::stod(argv[4]));
         return 0;
