@@ -300,7 +300,18 @@ class Healing {
         }
     }
 
+    /// The follower's process ends, and the next one catches up. False: not within the limit.
+    bool start_again(std::size_t i, const Set& core, std::size_t leader, Time limit) {
+        if (s_.record_) s_.begin_step(s_.name_of(i) + " dies, and is started again.");
+        s_.bury(i, mix(s_.configuration_.seed, s_.coverage()[Event::crash]));
+        s_.note(Record::What::restart, i, "starts");
+        s_.boot(i);
+        s_.end_step();
+        return run_until(core, limit, [&] { return follow(core, leader) && agree(core); });
+    }
+
     /// A follower must not take the answer to its last question for the answer to its next one.
+    /// Sometimes each of the two is the first question of a new process.
     void settle_echo(const Set& core, std::size_t leader, Time limit, Random& random) {
         std::size_t i = leader;
         while (i == leader) i = core[random.index(core.size())];
@@ -322,9 +333,16 @@ class Healing {
             return s_.ghost_.read_fate(number).ended;
         };
         s_.roomy_ = true;
+        bool restarts = s_.configuration_.finale == 0 && random.one_in(4);
+        auto is_ready = [&] {
+            return !restarts || check_time(start_again(i, core, leader, limit), i,
+                                           "a follower that is started again does not catch up");
+        };
+        if (!is_ready()) return;
         // The follower reads, and a copy of the leader's answer is kept.
         std::uint64_t number = asks();
         bool answered = run_until(core, limit, [&] { return is_answered(number); });
+        if (answered && !is_ready()) return;
         // The leader commits one more transition. The follower has not heard of that yet.
         std::size_t known = s_.ghost_.committed().size();
         if (answered) Steps<S>(s_).propose(leader, 1);
