@@ -448,6 +448,17 @@ TEST_CASE("a follower's log after any snapshot is what the snapshot does not con
                         2, present,
                         InstallSnapshot{position(at, term), 0, std::string(8, 'x'), true})});
                     auto answers = follower.sent_of<lr::AppendEntriesResponse>();
+                    // Terms never fall behind a committed entry, so no leader has this snapshot.
+                    if (!below && term < term_at(log, base)) {
+                        const lr::Status& status = follower.status();
+                        bool ignored = answers.empty() && !status.fault &&
+                                       status.commit_index == Index{base} &&
+                                       status.last_log_index == Index{log.size()} &&
+                                       follower.disk.durable.entries.size() == log.size() - base &&
+                                       follower.machine.saved->last_included.index == Index{base};
+                        tally.expect(ignored, {log}, {base, at, term});
+                        continue;
+                    }
                     bool held = term_at(log, at) == term;
                     std::uint64_t left_base = below || held ? base : at;
                     Terms rest;
