@@ -202,6 +202,17 @@ TEST_CASE("every step does what it says") {
     CHECK(simulator.coverage()[Event::blocked] > 0);
 }
 
+TEST_CASE("regression: without time, a leader stayed in office when its election timer fired") {
+    Simulator<DigestTest> cluster(Configuration::of("replicas=3 untimed=1").value());
+    cluster.apply({Step::time_out, 0, 0});
+    for (int i = 0; i < 20 && cluster.messages_in_flight() > 0; ++i)
+        cluster.apply({Step::deliver, 0, 0});
+    REQUIRE(cluster.status(0).role == little_raft::Role::leader);
+    cluster.apply({Step::time_out, 0, 0});
+    CHECK(cluster.status(0).role == little_raft::Role::follower);
+    CHECK_FALSE(cluster.failure());
+}
+
 TEST_CASE("a read is answered, on a leader and on a follower, or abandoned where none leads") {
     Simulator<DigestTest> simulator(Configuration{});
     simulator.apply({Step::read, 0, 4});

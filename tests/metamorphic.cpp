@@ -31,6 +31,7 @@ void in_many_states(Use use) {
         drawn.configuration.flying_max = 10'000;
         drawn.configuration.untimed = 1;
         drawn.configuration.long_polls = 0;
+        drawn.configuration.batches = 0;  // A step must deliver only the message that it names.
         Cluster cluster(drawn.configuration);
         for (std::size_t i = 0; i < drawn.schedule.size(); ++i) {
             cluster.apply(drawn.schedule[i]);

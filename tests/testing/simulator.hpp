@@ -525,7 +525,7 @@ class Simulator {
             Inspect::election_deadline(replica) = node.now + ages;
             Inspect::campaign(replica);
         }
-        for (Progress& peer : Inspect::progress(replica)) peer.last_contact = node.now - ages;
+        for (Progress& peer : Inspect::progress(replica)) peer.responded = node.now - ages;
     }
 
     /// Returns the number of the read.
