@@ -801,6 +801,17 @@ TEST_CASE("what waits for a sync that fails never leaves") {
     CHECK(node.sent().empty());
 }
 
+TEST_CASE("a follower does not answer even a heartbeat in the poll in which its sync fails") {
+    Slow node = following(1);
+    node.poll({node.from(2, 1, AppendEntries{{Term{1}, Index{1}}, {}, entries_of_terms({1}, 2)})});
+    for (bool fails : {false, true}) {
+        node.disk.fails = fails;
+        node.poll({node.from(2, 1, AppendEntries{{Term{1}, Index{1}}, {}, {}})});
+        CHECK(node.status().fault.has_value() == fails);
+        CHECK(responses(node).empty() == fails);
+    }
+}
+
 // ----- Beside a storage that syncs at once -------------------------------------------------------
 
 TEST_CASE("a storage that syncs at once is used as before") {
