@@ -25,6 +25,12 @@ struct TellingWire : Wire {
     void register_lost_disk(ReplicaId id) { lost.push_back(id); }
 };
 
+struct OverloadedWire : TellingWire {
+    using Wire::get_pending_transfer;
+    void get_pending_transfer(ReplicaId to) { transfer_to = to; }
+    void register_lost_disk(auto id) { lost.push_back(id); }
+};
+
 /// A read is a number.
 struct ReadMachine : Machine {
     using Read = std::uint64_t;
@@ -491,6 +497,18 @@ TEST_CASE("a Cluster that does not ask is not told; Status shows it all the same
     REQUIRE(group.advance(500ms));
     CHECK(group[1].status().progress[2].lost);
     CHECK_FALSE(group[1].status().progress[1].lost);
+}
+
+TEST_CASE("regression: optional members were not called if they were templates or overloaded") {
+    GroupOf<NodeOf<Machine, Disk, OverloadedWire>> group(3);
+    REQUIRE(group.elect(1));
+    group[1].wire.get_pending_transfer(ReplicaId{2});
+    REQUIRE(group.advance(500ms));
+    REQUIRE(group.leader() == 2);
+    group[3].replica.reset();
+    group[3].disk = {};
+    REQUIRE(group.advance(500ms));
+    CHECK(group[2].wire.lost == std::vector{ReplicaId{3}});
 }
 
 TEST_CASE("reads on a replica whose disk is lost end, too") {
