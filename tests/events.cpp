@@ -117,6 +117,12 @@ TEST_CASE("a late poll, a clock that falls and one that stands still are told") 
     CHECK(told(node) == "clock_stands: 10,000 polls had one time\n");
     node.advance(-7ms);
     CHECK(told(node) == "clock_fell: it is behind an earlier reading by 7\n");
+    node.now = lr::Time::min();
+    node.poll();
+    const std::string fell = told(node);
+    CHECK(fell.starts_with("clock_fell"));
+    CHECK(fell.find("by -") == fell.npos);
+    CHECK(fell.find("poll_late") == fell.npos);
 }
 
 TEST_CASE("a snapshot says why it began, that it ended, and that it is missing") {
