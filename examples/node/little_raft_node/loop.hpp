@@ -37,9 +37,9 @@ class Loop {
 
     /// From any thread, like status().
     void ask(Call call) {
+        if (mailbox_.put(std::move(call))) return;
         // NOLINTNEXTLINE(bugprone-use-after-move): a closed mailbox takes nothing.
-        if (!mailbox_.put(std::move(call)))
-            call.fail(NodeError::not_done, "not done: this replica has stopped");
+        call.fail(NodeError::not_done, "not done: this replica has stopped");
     }
     NodeStatus status() {
         std::lock_guard lock(mutex_);
