@@ -204,6 +204,12 @@ TEST_CASE("an entry has the bytes of its type and those that get_size() tells") 
     CHECK(bytes_of(lr::Entry<Sized>{Term{1}, lr::Noop{}}) == head);
     CHECK(bytes_of(Entry{Term{1}, Command{77, 0}}) == sizeof(Entry));
     CHECK(bytes_of(Entry{Term{1}, lr::Noop{}}) == sizeof(Entry));
+
+    struct Overloaded : Sized {
+        using Sized::get_size;
+        std::uint64_t get_size(std::uint64_t unit) const { return size / unit; }
+    };
+    CHECK(bytes_of(lr::Entry<Overloaded>{Term{1}, Overloaded{{77}}}) == head + 77);
 }
 
 TEST_CASE("a slice has as many entries as fit, and at least one") {

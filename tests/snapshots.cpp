@@ -814,6 +814,56 @@ TEST_CASE("a transfer goes on though the leader takes a newer snapshot meanwhile
     CHECK(pair.leader.status().counters.snapshots_sent == 2);
 }
 
+TEST_CASE("a follower keeps what it has of a snapshot when its election timer fires") {
+    Pair pair({.snapshot_delta = 10, .snapshot_trailing = 0, .snapshot_chunk_bytes = 8});
+    pair.commit(ids(1, 29));
+    pair.heartbeat();
+    for (int i = 0; i < 10; ++i) pair.round();
+    const std::uint64_t offset = pair.leader.status().progress.at(1).offset;
+    REQUIRE(offset > 32);
+    pair.follower.advance(2s);
+    REQUIRE(pair.follower.status().role == Role::pre_candidate);
+    pair.round();
+    CHECK(pair.leader.status().progress.at(1).offset == offset + 8);
+    pair.settle();
+}
+
+TEST_CASE("a second follower that needs a snapshot does not make the first one begin anew") {
+    GroupOf<Node> group(5,
+                        {.snapshot_delta = 10, .snapshot_trailing = 0, .snapshot_chunk_bytes = 8});
+    auto commit = [&](const Ids& commands) {
+        for (std::uint64_t id : commands) group[1].machine.pending.push_back({id, id});
+        REQUIRE(group.settle());
+    };
+    group.isolate(4);
+    group.isolate(5);
+    REQUIRE(group.elect(1));
+    commit(ids(1, 20));
+    const Index first = group[1].status().snapshot.index;
+
+    // Replica 4 gets a few chunks. Then its link stalls, and the leader takes a newer snapshot.
+    int chunks = 0, beginnings = 0;
+    group.on_sent = [&](Node&, const Message& message) {
+        const auto* install = std::get_if<InstallSnapshot>(&message.body);
+        if (!install || message.to != ReplicaId{4}) return;
+        if (install->offset == 0) ++beginnings;
+        if (++chunks == 3) group.isolate(4);
+    };
+    group.split(0b10000);
+    REQUIRE(group.advance(100ms));
+    REQUIRE(chunks == 3);
+    commit(ids(21, 40));
+    REQUIRE(group[1].status().snapshot.index > first);
+
+    group.split(0b01000);  // Replica 5 comes back first.
+    REQUIRE(group.advance(100ms));
+    CHECK(group[5].machine.applied == ids(1, 40));
+    group.cut.clear();
+    REQUIRE(group.advance(100ms));
+    CHECK(group[4].machine.applied == ids(1, 40));
+    CHECK(beginnings == 1);
+}
+
 TEST_CASE("transfers end though the leader's log moves on faster than they do") {
     Pair pair({.snapshot_delta = 2, .snapshot_trailing = 0, .snapshot_chunk_bytes = 8});
     std::uint64_t next = 1;
@@ -899,8 +949,9 @@ struct WireOf {
 };
 
 /// Replica 1 applies ten commands before replica 2 is reachable. Returns the sizes of the chunks.
+/// None arrives before `late` heartbeats have, as if they had a connection of their own.
 template <class Data>
-std::vector<std::size_t> transfer() {
+std::vector<std::size_t> transfer(int late = 0) {
     lr::Options<MachineOf<Data>> options{
         .snapshot_delta = 10, .snapshot_trailing = 0, .snapshot_chunk_bytes = 4};
     MachineOf<Data> machines[2];
@@ -927,13 +978,19 @@ std::vector<std::size_t> transfer() {
     wires[0].sent.clear();
 
     std::vector<std::size_t> sizes;
-    for (int round = 0; round < 20; ++round) {
+    std::vector<typename WireOf<Data>::Message> under_way;
+    for (int round = 0; round < late + 20; ++round) {
+        if (round == late) wires[1].inbox = under_way;
         leader.poll(now += 50ms);
         for (auto& message : std::exchange(wires[0].sent, {})) {
             if (message.to != ReplicaId{2}) continue;
             using Install = std::variant_alternative_t<4, decltype(message.body)>;
             if (auto* install = std::get_if<Install>(&message.body)) {
                 sizes.push_back(size_of(install->data));
+                if (round < late) {
+                    under_way.push_back(std::move(message));
+                    continue;
+                }
             }
             wires[1].inbox.push_back(std::move(message));
         }
@@ -960,6 +1017,10 @@ TEST_CASE("bytes travel in chunks, whatever contiguous type holds them") {
 TEST_CASE("any other data travel whole") {
     CHECK(transfer<Whole>().size() == 1);
     CHECK(transfer<std::vector<std::uint64_t>>().size() == 1);
+}
+
+TEST_CASE("whole data that take ten seconds are sent once") {
+    CHECK(transfer<Whole>(200).size() == 1);
 }
 
 TEST_CASE("a voter that heard its leader by a chunk alone helps nobody to depose it") {

@@ -284,7 +284,7 @@ class Simulator {
     using HighestId = std::conditional_t<std::is_integral_v<typename Traits::Id>,
                                          typename Traits::Id, std::monostate>;
 
-    static constexpr bool measures = requires { &T::get_size; };
+    static constexpr bool measures = requires(const T& transition) { transition.get_size(); };
 
     static constexpr Duration slowness = 3 * Options<SimulatedMachine<S>>{}.heartbeat_timeout;
 
