@@ -1,4 +1,4 @@
-// The server: clients' connections, the replica, and the event loop that drives both.
+// The server: the event loop, which hands clients' requests to the replica.
 //
 // One thread does all but the syncs. Each turn of the loop takes in what has arrived from clients
 // and replicas, polls the replica once (or more often, while it says that more is due), and sends
@@ -13,8 +13,10 @@
 #include "../node/little_raft_node/identity.hpp"
 #include "backup.hpp"
 #include "changes.hpp"
+#include "connections.hpp"
 #include "metrics.hpp"
 #include "transactions.hpp"
+#include "waiters.hpp"
 
 namespace kv {
 
@@ -35,11 +37,9 @@ class Server {
               [this](auto ticket, auto how, auto reply) { end_read(ticket, how, reply); },
               [this](const auto& read) { return takes_back(read); }),
           replica_(id_, options_.bootstrap, transport_, machine_, storage, options_.raft),
-          acceptor_(io),
           timer_(io) {
         machine_.started();
         if (storage_.has_log()) log_recovery();
-        limits_.word_bytes = limits_.bytes = options_.request_bytes_max;
         transport_.on_leader = [this] {
             log_leader();
             maybe_propose_identity();
@@ -50,7 +50,7 @@ class Server {
     /// told, 1 if a fault ended it.
     int run() {
         if (!is_sound()) return 1;
-        listen();
+        connections_.listen();
         transport_.listen();
         if (options_.metrics_port > 0)
             metrics_.listen(options_.metrics_bind, options_.metrics_port);
@@ -73,52 +73,9 @@ class Server {
  private:
     using Clock = std::chrono::steady_clock;
     using FirstStart = node::FirstStart<Transport, Storage>;
-    /// What waits for the replica: a request of a client, or, without one, the server's own.
-    struct Waiter {
-        std::shared_ptr<Client> client;
-        std::uint64_t slot = 0;    // Of the client's, where the reply goes.
-        std::size_t key_slot = 0;  // Of Redis Cluster's, which MOVED names.
-        std::uint64_t bytes = 0;   // Of the request, about.
-        Time deadline = {};
-        bool runs_script = false;
-        bool waits = true;
-    };
     struct KeptRead {
         Waiter waiter;
         Machine::Read read;
-    };
-    /// Waiters by ticket, a number that counts up.
-    struct Waiters {
-        std::deque<Waiter> waiters;
-        std::uint64_t first = 1;
-        std::uint64_t bytes = 0;  // Of all that wait.
-        std::size_t scripts = 0;  // How many of them run one.
-
-        std::uint64_t add(Waiter waiter) {
-            bytes += waiter.bytes;
-            if (waiter.runs_script) ++scripts;
-            waiter.waits = true;
-            waiters.push_back(std::move(waiter));
-            return first + waiters.size() - 1;
-        }
-        /// Nobody if it no longer waits.
-        const Waiter* find(std::uint64_t ticket) const {
-            bool known = ticket >= first && ticket - first < waiters.size();
-            return known && waiters[ticket - first].waits ? &waiters[ticket - first] : nullptr;
-        }
-        std::optional<Waiter> take(std::uint64_t ticket) {
-            if (!find(ticket)) return std::nullopt;
-            Waiter& waiter = waiters[ticket - first];
-            waiter.waits = false;
-            bytes -= waiter.bytes;
-            if (waiter.runs_script) --scripts;
-            Waiter taken = std::move(waiter);
-            while (!waiters.empty() && !waiters.front().waits) {
-                waiters.pop_front();
-                ++first;
-            }
-            return taken;
-        }
     };
 
     /// The leader's clock, as commands carry it.
@@ -146,7 +103,7 @@ class Server {
         if (ended_) return;
         if (machine_.store().next_expiry()) propose_time(wall_clock());
         if (std::exchange(kept_reads_due_, false)) take_up_kept_reads();
-        resume_waiting();
+        connections_.resume_waiting();
         Time now = time();
         if (!first_start_.advance(now)) stand_aside(now);
         for (int polls = 0; takes_part() && is_due(now) && polls < 16; ++polls, now = time()) {
@@ -154,7 +111,7 @@ class Server {
             due_ = replica_.poll(now);
             if (!is_sound()) return stop(1);
             if (may_lead_at_once() && due_ > now) skipped_ += due_ - now;
-            resume_waiting();
+            connections_.resume_waiting();
         }
         expire_waiters(now);
         news_ = changes_.members.advance(now) || news_;
@@ -164,7 +121,7 @@ class Server {
         news_ = backup_.advance() || news_;
         if (stopping_) maybe_stop(now);
         transport_.flush();
-        flush_clients();
+        connections_.flush_all();
         arm_timer(now);
     }
 
@@ -287,8 +244,7 @@ class Server {
             if (stopping_) return stop(0);  // Told twice: at once.
             spdlog::info("told to stop");
             stopping_ = time() + 2 * options_.raft.election_timeout_range.max;
-            std::error_code ignored;
-            acceptor_.close(ignored);
+            connections_.stop_listening();
             choose_heir();
             news_ = true;
             stop_at_signals();
@@ -320,211 +276,13 @@ class Server {
         take_up_kept_reads();
         while (!writes_.waiters.empty()) end_write(writes_.first, Outcome::unknown, {});
         while (!reads_.waiters.empty()) end_read(reads_.first, Outcome::not_leader, {});
-        flush_clients();
+        connections_.flush_all();
         transport_.stop();
         backup_.stop();
         machine_.saver().stop();
         if (status == 0) spdlog::info("stopped");
         exit_status_ = status;
         ended_ = true;
-    }
-
-    // ===== Clients' connections ==================================================================
-
-    void listen() {
-        node::listen_on(acceptor_, options_.bind, options_.port);
-        accept();
-    }
-
-    void accept() {
-        acceptor_.async_accept([this](std::error_code error, tcp::socket socket) {
-            if (error == asio::error::operation_aborted) return;
-            if (!error) {
-                admit(std::move(socket));
-                return accept();
-            }
-            spdlog::warn("cannot accept a client: {}", error.message());
-            accept_timer_.expires_after(std::chrono::milliseconds(100));
-            accept_timer_.async_wait([this](std::error_code cancelled) {
-                if (!cancelled && acceptor_.is_open()) accept();
-            });
-        });
-    }
-
-    void admit(tcp::socket socket) {
-        std::error_code error;
-        socket.non_blocking(true, error);
-        if (!error) socket.set_option(tcp::no_delay(true), error);
-        if (!error) socket.set_option(asio::socket_base::keep_alive(true), error);
-        if (error) return;
-        if (clients_.size() >= options_.clients_max) {
-            if (!tls_)
-                socket.write_some(asio::buffer("-ERR max number of clients reached\r\n", 36),
-                                  error);
-            ++figures_.clients_refused;
-            return;
-        }
-        auto client = std::make_shared<Client>(std::move(socket), ++figures_.clients_seen);
-        client->authenticated = options_.password.empty();
-        if (tls_) client->tls = std::make_unique<ClientTls>(*tls_);
-        clients_.emplace(client->id, client);
-        wait_for(client);
-    }
-
-    /// No buffer is set aside for a client that says nothing: all share one.
-    void wait_for(const std::shared_ptr<Client>& client) {
-        client->socket.async_wait(tcp::socket::wait_read, [this, client](std::error_code error) {
-            if (client->is_open) error ? hang_up(*client) : receive(client);
-        });
-    }
-
-    void receive(const std::shared_ptr<Client>& client) {
-        std::error_code error;
-        std::size_t count = client->socket.read_some(asio::buffer(arrived_), error);
-        if (error == asio::error::would_block) return wait_for(client);
-        // It may have closed its half alone, and wait for what it asked.
-        client->closes = error == asio::error::eof && !client->owes_nothing();
-        if (client->closes) return;
-        if (error) return hang_up(*client);
-        std::string_view bytes(arrived_.data(), count);
-        if (client->tls) {
-            decrypt(client, bytes);
-            take_requests_kept(client);
-        } else if (client->in.empty()) {
-            std::size_t taken = take_requests(client, bytes);
-            client->in = bytes.substr(taken);
-        } else {
-            client->in += bytes;
-            take_requests_kept(client);
-        }
-        go_on(client);
-    }
-
-    void decrypt(const std::shared_ptr<Client>& client, std::string_view bytes) {
-        client->tls->decrypt(bytes, client->in);
-        mark_dirty(client);
-        if (client->tls->error().empty()) return;
-        ++figures_.tls_failures;
-        if (time() < tls_failure_logged_ + std::chrono::seconds(1)) return;
-        tls_failure_logged_ = time();
-        spdlog::warn("client {}: TLS failed: {}", client->id, client->tls->error());
-    }
-
-    /// After requests were taken: reads on, unless the next one has to wait or all is said.
-    void go_on(const std::shared_ptr<Client>& client) {
-        if (client->tls && client->tls->has_ended() && !client->waits) client->closes = true;
-        count_bytes(*client);
-        if (client->is_open && !client->waits && !client->closes) wait_for(client);
-    }
-
-    void take_requests_kept(const std::shared_ptr<Client>& client) {
-        std::size_t taken = take_requests(client, client->in);
-        client->in.erase(0, taken);
-        if (client->in.empty()) release(client->in);
-    }
-
-    /// Returns how many bytes were taken; what remains begins with a request, whole if it waits.
-    std::size_t take_requests(const std::shared_ptr<Client>& client, std::string_view bytes) {
-        std::size_t taken = 0;
-        while (client->is_open && !client->closes) {
-            const RequestLimits& limits = client->authenticated ? limits_ : limits_before_auth;
-            auto result = client->parser.parse(bytes.substr(taken), limits);
-            if (result == RequestParser::incomplete) return taken;
-            if (result == RequestParser::failed) {
-                answer_now(client, client->parser.error());
-                client->closes = true;
-                return bytes.size();
-            }
-            const Words& words = client->parser.words();
-            client->waits = !words.empty() && !take_request(client, words);
-            if (client->waits) {
-                waiting_.push_back(client);
-                return taken;
-            }
-            taken += client->parser.size();
-            client->parser.next();
-        }
-        return bytes.size();
-    }
-
-    /// Those whose next request had to wait and no longer has to.
-    void resume_waiting() {
-        if (waiting_.empty()) return;
-        for (const auto& client : std::exchange(waiting_, {})) {
-            if (!client->is_open) continue;
-            client->waits = false;
-            take_requests_kept(client);
-            go_on(client);
-        }
-    }
-
-    void mark_dirty(const std::shared_ptr<Client>& client) {
-        if (!std::exchange(client->is_dirty, true)) dirty_.push_back(client);
-    }
-
-    void flush_clients() {
-        for (const auto& client : std::exchange(dirty_, {})) {
-            client->is_dirty = false;
-            if (client->is_open) flush(client);
-        }
-    }
-
-    void flush(const std::shared_ptr<Client>& client) {
-        if (!client->leaving.empty()) return;
-        bool is_last = client->closes && client->open_slots() == 0;
-        if (client->tls) client->out = client->tls->encrypt(client->out, is_last);
-        std::error_code error;
-        std::size_t sent = 0;
-        if (!client->out.empty())
-            sent = client->socket.write_some(asio::buffer(client->out), error);
-        if (error && error != asio::error::would_block) return hang_up(*client);
-        if (sent == client->out.size()) {
-            client->out.capacity() > idle_max ? release(client->out) : client->out.clear();
-            if (is_last) hang_up(*client);
-            return count_bytes(*client);
-        }
-        client->leaving = client->out.substr(sent);
-        release(client->out);
-        count_bytes(*client);
-        asio::async_write(client->socket, asio::buffer(client->leaving),
-                          [this, client](std::error_code failed, std::size_t) {
-                              if (!client->is_open) return;
-                              if (failed) return hang_up(*client);
-                              release(client->leaving);
-                              flush(client);
-                          });
-    }
-
-    /// Keeps the sum of what all clients' buffers hold, and hangs up on who asks for too much.
-    void count_bytes(Client& client) {
-        std::size_t bytes = client.is_open ? client.bytes() : 0;
-        figures_.buffered += bytes - client.counted;
-        client.counted = bytes;
-        if (!client.is_open) return;
-        if (client.kept_bytes > 0 && client.ready() <= unread_max) kept_reads_due_ = news_ = true;
-        std::size_t most = client.authenticated ? options_.output_bytes_max : idle_max;
-        const char* why = client.unread() > most ? "it does not read its replies"
-                          : figures_.buffered > options_.buffers_bytes_max && bytes > idle_max
-                              ? "all clients together take too much memory"
-                              : nullptr;
-        if (!why) return;
-        spdlog::warn("client {}: hung up on, because {}", client.id, why);
-        // Where a reply is due, it would be taken for that.
-        std::error_code ignored;
-        std::string error = "-ERR client buffers take too much memory\r\n";
-        if (client.tls) error = client.tls->encrypt(error, true);
-        if (client.owes_nothing()) client.socket.write_some(asio::buffer(error), ignored);
-        hang_up(client);
-    }
-
-    void hang_up(Client& client) {
-        if (!std::exchange(client.is_open, false)) return;
-        std::error_code ignored;
-        client.socket.close(ignored);
-        if (client.kept_bytes > 0) kept_reads_due_ = news_ = true;
-        client.forget();
-        count_bytes(client);
-        clients_.erase(client.id);
     }
 
     // ===== Requests ==============================================================================
@@ -538,7 +296,7 @@ class Server {
     /// ... or with what stands in reply_.
     void answer_now(const std::shared_ptr<Client>& client) {
         client->fill(client->open_slot(), reply_);
-        mark_dirty(client);
+        connections_.mark_dirty(client);
     }
 
     /// False: not yet. The order of the checks is that of Redis.
@@ -554,7 +312,7 @@ class Server {
         reply_.clear();
         if (!spec && is_http(words[0])) {
             client->closes = true;
-            mark_dirty(client);
+            connections_.mark_dirty(client);
             return true;
         }
         if (!spec)
@@ -595,7 +353,7 @@ class Server {
     }
 
     void count_waiters() {
-        figures_.clients = clients_.size();
+        figures_.clients = connections_.count();
         figures_.waiting_writes = writes_.waiters.size();
         figures_.waiting_reads = reads_.waiters.size();
     }
@@ -612,7 +370,7 @@ class Server {
             reply_.clear();
             error.empty() ? reply_bulk(reply_, backup_.path()) : reply_error(reply_, error);
             client->fill(slot, reply_);
-            mark_dirty(client);
+            connections_.mark_dirty(client);
         };
         std::string_view refusal =
             backup_.begin(replica_.status(), transport_.membership(), machine_, ended);
@@ -632,7 +390,7 @@ class Server {
             reply_.clear();
             error.empty() ? reply_ok(reply_) : reply_error(reply_, error);
             client->fill(slot, reply_);
-            mark_dirty(client);
+            connections_.mark_dirty(client);
         };
         changes_.begin(words, time(), ended);
         news_ = true;
@@ -714,8 +472,8 @@ class Server {
     bool take_read(const std::shared_ptr<Client>& client, const CommandSpec& spec,
                    const Words& words) {
         // A client that is slow to read what it asked for is not given more before it has.
-        if (client->writes > 0 || client->kept_bytes > 0 || client->unread() > unread_max ||
-            has_enough(reads_))
+        if (client->writes > 0 || client->kept_bytes > 0 ||
+            client->unread() > Connections::unread_max || has_enough(reads_))
             return false;
         machine_.read(reads_.add({client, client->open_slot(), 0, bytes_of(words)}), spec, words);
         ++client->reads;
@@ -729,7 +487,8 @@ class Server {
         const Waiter* found = reads_.find(read.ticket);
         if (!found) return true;
         const Client& client = *found->client;
-        if (client.is_open && client.is_next(found->slot) && client.ready() <= unread_max)
+        if (client.is_open && client.is_next(found->slot) &&
+            client.ready() <= Connections::unread_max)
             return false;
         Waiter waiter = *reads_.take(read.ticket);
         if (!waiter.client->is_open) return true;
@@ -801,8 +560,8 @@ class Server {
         }
         client.protocol == Protocol::resp2 ? client.fill(waiter.slot, reply)
                                            : client.fill(waiter.slot, to_resp3(reply));
-        mark_dirty(waiter.client);
-        count_bytes(client);
+        connections_.mark_dirty(waiter.client);
+        connections_.count_bytes(client);
     }
 
     /// Tells those who have waited too long that nobody knows. Looked at now and then.
@@ -931,9 +690,6 @@ class Server {
 
     // =============================================================================================
 
-    static constexpr std::size_t unread_max = 1024 * 1024;
-    static constexpr std::size_t idle_max = 64 * 1024;  // Of a client that asks for nothing.
-
     asio::io_context& io_;
     ServerOptions options_;
     ReplicaId id_;
@@ -941,30 +697,28 @@ class Server {
     Transport transport_;
     Machine machine_;
     Replica replica_;
-    std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
-    tcp::acceptor acceptor_;
-    asio::steady_timer timer_, accept_timer_{io_};
+    asio::steady_timer timer_;
     asio::signal_set signals_{io_, SIGTERM, SIGINT};
 
     little_raft::Duration skipped_{};
     Time due_ = {};             // When the replica wants to be polled,
     bool news_ = false;         // ... or sooner, since something was put where it looks.
     Time armed_ = Time::max();  // When the timer will fire.
-    Time expire_waiters_at_ = {}, tls_failure_logged_ = {};
+    Time expire_waiters_at_ = {};
     std::optional<Time> stopping_;   // Told to stop: when that is to end.
     std::optional<ReplicaId> heir_;  // It led then, and hands over.
     bool ended_ = false;
     int exit_status_ = 0;
 
-    std::unordered_map<std::uint64_t, std::shared_ptr<Client>> clients_;
-    std::vector<std::shared_ptr<Client>> dirty_;    // There is something to send to them.
-    std::vector<std::shared_ptr<Client>> waiting_;  // Their next request has to wait.
-    std::vector<KeptRead> kept_reads_;              // Their clients have not read enough.
-    bool kept_reads_due_ = false;                   // One of those has, or has left.
-    std::array<char, 64 * 1024> arrived_;           // What was read last, from whichever client.
+    std::vector<KeptRead> kept_reads_;  // Their clients have not read enough.
+    bool kept_reads_due_ = false;       // One of those has, or has left.
     std::string reply_;
-    RequestLimits limits_;
     ServerFigures figures_;
+    Connections connections_{io_, options_, figures_,
+                             [this](const std::shared_ptr<Client>& client, const Words& words) {
+                                 return take_request(client, words);
+                             },
+                             [this] { kept_reads_due_ = news_ = true; }};
     Admin admin_{options_,          id_,      transport_, machine_, storage_,
                  replica_.status(), figures_, reply_};
     Changes changes_{
