@@ -18,10 +18,28 @@
 #include <utility>
 #include <variant>
 
+#include "container_check.hpp"
 #include "fields.hpp"
 #include "packed.hpp"
 
 namespace little_raft::node {
+
+namespace detail {
+
+/// Calls `use` with a blank T, which is on the heap if it is large.
+template <class T>
+decltype(auto) with_blank(auto use) {
+    constexpr std::size_t stack_bytes_max = 1024;
+    if constexpr (sizeof(T) <= stack_bytes_max) {
+        T value{};
+        return use(value);
+    } else {
+        const std::unique_ptr<T> value(new T{});
+        return use(*value);
+    }
+}
+
+}  // namespace detail
 
 namespace codec {
 
@@ -97,6 +115,7 @@ void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
         out.number(value.index());
         std::visit([&](const auto& held) { codec::put(out, held, depth); }, value);
     } else if constexpr (Container<T> || (Tuple<T> && requires { value.size(); })) {
+        if constexpr (Container<T>) detail::require_plain_container<T>();
         out.number(value.size());
         for (const typename T::value_type& item : value) codec::put(out, item, depth);
     } else if constexpr (Tuple<T>) {
@@ -119,9 +138,11 @@ void take(Reader& in, T& value, int depth);
 
 template <std::size_t Kind = 0, class T>
 void take_variant(Reader& in, std::uint64_t kind, T& value, int depth) {
+    using Held = std::variant_alternative_t<Kind, T>;
     if (kind == Kind)
-        return codec::take(in, value.template emplace<Kind>(std::variant_alternative_t<Kind, T>{}),
-                           depth);
+        return detail::with_blank<Held>([&](Held& blank) {
+            codec::take(in, value.template emplace<Kind>(std::move(blank)), depth);
+        });
     if constexpr (Kind + 1 < std::variant_size_v<T>)
         codec::take_variant<Kind + 1>(in, kind, value, depth);
     else
@@ -139,12 +160,14 @@ auto blank_item() {
 
 template <class T>
 void take_container(Reader& in, T& all, int depth) {
+    detail::require_plain_container<T>();
+    using Item = decltype(blank_item<T>());
     all.clear();
-    for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count) {
-        auto item = blank_item<T>();
-        codec::take(in, item, depth);
-        all.insert(all.end(), std::move(item));
-    }
+    for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count)
+        detail::with_blank<Item>([&](Item& item) {
+            codec::take(in, item, depth);
+            all.insert(all.end(), std::move(item));
+        });
 }
 
 template <class T>
@@ -181,7 +204,10 @@ void take(Reader& in, T& value, [[maybe_unused]] int depth) {
         value = T(since);
     } else if constexpr (is_a<T, std::optional>) {
         value.reset();
-        if (in.number_below(2) == 1) codec::take(in, value.emplace(blank_item<T>()), depth);
+        using Held = typename T::value_type;
+        if (in.number_below(2) == 1)
+            detail::with_blank<Held>(
+                [&](Held& blank) { codec::take(in, value.emplace(std::move(blank)), depth); });
     } else if constexpr (is_a<T, std::variant>) {
         codec::take_variant(in, in.number(), value, depth);
     } else if constexpr (Container<T>) {
@@ -208,14 +234,30 @@ std::string to_bytes(const T& value) {
     return bytes;
 }
 
+namespace detail {
+
+/// Members that the bytes lack keep their values. False: these bytes are no T.
+template <class T>
+bool decode_into(T& value, std::string_view bytes) {
+    Reader in(bytes);
+    codec::take(in, value, 0);
+    return in.complete();
+}
+
+template <class T>
+bool decodes(std::string_view bytes) {
+    return with_blank<T>([bytes](T& value) { return detail::decode_into(value, bytes); });
+}
+
+}  // namespace detail
+
 /// Nothing if these bytes are no T.
 template <class T>
 std::optional<T> from_bytes(std::string_view bytes) {
-    Reader in(bytes);
-    T value{};
-    codec::take(in, value, 0);
-    if (!in.complete()) return std::nullopt;
-    return std::optional<T>(std::in_place, std::move(value));
+    return detail::with_blank<T>([bytes](T& value) -> std::optional<T> {
+        if (!detail::decode_into(value, bytes)) return std::nullopt;
+        return std::optional<T>(std::in_place, std::move(value));
+    });
 }
 
 }  // namespace little_raft::node

@@ -26,16 +26,17 @@ constexpr std::size_t count_fields() {
         return sizeof...(Fields);
 }
 
-/// Calls `use` once, with all members. T has no base class and no C array.
+/// Calls `use` once, with all members, and returns its result; not for an empty struct. T has no
+/// base class and no C array.
 template <class T, class Use>
-void with_fields(T& value, [[maybe_unused]] Use use) {
+auto with_fields(T& value, [[maybe_unused]] Use use) {
     constexpr std::size_t count = count_fields<std::remove_const_t<T>>();
     static_assert(count <= 24, "little_raft: a struct has over 24 members; group some of them");
     static_assert(count > 0 || std::is_empty_v<T>, "little_raft: a member has no default value");
 #define LITTLE_RAFT_FIELDS(number, ...) \
     if constexpr (count == (number)) {  \
         auto& [__VA_ARGS__] = value;    \
-        use(__VA_ARGS__);               \
+        return use(__VA_ARGS__);        \
     }
     LITTLE_RAFT_FIELDS(1, a)
     LITTLE_RAFT_FIELDS(2, a, b)

@@ -1,0 +1,67 @@
+// Types that have the interface of a container, and are more than their items.
+#ifndef LITTLE_RAFT_NODE_CONTAINER_CHECK_HPP
+#define LITTLE_RAFT_NODE_CONTAINER_CHECK_HPP
+
+#include <algorithm>
+#include <deque>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+#include <vector>
+
+namespace little_raft::node::detail {
+
+template <template <class...> class Standard, class... Arguments>
+constexpr std::size_t size_as(const Standard<Arguments...>*) {
+    return sizeof(Standard<Arguments...>);
+}
+
+template <class T, template <class...> class Standard>
+constexpr std::size_t size_of_base() {
+    if constexpr (requires(const T* value) { detail::size_as<Standard>(value); })
+        return detail::size_as<Standard>(static_cast<const T*>(nullptr));
+    else
+        return 0;
+}
+
+template <class T, template <class...> class... Standard>
+inline constexpr std::size_t size_of_any_base = std::max({size_of_base<T, Standard>()...});
+
+/// Of the standard container that T is or publicly derives from. 0: there is none.
+template <class T>
+inline constexpr std::size_t size_of_public_container =
+    size_of_any_base<T, std::basic_string, std::vector, std::deque, std::list, std::set,
+                     std::multiset, std::map, std::multimap, std::unordered_set,
+                     std::unordered_multiset, std::unordered_map, std::unordered_multimap>;
+
+template <class Owner>
+std::type_identity<Owner> owner_of(void (Owner::*)() noexcept) {
+    return {};
+}
+
+/// A private base shows in the members that T has made public by `using`.
+template <class T>
+constexpr std::size_t size_of_standard_container() {
+    if constexpr (size_of_public_container<T> == 0 && requires { detail::owner_of(&T::clear); })
+        return size_of_public_container<typename decltype(detail::owner_of(&T::clear))::type>;
+    else
+        return size_of_public_container<T>;
+}
+
+template <class T>
+constexpr void require_plain_container() {
+    constexpr std::size_t base = size_of_standard_container<T>();
+    static_assert(base == 0 || base == sizeof(T),
+                  "little_raft: this type adds members to a standard container, and they would not "
+                  "be saved. Make the container a member, or give the type encode and decode");
+    static_assert(base != 0 || !std::is_same_v<typename T::value_type, T>,
+                  "little_raft: this type is its own value_type, as a JSON value is. Wrap it in a "
+                  "class with encode and decode");
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CONTAINER_CHECK_HPP

@@ -1,0 +1,10 @@
+// expect: little_raft: this type adds members
+#include "examples/node/little_raft_node/codec.hpp"
+
+struct Tickets : std::deque<int> {
+#ifndef FIXED
+    int last = 0;
+#endif
+};
+
+std::string saved = little_raft::node::to_bytes(Tickets());
