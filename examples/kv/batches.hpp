@@ -12,6 +12,13 @@ class Batches {
  public:
     explicit Batches(Store& store) : store_(store) {}
 
+    /// Takes the memory for scripts, unless that leaves the process short of it. A leader logs no
+    /// script without. The margin lets followers under the same limit apply what it logs.
+    bool prepare_scripts() {
+        if (!scripts_ && LuaHeap::fits_easily()) scripts_.emplace(store_);
+        return scripts_.has_value();
+    }
+
     void run(const Batch& batch, std::string& reply) {
         if (!is_unchanged(batch.watched)) {
             reply = "*-1\r\n";
@@ -59,7 +66,7 @@ class Batches {
     }
 
     Store& store_;
-    std::optional<Scripts> scripts_;  // Made when the first one comes.
+    std::optional<Scripts> scripts_;
     Words words_;
 };
 

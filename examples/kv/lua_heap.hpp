@@ -24,20 +24,31 @@ class LuaHeap {
  public:
     static constexpr std::size_t capacity = std::size_t{128} << 20;
 
-    /// Takes addresses only. The system gives memory when it is used.
+    /// Takes addresses only. The system gives memory when it is used. Throws std::system_error.
     LuaHeap() {
-        constexpr std::size_t alignment = std::uint64_t{1} << 32;
-        void* range = ::mmap(nullptr, alignment + capacity, PROT_NONE,
-                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-        if (range == MAP_FAILED) fail();
-        std::size_t skipped = -reinterpret_cast<std::uintptr_t>(range) % alignment;
-        base_ = static_cast<char*>(range) + skipped;
-        if (skipped > 0) ::munmap(range, skipped);
-        ::munmap(base_ + capacity, alignment - skipped);
-        if (::mprotect(base_, capacity, PROT_READ | PROT_WRITE) != 0) fail();
+        // To cut an aligned range out of a larger one would need 4 GiB under `ulimit -v`. So this
+        // asks for aligned addresses, downwards from where the system maps things.
+        constexpr std::uintptr_t alignment = std::uint64_t{1} << 32;
+        constexpr int attempts_max = 1024;
+        std::uintptr_t wanted = 0;
+        for (int attempt = 0; attempt < attempts_max; ++attempt) {
+            base_ = map(wanted, capacity);
+            if (!base_) fail(errno);
+            const auto address = reinterpret_cast<std::uintptr_t>(base_);
+            if (address % alignment == 0) return;
+            ::munmap(base_, capacity);
+            wanted = wanted == 0 ? address - address % alignment : wanted - alignment;
+        }
+        fail(ENOMEM);
     }
     LuaHeap(const LuaHeap&) = delete;
     ~LuaHeap() { ::munmap(base_, capacity); }
+
+    /// Whether a heap would leave the process as much address space again.
+    static bool fits_easily() {
+        char* range = map(0, 2 * capacity);
+        return range && ::munmap(range, 2 * capacity) == 0;
+    }
 
     /// As realloc: null if the block was freed, or if there is no room.
     void* resize(void* block, std::size_t old_size, std::size_t size) {
@@ -67,8 +78,16 @@ class LuaHeap {
     }
 
  private:
-    [[noreturn]] static void fail() {
-        throw std::system_error(errno, std::generic_category(), "cannot map memory for scripts");
+    static char* map(std::uintptr_t wanted, std::size_t size) {
+        void* range = ::mmap(reinterpret_cast<void*>(wanted), size, PROT_READ | PROT_WRITE,
+                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        return range == MAP_FAILED ? nullptr : static_cast<char*>(range);
+    }
+
+    [[noreturn]] static void fail(int error) {
+        throw std::system_error(
+            error, std::generic_category(),
+            "cannot map 128 MiB for scripts; raise the limit of address space (ulimit -v)");
     }
 
     /// A block has 2^order bytes, and at least 16.

@@ -85,6 +85,9 @@ class Machine {
         for (const Read& read : take_all(reads_)) abandon_read(read);
     }
 
+    /// See Batches.
+    bool prepare_scripts() { return batches_.prepare_scripts(); }
+
     // ----- What the library calls ----------------------------------------------------------------
 
     std::vector<Command> get_pending_transitions() { return take_all(writes_); }

@@ -40,6 +40,10 @@ class Server {
           timer_(io) {
         machine_.started();
         if (storage_.has_log()) log_recovery();
+        if (!machine_.prepare_scripts())
+            spdlog::warn(
+                "the address space is too small for scripts (ulimit -v): this replica refuses "
+                "them, and may stop at one that another leader takes");
         transport_.on_leader = [this] {
             log_leader();
             maybe_propose_identity();
@@ -441,6 +445,9 @@ class Server {
             reply_error(reply_,
                         "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
                         "and start all members; nothing was written");
+        else if (needs.runs_script && !machine_.prepare_scripts())
+            reply_error(reply_,
+                        "OOM the address space is too small for scripts; nothing was written");
         else if (needs.grows && is_full())
             reply_error(reply_, commands::out_of_memory);
         return !reply_.empty();

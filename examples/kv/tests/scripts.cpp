@@ -88,6 +88,30 @@ TEST_CASE("script_flood") {
     CHECK(raft_field(cluster, leader, "term") == term);
 }
 
+TEST_CASE("script_address_limit") {
+    for (int mebibytes : {1000, 200}) {
+        Cluster cluster({.start = false});
+        const std::filesystem::path limited = cluster.files() / "limited";
+        std::ofstream(limited) << "#!/bin/sh\nulimit -v " << mebibytes * 1024 << "\nexec '"
+                               << settings.server << "' \"$@\"\n";
+        std::filesystem::permissions(limited, std::filesystem::perms::owner_all);
+        cluster.set_server(limited);
+        for (std::size_t i : {0u, 1u, 2u}) cluster.start(i);
+        const bool has_room = mebibytes == 1000;
+        const std::vector<std::string> script{"EVAL", "return redis.call('set', 'by', 'script')",
+                                              "0"};
+        REQUIRE(write(cluster, {"SET", "by", "command"}).is("+OK"));
+        CHECK(write(cluster, script).starts_with(has_room ? "+OK" : "-OOM"));
+        Client client(cluster.client_address(cluster.wait_for_leader()));
+        client.call({"MULTI"});
+        client.call(script);
+        CHECK(client.call({"EXEC"}).starts_with("-") != has_room);
+        cluster.kill_and_restart_all();
+        for (std::size_t i : {0u, 1u, 2u})
+            CHECK(ask(cluster, i, {"GET", "by"}).is(has_room ? "$script" : "$command"));
+    }
+}
+
 /// The price of a pattern is right only if it is found on the path that Lua takes.
 TEST_CASE("script_patterns") {
     Cluster cluster({.replicas = 1});
