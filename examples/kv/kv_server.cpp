@@ -48,6 +48,7 @@ int serve(kv::Settings& s) {
     auto forever = asio::make_work_guard(io);
     // A sync that has ended wakes the loop up, which then asks how it went.
     kv::Storage storage = kv::open_storage(s.storage(), [&io] { asio::post(io, [] {}); });
+    storage.refuse_unfinished_restore();
     if (storage.start().address.empty())
         throw kv::DiskError(
             s.directory +
@@ -59,6 +60,9 @@ int serve(kv::Settings& s) {
     spdlog::info("replica {} of cluster '{}': clients at {}:{}, replicas at {}:{}, data in {}",
                  s.id, s.cluster, s.bind, s.server.port, s.bind, s.transport.address.peer_port,
                  s.directory);
+    if (s.start.members && !s.start.members->empty())
+        kv::node::detail::warn_of_second_cluster({kv::log_event}, s.start.members->size(),
+                                                 "--bootstrap");
     int status = server->run();
     // Its memory goes with the process: to free many keys one by one takes seconds.
     [[maybe_unused]] static const kv::Server* kept = nullptr;
@@ -67,6 +71,8 @@ int serve(kv::Settings& s) {
 }
 
 int recover(const kv::Settings& s) {
+    if (s.inspect) return kv::inspect(s.directory) ? 0 : 1;
+    if (s.init) kv::initialize(s.storage());
     if (!s.restore.empty()) kv::restore(s.storage(), s.restore);
     if (s.alone) kv::go_on_alone(s.storage());
     if (!s.moves.empty()) kv::move_members(s.storage(), kv::parse_members(s.moves));

@@ -1,11 +1,11 @@
-// --restore, --alone, --move and --downgrade. Each prints what it did, and throws what prevented
-// it.
+// --init, --inspect, --restore, --alone, --move and --downgrade. Each prints what it did, and
+// throws what prevented it.
 #ifndef KV_OFFLINE_HPP
 #define KV_OFFLINE_HPP
 
 #include <fmt/chrono.h>
 
-#include "../node/little_raft_node/recovery.hpp"
+#include "../node/little_raft_node/inspection.hpp"
 #include "machine.hpp"
 #include "raft_db.hpp"
 
@@ -13,6 +13,53 @@ namespace kv {
 
 inline void require_data(const std::string& directory) {
     if (!has_data(directory)) throw DiskError("there is no data in " + directory);
+}
+
+/// Whether a log or a snapshot of any version may be there.
+inline bool has_history(const node::StorageOptions& options) {
+    return node::detail::has_history(options.directory) ||
+           (has_data(options.directory) && !RaftDb(options).is_taken_over());
+}
+
+inline void initialize(const node::StorageOptions& options) {
+    if (has_history(options))
+        throw DiskError("there is data in " + options.directory +
+                        ": --init is only for a new replica");
+    open_storage(options).refuse_unfinished_restore();
+    fmt::print("Replica {} is initialized. Start it without --init, --bootstrap and --join.\n",
+               options.id.value);
+}
+
+/// Removed with all that it holds.
+struct TemporaryDirectory {
+    std::string path = std::filesystem::temp_directory_path() / "kv_server.XXXXXX";
+
+    TemporaryDirectory() {
+        if (!mkdtemp(path.data())) throw DiskError::of_errno("cannot make " + path);
+    }
+    TemporaryDirectory(const TemporaryDirectory&) = delete;
+    ~TemporaryDirectory() {
+        std::error_code ignored;
+        std::filesystem::remove_all(path, ignored);
+    }
+};
+
+/// False: there is damage. A log that is still in raft.db is converted in a copy, so that the
+/// version that wrote it can go on with it.
+inline bool inspect(const std::string& directory) {
+    namespace fs = std::filesystem;
+    std::optional<TemporaryDirectory> copy;
+    const bool has_segments =
+        fs::exists(directory + "/raft.index") || fs::exists(directory + "/replica");
+    if (fs::exists(directory + "/raft.db") &&
+        (!has_segments || fs::exists(directory + "/converting"))) {
+        const node::DirectoryLock lock(directory);
+        fs::copy(directory, copy.emplace().path);
+        RaftDb({.directory = copy->path, .on_event = {}}).take_over();
+    }
+    const node::detail::Inspection<Command> inspection(copy ? copy->path : directory);
+    fmt::print("{}", inspection.text());
+    return !inspection.found_damage();
 }
 
 inline std::string last_write_of(const Store& store) {
@@ -35,7 +82,7 @@ inline void begin_cluster(Storage& storage, ReplicaId id, little_raft::LogPositi
 }
 
 inline void restore(const node::StorageOptions& options, const std::string& file) {
-    if (has_data(options.directory))
+    if (has_history(options))
         throw DiskError("there is data in " + options.directory +
                         ": a backup is restored to a directory without");
     const Snapshot backup = node::read_backup(file, options.directory);

@@ -37,6 +37,8 @@ class RaftDb {
         db_.run("COMMIT; PRAGMA wal_checkpoint(TRUNCATE)");
     }
 
+    bool is_taken_over() const { return format_ == format_segments; }
+
     /// Afterwards the node's storage can open the directory, and no earlier version does.
     void take_over() {
         if (format_ != format_segments) copy_to_segments();

@@ -22,14 +22,17 @@ struct Settings {
     std::optional<std::uint64_t> lease_drift_ms;
     std::string log_level = "info", log_file;
     std::string restore;
-    bool alone = false, downgrade = false;
+    bool init = false, inspect = false, alone = false, downgrade = false;
     std::vector<std::string> moves;
     node::Start start;
     ServerOptions server;
     TransportOptions transport = default_transport_options();
 
-    /// Whether this is no start, but one of --restore, --alone, --move and --downgrade.
-    bool recovers() const { return !restore.empty() || alone || !moves.empty() || downgrade; }
+    /// How many of the options are given that work on the data and end.
+    int offline_count() const {
+        return init + inspect + !restore.empty() + alone + !moves.empty() + downgrade;
+    }
+    bool recovers() const { return offline_count() > 0; }
     node::StorageOptions storage() const { return {directory, {id}, cluster, start, log_event}; }
 };
 
@@ -120,6 +123,12 @@ inline void add_members(CLI::App& app, Settings& s) {
 
 /// Each of them does one thing to the data of this replica, which must not run, and ends.
 inline void add_recovery(CLI::App& app, Settings& s) {
+    app.add_flag("--init", s.init,
+                 "Write a new --dir from --bootstrap or --join, and end; then start without them")
+        ->configurable(false);
+    app.add_flag("--inspect", s.inspect,
+                 "Show identity, members, snapshot, last entry and damage of --dir, and end")
+        ->configurable(false);
     app.add_option(
            "--restore", s.restore,
            "Begin a new cluster of this replica alone from a file that RAFT SNAPSHOT wrote, "
@@ -353,11 +362,12 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (!members.empty() && self == members.end())
         refuse("--bootstrap does not name replica " + std::to_string(s.id));
     if (s.join && s.address.empty()) refuse("--join needs --address");
-    if (int(!s.restore.empty()) + int(s.alone) + int(!s.moves.empty()) + int(s.downgrade) > 1)
-        refuse("--restore, --alone, --move and --downgrade exclude each other");
+    if (s.offline_count() > 1)
+        refuse("--init, --inspect, --restore, --alone, --move and --downgrade exclude each other");
+    if (s.init && !s.join && members.empty()) refuse("--init needs --bootstrap or --join");
     if (!s.restore.empty() && s.address.empty()) refuse("--restore needs --address");
     if (!s.restore.empty()) s.start.address = Address::parse(s.address)->text();
-    if (s.recovers()) return;
+    if (s.recovers() && !s.init) return;
     // Safety: an empty directory may be a disk that is not mounted.
     if (!s.join && members.empty() && !has_data(s.directory))
         refuse("there is nothing in '" + s.directory +
@@ -367,6 +377,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     for (const auto& [id, where] : members) s.start.members->push_back({id, where.text()});
     if (!s.address.empty()) s.start.address = Address::parse(s.address)->text();
     if (s.address.empty() && !members.empty()) s.start.address = self->second.text();
+    if (s.init) return;
     s.transport.id = {s.id};
     s.transport.cluster = s.cluster;
     s.transport.bind = s.server.bind = s.bind;
@@ -415,6 +426,7 @@ inline Settings read_settings(int argc, const char* const* argv) {
     Settings settings;
     settings.server.raft.snapshot_delta = 250'000;
     CLI::App app(description, "kv_server");
+    app.set_version_flag("--version", "kv_server " LITTLE_RAFT_VERSION);
     add_members(app, settings);
     add_recovery(app, settings);
     add_security(app, settings);

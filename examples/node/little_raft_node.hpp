@@ -16,9 +16,11 @@
 #ifndef LITTLE_RAFT_NODE_HPP
 #define LITTLE_RAFT_NODE_HPP
 
+#include <filesystem>
 #include <future>
 
 #include "little_raft_node/administer.hpp"
+#include "little_raft_node/callbacks.hpp"
 #include "little_raft_node/command_line.hpp"
 #include "little_raft_node/engine.hpp"
 #include "little_raft_node/service.hpp"
@@ -39,8 +41,8 @@ namespace little_raft {
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
 /// or a NodeError. It returns a future, or takes a callback that is given the future when that is
 /// ready. Callbacks, reads and `apply` run on the loop, and must not wait for the node. A call that
-/// never reaches the loop, because the node has stopped or the command is refused, calls back at
-/// once.
+/// never reaches the loop, because the node has stopped or is overloaded, or the command is
+/// refused, calls back at once.
 template <class M>
 class Node {
     static_assert(
@@ -58,14 +60,22 @@ class Node {
 
     /// Reads the disk, listens, and starts the loop in a thread. Throws what prevents that; but see
     /// NodeOptions::program. `initial` is the state before the first command, equal on all
-    /// replicas. The destructor does as stop(), and waits for it.
-    explicit Node(NodeOptions options, M initial = M())
-        : Node(nullptr, std::move(options), std::move(initial)) {}
+    /// replicas. The destructor does as stop(), and waits for it. In one of the node's own
+    /// callbacks it cannot wait: the replica then stops, and its calls end, after that callback has
+    /// returned.
+    explicit Node(NodeOptions options, M initial)
+        : Node(nullptr, std::move(options), std::make_shared<M>(std::move(initial))) {}
+    /// Without `initial` the state is never on a stack, however large it is.
+    explicit Node(NodeOptions options) requires std::is_default_constructible_v<M>
+        : Node(nullptr, std::move(options), std::make_shared<M>()) {}
 
-    /// On your loop, which one thread runs and which outlives this. Construct and destroy the node
-    /// in that thread or while the loop does not run, and not in one of the node's own callbacks.
-    Node(asio::io_context& io, NodeOptions options, M initial = M())
-        : Node(&io, std::move(options), std::move(initial)) {}
+    /// On your context, which outlives this. Any number of threads may run it; the node uses one at
+    /// a time. The destructor does not wait for the context, so call stop() first for an orderly
+    /// end.
+    Node(asio::io_context& io, NodeOptions options, M initial)
+        : Node(&io, std::move(options), std::make_shared<M>(std::move(initial))) {}
+    Node(asio::io_context& io, NodeOptions options) requires std::is_default_constructible_v<M>
+        : Node(&io, std::move(options), std::make_shared<M>()) {}
 
     /// The command takes effect once, and after those that were submitted here before.
     void submit(const Command& command, Callback<Answer> done, Timeout timeout = {}) {
@@ -107,9 +117,11 @@ class Node {
 
     /// Writes a file with every command that was answered before, for NodeOptions::restore.
     void backup(const std::string& file, Callback<void> done) {
-        order({Call::backup, file}, std::move(done));
+        order({Call::backup, absolute(file)}, std::move(done));
     }
-    std::future<void> backup(const std::string& file) { return order({Call::backup, file}); }
+    std::future<void> backup(const std::string& file) {
+        return order({Call::backup, absolute(file)});
+    }
 
     /// What this replica knew at the last turn of its loop.
     NodeStatus status() const { return engine_.status(); }
@@ -122,10 +134,14 @@ class Node {
     /// status: 0 if it was told to stop, 1 after a fault.
     int wait() { return engine_.wait(); }
 
-    /// Carries out `restore`, `alone` or `moves` on the data of a replica that does not run.
-    /// Returns what the operator must know, and throws what prevents it.
-    static std::string recover(const NodeOptions& options, M initial = M()) {
+    /// Carries out `init`, `inspect`, `replay`, `restore`, `alone` or `moves` on the data of a
+    /// replica that does not run. Returns what the operator must know, and throws what prevents it.
+    static std::string recover(const NodeOptions& options, M initial) {
         return node::Engine::recover(options, node::service_of(initial));
+    }
+    static std::string recover(
+        const NodeOptions& options) requires std::is_default_constructible_v<M> {
+        return node::Engine::recover(options, node::service_of(*std::make_unique<M>()));
     }
 
  private:
@@ -137,10 +153,55 @@ class Node {
         Callback<T> done;  // Without one, the caller has the future.
     };
 
-    Node(asio::io_context* io, NodeOptions options, M initial)
-        : options_(std::move(options)),
-          machine_(std::move(initial)),
-          engine_(options_, node::service_of(machine_), io) {}
+    /// A call under way. It may end after the node is gone.
+    template <class T, class Make>
+    struct Pending {
+        Receiver<T> receiver;
+        Make make;
+        std::weak_ptr<const NodeOptions> options;
+
+        void set_result(const NodeError* error, std::string_view bytes) {
+            try {
+                if (error) {
+                    receiver.promise.set_exception(std::make_exception_ptr(*error));
+                } else if constexpr (std::is_void_v<T>) {
+                    make(bytes);
+                    receiver.promise.set_value();
+                } else {
+                    receiver.promise.set_value(make(bytes));
+                }
+            } catch (...) {
+                receiver.promise.set_exception(std::current_exception());
+            }
+        }
+
+        void call_back() {
+            try {
+                receiver.done(receiver.promise.get_future());
+            } catch (const std::exception& thrown) {
+                log().error("a callback threw: {}", thrown.what());
+            } catch (...) {
+                log().error("a callback threw");
+            }
+        }
+
+        node::Logger log() const {
+            const auto alive = options.lock();
+            return {alive ? alive->on_event : nullptr};
+        }
+    };
+
+    Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
+        : options_(std::make_shared<const NodeOptions>(std::move(options))),
+          machine_(machine.get()),
+          engine_(*options_, node::service_of(*machine), io, machine) {}
+
+    /// The working directory may have changed by the time the file is written.
+    static std::string absolute(const std::string& file) {
+        std::error_code error;
+        std::string path = std::filesystem::absolute(file, error);
+        return error ? file : path;
+    }
 
     std::future<Answer> submit_to(Receiver<Answer> receiver, const Command& command,
                                   Timeout timeout) {
@@ -153,7 +214,7 @@ class Node {
         try {
             // Safety: in the log, a command that cannot be read would stop every replica.
             call.bytes = node::to_bytes(command);
-            if (!node::from_bytes<Command>(call.bytes))
+            if (!node::detail::decodes<Command>(call.bytes))
                 throw std::invalid_argument("the command cannot be decoded again");
         } catch (const std::exception& wrong) {
             call.fail(NodeError::refused, wrong.what());
@@ -167,16 +228,18 @@ class Node {
     std::future<ResultOf<Read>> read_to(Receiver<ResultOf<Read>> receiver, Read look,
                                         Timeout timeout) {
         Call call{Call::read};
-        auto future = prepare(call, std::move(receiver), timeout,
-                              [this, look = std::move(look)](std::string_view) mutable {
-                                  return std::invoke(look, std::as_const(machine_));
-                              });
+        auto future =
+            prepare(call, std::move(receiver), timeout,
+                    [machine = machine_, look = std::move(look)](std::string_view) mutable {
+                        return std::invoke(look, *machine);
+                    });
         engine_.ask(std::move(call));
         return future;
     }
 
     std::future<void> order(Call call, Callback<void> done = {}) {
-        Duration timeout = call.kind == Call::transfer ? options_.timeout : options_.change_timeout;
+        Duration timeout =
+            call.kind == Call::transfer ? options_->timeout : options_->change_timeout;
         auto future = prepare<void>(call, {{}, std::move(done)}, timeout, [](std::string_view) {});
         engine_.ask(std::move(call));
         return future;
@@ -188,41 +251,19 @@ class Node {
     std::future<T> prepare(Call& call, Receiver<T> receiver, Timeout timeout, Make make) {
         auto future = receiver.done ? std::future<T>() : receiver.promise.get_future();
         const Time now = Clock::now();
-        call.deadline = now + std::min(timeout.value_or(options_.timeout), never - now);
-        auto shared =
-            std::make_shared<std::pair<Receiver<T>, Make>>(std::move(receiver), std::move(make));
-        call.ended = [this, shared](const NodeError* error, std::string_view bytes) {
-            deliver(shared->first, shared->second, error, bytes);
+        call.deadline = now + std::min(timeout.value_or(options_->timeout), never - now);
+        auto pending = std::make_shared<Pending<T, Make>>(
+            Pending<T, Make>{std::move(receiver), std::move(make), options_});
+        call.ended = [pending](const NodeError* error, std::string_view bytes) {
+            pending->set_result(error, bytes);
+            if (pending->receiver.done)
+                node::detail::CallbackNesting::call([pending] { pending->call_back(); });
         };
         return future;
     }
 
-    template <class T, class Make>
-    void deliver(Receiver<T>& receiver, Make& make, const NodeError* error,
-                 std::string_view bytes) const {
-        try {
-            if (error) {
-                receiver.promise.set_exception(std::make_exception_ptr(*error));
-            } else if constexpr (std::is_void_v<T>) {
-                make(bytes);
-                receiver.promise.set_value();
-            } else {
-                receiver.promise.set_value(make(bytes));
-            }
-        } catch (...) {
-            receiver.promise.set_exception(std::current_exception());
-        }
-        try {
-            if (receiver.done) receiver.done(receiver.promise.get_future());
-        } catch (const std::exception& thrown) {
-            node::Logger{options_.on_event}.error("a callback threw: {}", thrown.what());
-        } catch (...) {
-            node::Logger{options_.on_event}.error("a callback threw");
-        }
-    }
-
-    NodeOptions options_;
-    M machine_;
+    std::shared_ptr<const NodeOptions> options_;
+    const M* machine_;  // The engine owns it.
     node::Engine engine_;
 };
 

@@ -31,7 +31,7 @@ find_package(fmt REQUIRED)
 pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
 add_executable(kv_tests main.cpp background.cpp clients.cpp cluster.cpp commands.cpp config.cpp disks.cpp faults.cpp
                         first_start.cpp first_start_model.cpp history.cpp
-                        hostile.cpp identity.cpp large.cpp limits.cpp members.cpp metrics.cpp operations.cpp process.cpp restarts.cpp
+                        hostile.cpp identity.cpp large.cpp limits.cpp members.cpp metrics.cpp offline.cpp operations.cpp process.cpp restarts.cpp
                         scripts.cpp store.cpp traitor.cpp transactions.cpp)
 target_compile_options(kv_tests PRIVATE -O0) # They wait for most of the time that they run, and compile in half.
 target_compile_definitions(kv_tests PRIVATE "KV_TESTS_DIRECTORY=\"${CMAKE_CURRENT_SOURCE_DIR}\""

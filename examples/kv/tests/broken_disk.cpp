@@ -47,12 +47,13 @@ std::string path_of(int fd) {
 }
 
 /// The journal of a file, for one of the replica's own; empty for any other. SQLite makes its index
-/// of shared memory anew after a crash, so it never syncs that.
+/// of shared memory anew after a crash, so it never syncs that. Nor is the hint `synced` ever
+/// synced.
 std::string journal_of(int fd) {
     static const std::string disk = setting("KV_BROKEN_DISK") + "/";
     static const std::string control = setting("KV_BROKEN_DISK_CONTROL");
     std::string file = path_of(fd);
-    if (!file.starts_with(disk) || file.ends_with("-shm")) return {};
+    if (!file.starts_with(disk) || file.ends_with("-shm") || file.ends_with("/synced")) return {};
     std::string name = kv_tests::journal_name(fd, "", AT_EMPTY_PATH);
     return name.empty() ? name : control + "/" + name;
 }

@@ -17,16 +17,19 @@ namespace kv_tests {
 namespace {
 
 using little_raft::node::Introduction, little_raft::ReplicaId;
+using Mark = little_raft::node::detail::BootstrapMark;
 constexpr std::size_t count = 3;
 
 struct Storage {
     std::size_t history = 0;  // 0: there is no log.
-    bool marked = false;
-    std::optional<bool> to_write = {};  // The mark, on its way to the disk.
+    std::optional<Mark> mark = {};
+    std::optional<std::optional<Mark>> to_write = {};  // On its way to the disk.
 
     bool has_log() const { return history != 0; }
-    bool is_marked() const { return marked; }
-    void save_mark(bool mark) { to_write = mark; }
+    std::optional<Mark> bootstrap_mark() const { return mark; }
+    void save_mark(bool marked, const Mark& next) {
+        to_write.emplace(marked ? std::optional(next) : std::nullopt);
+    }
     std::string identity() const { return {}; }
 };
 
@@ -145,7 +148,7 @@ class Model {
     }
 
     static void write(Storage& storage) {
-        storage.marked = storage.to_write.value_or(storage.marked);
+        storage.mark = storage.to_write.value_or(storage.mark);
         storage.to_write.reset();
     }
 
@@ -191,7 +194,9 @@ TEST_CASE("first_start_model") {
         bool loses_disks = model.chance(0.7);
         // Where disks are lost, two replicas often have begun without the third.
         if (loses_disks && model.chance(0.8)) {
-            for (Replica& replica : model.replicas) replica.storage.marked = true;
+            // Marks of version 0.1.0 have no numbers.
+            const Mark mark = model.chance(0.5) ? Mark{} : Mark{1, "an identity"};
+            for (Replica& replica : model.replicas) replica.storage.mark = mark;
             for (std::size_t i : {0u, 1u}) model.replicas[i].storage.history = 1;
             model.histories = 1;
         }

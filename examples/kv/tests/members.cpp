@@ -2,6 +2,7 @@
 // refused or come to nothing.
 #include <doctest/doctest.h>
 
+#include "../../node/little_raft_node/storage.hpp"
 #include "certificates.hpp"
 #include "faults.hpp"
 
@@ -285,7 +286,7 @@ TEST_CASE("members_tls") {
 namespace {
 
 /// A replica that takes itself for a member, by what it was started with.
-Process start_uninvited(Cluster& cluster, std::size_t i, std::size_t first) {
+Process start_uninvited(Cluster& cluster, std::size_t i) {
     std::vector<std::string> command{settings.server,
                                      "--id",
                                      id_of(i),
@@ -298,20 +299,16 @@ Process start_uninvited(Cluster& cluster, std::size_t i, std::size_t first) {
                                      "--heartbeat",
                                      "10",
                                      "--bootstrap"};
-    for (std::size_t j = first; j < cluster.size(); ++j)
+    for (std::size_t j = 0; j < cluster.size(); ++j)
         command.push_back(id_of(j) + "=" + cluster.full_address(j));
     return Process::start({command, cluster.log(i), cluster.disk(i).environment()});
 }
 
-/// Gives a replica a disk that says that it takes part in a first start. That one comes to nothing,
-/// since the other's disk hangs.
-void mark(Cluster& cluster, std::size_t marked, std::size_t other) {
-    Process processes[] = {start_uninvited(cluster, other, marked), {}};
-    REQUIRE(wait_until([&] { return raft_field(cluster, other, "disk") == "empty"; }));
-    cluster.disk(other).hang();
-    processes[1] = start_uninvited(cluster, marked, marked);
-    REQUIRE_MESSAGE(wait_until([&] { return raft_field(cluster, marked, "disk") == "marked"; }),
-                    cluster.logs());
+/// Gives a replica a disk with a term and no cluster's identity, so that it takes part anywhere.
+void give_term(Cluster& cluster, std::size_t i) {
+    little_raft::node::DiskStorage<int> storage({cluster.directory(i), {i + 1}, "kv"}, [] {});
+    storage.save_vote({1}, std::nullopt);
+    storage.sync_and_wait();
 }
 
 /// How many messages of one kind a replica has sent.
@@ -326,11 +323,11 @@ std::uint64_t sent(Cluster& cluster, std::size_t replica, const std::string& kin
 TEST_CASE("uninvited") {
     Cluster cluster({.spares = 2});
     constexpr std::size_t guest = 3;
-    mark(cluster, guest, guest + 1);
+    give_term(cluster, guest);
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     std::size_t leader = cluster.wait_for_leader();
     std::string term = raft_field(cluster, leader, "term");
-    Process process = start_uninvited(cluster, guest, 0);
+    Process process = start_uninvited(cluster, guest);
     // It asks again and again to be elected.
     auto asks_more = [&] {
         std::uint64_t before = sent(cluster, guest, "request_vote");

@@ -5,6 +5,7 @@
 #include <future>
 
 #include "machine.hpp"
+#include "stored_types.hpp"
 
 namespace little_raft::node {
 
@@ -12,8 +13,11 @@ namespace little_raft::node {
 class Backups {
  public:
     /// Machine and status outlive this.
-    Backups(Machine& machine, const Status& status, std::string directory)
-        : machine_(machine), status_(status), directory_(std::move(directory)) {}
+    Backups(Machine& machine, const Status& status, std::string directory, std::string shape = {})
+        : machine_(machine),
+          status_(status),
+          directory_(std::move(directory)),
+          shape_(std::move(shape)) {}
 
     bool is_idle() const { return !reads_ && !written_.valid(); }
 
@@ -55,9 +59,10 @@ class Backups {
         reads_ = false;
         if (error) return call_.fail(error->kind, error->what());
         try {
-            auto work = [path = call_.bytes,
+            auto work = [path = call_.bytes, shape = shape_,
                          at = LogPosition{status_.term, status_.last_applied}](SavedState state) {
                 SnapshotFile<>(path).write({at, SharedBytes(state())});
+                detail::StoredTypes::record_backup(path, shape);
             };
             written_ = std::async(std::launch::async, work, machine_.begin_save());
         } catch (const std::exception& wrong) {
@@ -67,7 +72,7 @@ class Backups {
 
     Machine& machine_;
     const Status& status_;
-    std::string directory_;
+    std::string directory_, shape_;
     Call call_{Call::backup};
     bool reads_ = false;
     std::future<void> written_;

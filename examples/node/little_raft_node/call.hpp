@@ -51,6 +51,7 @@ struct Service {
     std::function<Answer(std::string_view command)> apply;
     std::function<SavedState()> save;
     std::function<void(std::string_view state)> load;
+    std::string shape = {};  ///< A detail::MachineShape as bytes. Empty: types are not checked.
 };
 
 struct Call {
@@ -70,6 +71,8 @@ struct Call {
         std::exchange(ended, nullptr)(&error, {});
     }
     bool has_ended() const { return !ended; }
+    /// About what it takes in memory.
+    std::size_t size() const { return sizeof(Call) + bytes.size(); }
 };
 
 /// Ends the calls whose time is over.

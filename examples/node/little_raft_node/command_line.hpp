@@ -27,10 +27,16 @@ inline constexpr const char* usage = R"(
   --heartbeat MS              (50)
   --election-timeout MS       (500)
   --snapshot-every N          entries of the log (10000)
+  --accept-changed-types      open data that this program's types may misread
+  --version                   print the version of little_raft
 
-These change the data of a replica that does not run, and end:
+These work on the data of a replica that does not run, and end:
+  --init                      write a new directory from --members or --join; then start without them
+  --inspect                   show identity, members, snapshot, last entry and damage
+  --replay                    apply the log in memory, and name each command first
   --restore FILE --address HOST:PORT   begin a new cluster from a backup
   --alone                     begin a new cluster from this replica; writes may be lost
+  --skip COMMAND...           with --alone or --replay: leave these commands out
   --move ID=HOST:PORT...      give members new addresses
 )";
 
@@ -46,7 +52,7 @@ class CommandLine {
                 continue;
             }
             std::string name = word.substr(0, word.find('='));
-            require(!given_.contains(name), name + " is given twice");
+            require(!given_.contains(name) || name == "--skip", name + " is given twice");
             values = &given_[name];
             if (name != word) values->push_back(word.substr(name.size() + 1));
         }
@@ -77,6 +83,12 @@ class CommandLine {
         take(name, milliseconds);
         require(milliseconds <= 86'400'000, name + " takes milliseconds, a day at most");
         if (milliseconds > 0) duration = std::chrono::milliseconds(milliseconds);
+    }
+    void take(const std::string& name, std::vector<std::string>& words) {
+        auto option = given_.extract(name);
+        if (!option) return;
+        require(!option.mapped().empty(), name + " takes a value");
+        words = std::move(option.mapped());
     }
     /// They are separated by blanks or commas.
     void take(const std::string& name, std::vector<Member>& members) {
@@ -137,6 +149,11 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--restore", options.restore);
     line.take("--alone", options.alone);
     line.take("--move", options.moves);
+    line.take("--init", options.init);
+    line.take("--inspect", options.inspect);
+    line.take("--replay", options.replay);
+    line.take("--skip", options.skip);
+    line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--secret-file", secret_file);
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
@@ -150,12 +167,16 @@ inline void take_options(CommandLine line, NodeOptions& options) {
 }  // namespace node
 
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
-/// own. Exits after --help, and with status 2 after a mistake.
+/// own. Exits after --help and --version, and with status 2 after a mistake.
 inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
     options.program = argc > 0 ? argv[0] : "node";
     std::vector<std::string> words;
     for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
         words.emplace_back(argv[i]);
+        if (words.back() == "--version") {
+            fmt::print("little_raft {}\n", LITTLE_RAFT_VERSION);
+            std::exit(0);
+        }
         if (words.back() != "--help" && words.back() != "-h") continue;
         fmt::print("Usage: {} OPTION...\n{}", options.program, node::usage);
         std::exit(0);

@@ -28,6 +28,10 @@ struct DiskError : std::runtime_error {
     static DiskError of_damage(const std::string& what) {
         return DiskError(what + "; if the other replicas are well, replace this one");
     }
+    static DiskError of_removal(const std::string& path) {
+        return DiskError(path +
+                         " was deleted, moved or replaced while the data directory was in use");
+    }
 };
 
 /// A file descriptor that closes itself.
@@ -36,6 +40,7 @@ class File {
     File(const std::string& path, int flags)
         : path_(path), fd_(::open(path.c_str(), flags | O_CLOEXEC, 0600)) {
         if (fd_ < 0) throw DiskError::of_errno("cannot open " + path);
+        ::fstat(fd_, &opened_);
     }
     File(const File&) = delete;
     ~File() { ::close(fd_); }
@@ -76,13 +81,38 @@ class File {
         if (::ftruncate(fd_, static_cast<off_t>(size)) != 0)
             throw DiskError::of_errno("cannot cut " + path_);
     }
-    bool lock() { return ::flock(fd_, LOCK_EX | LOCK_NB) == 0; }
+    /// False: another process holds the lock.
+    bool lock(int kind = LOCK_EX) {
+        if (::flock(fd_, kind | LOCK_NB) == 0) return true;
+        if (errno != EWOULDBLOCK) throw DiskError::of_errno("cannot lock " + path_);
+        return false;
+    }
+
+    /// Writes to a deleted file succeed, and so do its syncs. This throws unless the path still
+    /// leads to this file.
+    void require_in_place() const {
+        struct stat found {};
+        const bool exists = ::stat(path_.c_str(), &found) == 0;
+        if (!exists && errno != ENOENT) throw DiskError::of_errno("cannot find " + path_);
+        if (!exists || found.st_dev != opened_.st_dev || found.st_ino != opened_.st_ino)
+            throw DiskError::of_removal(path_);
+    }
 
  private:
     std::string path_;
     int fd_;
+    struct stat opened_ {};
     off_t offset_ = 0;
 };
+
+namespace detail {
+
+/// For a file that a running replica has written, and needs for its next start.
+inline void require_present(const std::string& path) {
+    if (!std::filesystem::exists(path)) throw DiskError::of_removal(path);
+}
+
+}  // namespace detail
 
 /// Makes durable which files a directory has.
 inline void sync_directory(const std::string& path) { File(path, O_RDONLY | O_DIRECTORY).sync(); }
@@ -110,6 +140,9 @@ class DirectoryLock {
         : file_(make(directory) + "/lock", O_RDWR | O_CREAT) {
         if (!file_.lock()) throw DiskError(directory + " is in use by another process");
     }
+
+    /// Throws if the path no longer leads to the directory that was locked.
+    void require_in_place() const { file_.require_in_place(); }
 
  private:
     static const std::string& make(const std::string& directory) {
@@ -153,11 +186,16 @@ struct CheckedFile {
     void write(std::string_view content, std::string_view more = {}) const {
         const std::string draft = path + ".new";
         File file(draft, O_WRONLY | O_CREAT | O_TRUNC);
-        for (std::string_view part : {format, content, more}) file.write(part);
-        file.write(sha256({format, content, more}));
-        file.sync();
-        if (::rename(draft.c_str(), path.c_str()) != 0)
-            throw DiskError::of_errno("cannot rename " + draft);
+        try {
+            for (std::string_view part : {format, content, more}) file.write(part);
+            file.write(sha256({format, content, more}));
+            file.sync();
+            if (::rename(draft.c_str(), path.c_str()) != 0)
+                throw DiskError::of_errno("cannot rename " + draft);
+        } catch (...) {
+            ::unlink(draft.c_str());  // It may be what has filled the disk.
+            throw;
+        }
         sync_directory(std::filesystem::absolute(path).parent_path());
     }
 };

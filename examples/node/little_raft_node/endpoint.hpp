@@ -52,9 +52,10 @@ template <class Address>
 struct Endpoint {
     asio::io_context& io;
     TransportOptions<Address> options;
+    asio::any_io_executor executor = io.get_executor();  ///< Runs all handlers.
     Logger log{options.on_event};
     asio::ssl::context context = make_tls_context(options);
-    Lookup lookup{io};
+    Lookup lookup{executor};
     Introduction introduction{.process = random_number()};
     TransportCounters counters = {};
 
@@ -68,6 +69,9 @@ struct Endpoint {
         if (own.empty()) return {};
         if (!said) return "your version is too old for this cluster: upgrade that replica";
         if (said->identity.empty() || said->identity == own) return {};
+        // They began together, and the program has chosen another identity than that of the marks.
+        const std::string& marked = introduction.mark.identity;
+        if (said->mark.identity == marked && (own == marked || said->identity == marked)) return {};
         return "this is another cluster of the same name: its identity is " + to_hex(own) +
                ", yours is " + to_hex(said->identity);
     }

@@ -23,9 +23,9 @@ namespace little_raft::node {
 
 class Engine {
  public:
-    /// Without `io` it has a loop and a thread of its own.
+    /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive for the loop.
     LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
-                                   asio::io_context* io);
+                                   asio::io_context* io, std::shared_ptr<void> machine = {});
     LITTLE_RAFT_NODE_INLINE ~Engine();
 
     LITTLE_RAFT_NODE_INLINE void ask(Call call);

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_EVENTS_HPP
 #define LITTLE_RAFT_NODE_EVENTS_HPP
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <cstdio>
@@ -19,18 +19,24 @@ struct Event {
 };
 using EventHook = std::function<void(const Event&)>;
 
-/// The default hook: a line on standard error, with the time in UTC.
-inline void print_event(const Event& event) {
+namespace detail {
+
+inline std::string event_line(const Event& event) {
     static constexpr const char* levels[] = {"debug", "info", "warning", "error", "critical"};
-    if (event.level == Event::debug) return;
     std::timespec now{};
     std::timespec_get(&now, TIME_UTC);
     std::tm parts{};
     char time[32];
     std::strftime(time, sizeof(time), "%FT%T", gmtime_r(&now.tv_sec, &parts));
-    std::string line = fmt::format("{}.{:03}Z {} {}\n", time, now.tv_nsec / 1'000'000,
-                                   levels[event.level], event.text);
-    std::fputs(line.c_str(), stderr);
+    return fmt::format("{}.{:03}Z {} {}\n", time, now.tv_nsec / 1'000'000, levels[event.level],
+                       event.text);
+}
+
+}  // namespace detail
+
+/// The default hook: a line on standard error, with the time in UTC.
+inline void print_event(const Event& event) {
+    if (event.level != Event::debug) std::fputs(detail::event_line(event).c_str(), stderr);
 }
 
 /// Formats events for a hook. An empty hook hears nothing.

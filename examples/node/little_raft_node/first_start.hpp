@@ -7,8 +7,10 @@
 //     started with the members of a new cluster
 //         another replica has a log                       its disk was lost: it takes no part
 //         all others say twice that they have none        it writes a mark to its disk
-//         it has the mark, and so have all others         the cluster begins
-//         it has the mark, and another one has a log      they began without it: it goes on there
+//         it has a mark, and so have all others           it adds the identity that these yield
+//         all marks have that identity                    the cluster begins
+//         another one has a log of the mark's identity    they began without it: it goes on there
+//         another one has a log of another identity       its disk was lost: it takes no part
 //     started to join
 //         a replica with a log counts on its vote         its disk was lost: it takes no part
 //         no such replica is heard for a while            it waits to be added
@@ -18,6 +20,10 @@
 // asked twice because a log can move: from a replica that is asked later to one that was asked
 // before. Whatever is said the second time was said after all had answered the first time.
 //
+// That says nothing of members that were added later. So each mark has a random number, and the
+// cluster's identity is a digest of all these numbers. A mark that is written after the loss of a
+// disk yields another identity, and never counts for the cluster that the disk belonged to.
+//
 // The mark makes the order not matter in which they begin, and a process may die at any moment: all
 // that it does not have on disk it finds out again.
 #ifndef LITTLE_RAFT_NODE_FIRST_START_HPP
@@ -25,6 +31,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -33,6 +40,20 @@
 #include "little_raft.hpp"
 
 namespace little_raft::node {
+
+namespace detail {
+
+/// For each start whose command line names initial members, by the option `members_option`.
+inline void warn_of_second_cluster(const Logger& log, std::size_t members,
+                                   std::string_view members_option) {
+    log.warn(
+        "with {0}, this command line founds a second, empty cluster if {1} wiped while no other "
+        "replica is "
+        "reachable. Start without {0}; for a new cluster, run it once with --init",
+        members_option, members == 1 ? "this replica is" : "all those replicas are");
+}
+
+}  // namespace detail
 
 /// Transport and Storage are those beside this file; the tests have others.
 template <class Transport, class Storage>
@@ -73,6 +94,7 @@ class FirstStart {
 
  private:
     using Disk = Introduction::Disk;
+    using Mark = detail::BootstrapMark;
 
     /// Whoever has a log dials its members at least once a second.
     static constexpr std::chrono::milliseconds listening_time =
@@ -87,40 +109,115 @@ class FirstStart {
 
     void decide(Time now) {
         if (listens_until_ == Time{}) listens_until_ = now + listening_time;
-        if (is_lost_ || (takes_part_ && !bootstrap_.empty())) return;
+        if (is_lost_) return;
+        mark_ = read_mark();
         const std::vector<Peer> peers = transport_.peers();
         const Peer* witness = find_witness(peers);
         bool listened = now >= listens_until_;
-        if (storage_.is_marked())
-            takes_part_ = witness || bootstrap_.empty() || all_are(Introduction::marked, peers);
+        if (mark_ && witness)
+            meet_cluster(peers);
         else if (witness)
             stay_out(*witness);
         else if (bootstrap_.empty())
             takes_part_ = listened;
-        else if (listened && all_are(Introduction::empty, peers))
-            ask_again_or_mark();
+        else if (mark_ && all_are(Introduction::marked, peers))
+            agree_on_identity(peers);
+        else if (!mark_ && listened && all_are(Introduction::empty, peers))
+            ask_again_or_mark(peers);
         if (!takes_part_ && listened) log_missing(peers);
     }
 
-    /// Until it is started again.
+    /// This replica has a mark, and others have logs. It waits while none of them can tell whether
+    /// their cluster began with that mark.
+    void meet_cluster(const std::vector<Peer>& peers) {
+        auto confirms = [this](const Peer& peer) { return began_with_mark(peer); };
+        takes_part_ = mark_ == saved_mark_ && std::any_of(peers.begin(), peers.end(), confirms);
+        if (takes_part_ || mark_ != saved_mark_) return;
+        const bool can_compare = mark_->number != 0 || bootstrap_.size() <= 1;
+        for (const Peer& peer : peers)
+            if (can_compare && is_witness(peer) && (!peer.said || !peer.said->identity.empty()))
+                return stay_out(peer);
+    }
+
+    bool began_with_mark(const Peer& peer) const {
+        if (!peer.said || peer.said->disk != Introduction::log) return false;
+        // All that a mark without a number proves is that the initial members had no log then.
+        if (mark_->number == 0)
+            return is_initial_member(peer.id) && !disagrees(*peer.said) &&
+                   peer.said->mark.identity.empty();
+        const std::string& own = mark_->identity;
+        return !own.empty() && (peer.said->identity == own || peer.said->mark.identity == own);
+    }
+
+    bool is_initial_member(ReplicaId id) const {
+        return std::any_of(bootstrap_.begin(), bootstrap_.end(),
+                           [id](const Member& member) { return member.id == id; });
+    }
+
+    /// Liveness: nobody begins before all have the identity on disk, so one that is left behind
+    /// recognizes its cluster later.
+    void agree_on_identity(const std::vector<Peer>& peers) {
+        const std::map<ReplicaId, Mark> marks = marks_of(peers);
+        Mark agreed;
+        if (all_have_numbers(marks)) {
+            std::string numbers;
+            for (const auto& [id, mark] : marks)
+                Writer(numbers).number(id.value).number(mark.number);
+            agreed = {mark_->number, sha256({numbers}).substr(0, identity_size)};
+        }
+        save_mark(agreed);
+        takes_part_ = std::all_of(marks.begin(), marks.end(), [&](const auto& entry) {
+            const Mark& mark = entry.second;
+            return agreed.number == 0 ? mark.number == 0 : mark.identity == agreed.identity;
+        });
+    }
+
+    /// Of all initial members. Precondition: they are all among the peers.
+    std::map<ReplicaId, Mark> marks_of(const std::vector<Peer>& peers) const {
+        std::map<ReplicaId, Mark> marks;
+        for (const Member& member : bootstrap_)
+            marks[member.id] = member.id == id_ ? own_mark() : find(member.id, peers)->mark;
+        return marks;
+    }
+    static bool all_have_numbers(const std::map<ReplicaId, Mark>& marks) {
+        return std::all_of(marks.begin(), marks.end(),
+                           [](const auto& entry) { return entry.second.number != 0; });
+    }
+    const Mark& own_mark() const { return mark_ ? *mark_ : new_mark_; }
+
+    std::optional<Mark> read_mark() const {
+        if constexpr (detail::KeepsBootstrapMark<Storage>)
+            return storage_.bootstrap_mark();
+        else
+            return storage_.is_marked() ? std::optional(Mark{}) : std::nullopt;
+    }
+    void save_mark(const std::optional<Mark>& mark) {
+        if (std::exchange(saved_mark_, mark) == mark) return;
+        if constexpr (detail::KeepsBootstrapMark<Storage>)
+            storage_.save_mark(mark.has_value(), mark.value_or(Mark{}));
+        else
+            storage_.save_mark(mark.has_value());
+    }
+
+    /// Until it is started again. Without the mark, its successor may take the directory.
     void stay_out(const Peer& witness) {
         is_lost_ = true;
         takes_part_ = false;
-        if (asks_for_mark_) storage_.save_mark(false);  // It may still be on its way to the disk.
+        save_mark(std::nullopt);
         tell_how_to_replace(witness);
     }
 
     /// A replica that shows that the cluster has begun; of those the one that knows most.
     const Peer* find_witness(const std::vector<Peer>& peers) const {
         const Peer* found = nullptr;
-        for (const Peer& peer : peers) {
-            // kv_server 0.1.0 cannot say whether it has a log, nor whether this one votes.
-            bool shows = peer.said ? peer.said->disk == Introduction::log &&
-                                         (!bootstrap_.empty() || peer.said->you_vote)
-                                   : !bootstrap_.empty();
-            if (shows && (!found || next_id(peer) > next_id(*found))) found = &peer;
-        }
+        for (const Peer& peer : peers)
+            if (is_witness(peer) && (!found || next_id(peer) > next_id(*found))) found = &peer;
         return found;
+    }
+    bool is_witness(const Peer& peer) const {
+        // kv_server 0.1.0 cannot say whether it has a log, nor whether this one votes.
+        if (!peer.said) return !bootstrap_.empty();
+        return peer.said->disk == Introduction::log && (!bootstrap_.empty() || peer.said->you_vote);
     }
     static std::uint64_t next_id(const Peer& peer) { return peer.said ? peer.said->next_id : 0; }
 
@@ -157,26 +254,29 @@ class FirstStart {
         return nullptr;
     }
 
-    void ask_again_or_mark() {
+    void ask_again_or_mark(const std::vector<Peer>& peers) {
         if (!std::exchange(asked_twice_, true))
             ++question_;
-        else if (!std::exchange(asks_for_mark_, true))
-            storage_.save_mark(true);
+        else
+            save_mark(all_have_numbers(marks_of(peers)) ? new_mark_ : Mark{});
     }
 
     /// What others may count on.
     void introduce() {
-        Disk disk = has_log()              ? Introduction::log
-                    : is_lost_             ? Introduction::lost
-                    : storage_.is_marked() ? Introduction::marked
-                                           : Introduction::empty;
+        Disk disk = has_log()  ? Introduction::log
+                    : is_lost_ ? Introduction::lost
+                    : mark_    ? Introduction::marked
+                               : Introduction::empty;
         std::uint64_t next_id = program_.next_id();
+        // Safety: a new log keeps other clusters away even before its identity is committed.
+        const bool is_founding = has_log_ && storage_.identity().empty() && !bootstrap_.empty();
+        const std::string& identity = is_founding ? own_mark().identity : storage_.identity();
         const Introduction& said = transport_.introduction();
         bool same = said.disk == disk && said.next_id == next_id && said.question == question_ &&
-                    said.identity == storage_.identity();
+                    said.identity == identity && said.mark == own_mark();
         if (!same)
             transport_.introduce(
-                {disk, storage_.identity(), false, next_id, question_, 0, true, 0, founders_});
+                {disk, identity, false, next_id, question_, 0, true, 0, founders_, own_mark()});
     }
 
     /// In commands that can be run as they are, but for the options that only the operator knows.
@@ -232,7 +332,10 @@ class FirstStart {
     // Others repeat the number of the last question that they have heard. Random, since a process
     // before this one may have asked, too.
     std::uint64_t question_ = random_number();
-    bool asked_twice_ = false, asks_for_mark_ = false;
+    bool asked_twice_ = false;
+    std::optional<Mark> mark_ = read_mark();  // On disk.
+    std::optional<Mark> saved_mark_ = mark_;  // On disk, or on its way there.
+    Mark new_mark_{detail::KeepsBootstrapMark<Storage> ? random_number() | 1 : 0};
     std::string logged_;
 };
 

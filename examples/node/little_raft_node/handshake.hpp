@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "bootstrap_mark.hpp"
 #include "crypto.hpp"
 #include "packed.hpp"
 
@@ -34,6 +35,8 @@ struct Introduction {
     bool takes_parts = false;                ///< See Channel. Set when it is read.
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: not said.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.
+    detail::BootstrapMark mark =
+        {};  ///< On its disk; while that is `empty`, the one it would write.
 
     std::string text() const {
         std::string out(magic);
@@ -46,7 +49,9 @@ struct Introduction {
             .number(answer)
             .number(true)  // It takes parts.
             .number(process)
-            .number(founders);
+            .number(founders)
+            .number(mark.number)
+            .bytes(mark.identity);
         return out;
     }
 
@@ -64,6 +69,8 @@ struct Introduction {
         said.takes_parts = reader.remaining() > 0 && reader.number() == 1;
         said.process = reader.remaining() > 0 ? reader.number() : 0;
         said.founders = reader.remaining() > 0 ? reader.number() : 0;
+        if (reader.remaining() > 0)
+            said.mark = {reader.number(), std::string(reader.bytes(identity_size))};
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }

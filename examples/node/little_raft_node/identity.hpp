@@ -7,9 +7,10 @@
 
 namespace little_raft::node {
 
-/// The first leader draws it and proposes it through the log, in a new cluster before any client's
-/// write. Logs of kv_server 0.1.0 have none. There a leader waits until every member is connected
-/// and knows of identities, since from then on that version is refused.
+/// The first leader proposes it through the log, in a new cluster before any client's write. It is
+/// that of the bootstrap marks, or random if those have none. Logs of kv_server 0.1.0 have no
+/// identity. There a leader waits until every member is connected and knows of identities, since
+/// from then on that version is refused.
 ///
 /// A replica that went back to 0.1.0 at that very moment may have skipped the one in the log. If it
 /// leads later, it proposes what the others say, so that there is never a second one.
@@ -22,6 +23,8 @@ std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transpo
     if (!storage.is_marked() && !transport.all_know_identities()) return std::nullopt;
     for (const auto& peer : transport.peers())
         if (peer.said && !peer.said->identity.empty()) return peer.said->identity;
+    if (const std::string& marked = transport.introduction().mark.identity; !marked.empty())
+        return marked;
     return random_bytes(identity_size);
 }
 

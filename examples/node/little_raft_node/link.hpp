@@ -6,6 +6,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "endpoint.hpp"
+#include "sockets.hpp"
 #include "twins.hpp"
 
 namespace little_raft::node {
@@ -40,7 +41,9 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         home_.lookup.start(
             address_.host, address_.peer_port,
             [this, self = hold()](std::error_code error, const Lookup::Endpoints& found) {
-                if (!stopped_) error ? retry(error.message()) : connect(found);
+                if (stopped_) return;
+                untried_.assign(found.begin(), found.end());
+                untried_.empty() ? retry(error.message()) : connect_next();
             });
     }
 
@@ -72,16 +75,23 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
  private:
     auto hold() { return this->shared_from_this(); }
 
-    void connect(const Lookup::Endpoints& found) {
-        channel_ = home_.make_channel(tcp::socket(home_.io));
+    /// Each address of a name has a timeout of its own, so a silent one hides no other.
+    void connect_next() {
+        const tcp::endpoint to = untried_.front();
+        untried_.pop_front();
+        said_ = {};
+        channel_ = home_.make_channel(tcp::socket(home_.executor));
+        if (auto error = detail::open_socket(channel_->socket(), to.protocol()))
+            return retry(error.message());
         timer_.expires_after(handshake_timeout);
-        timer_.async_wait([this, self = hold()](std::error_code cancelled) {
-            if (!cancelled && !stopped_ && !welcomed_) give_up();
+        timer_.async_wait([this, self = hold(), timed = channel_](std::error_code cancelled) {
+            if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) give_up();
         });
-        asio::async_connect(channel_->socket(), found,
-                            [this, self = hold()](std::error_code error, const tcp::endpoint&) {
-                                if (!stopped_) error ? retry(error.message()) : greet();
-                            });
+        channel_->socket().async_connect(to, [this, self = hold()](std::error_code error) {
+            if (stopped_) return;
+            if (!channel_->socket().is_open()) error = asio::error::operation_aborted;
+            error ? retry(error.message()) : greet();
+        });
     }
 
     /// The handler that hears of it dials again.
@@ -147,6 +157,7 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         }
         channel_->authenticated(said_.proof(home_.options.secret, "key"), home_.options.frame_max);
         welcomed_ = true;
+        untried_.clear();
         timer_.cancel();
         backoff_ = backoff_min;
         complaint_.clear();
@@ -172,6 +183,7 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
     }
 
     void retry(const std::string& why) {
+        if (!untried_.empty()) return connect_next();
         if (std::exchange(welcomed_, false) || complaint_.empty()) complain(why);
         // Half of it by chance, so that replicas that lost each other do not dial in step.
         timer_.expires_after(backoff_ * static_cast<int>(50 + random_number() % 51) / 100);
@@ -191,7 +203,8 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
     Address address_;
     std::function<Introduction()> introduce_;
     std::function<void()> on_welcome_;
-    asio::steady_timer timer_{home_.io};
+    asio::steady_timer timer_{home_.executor};
+    std::deque<tcp::endpoint> untried_;  // Of the last lookup.
     std::shared_ptr<Channel> channel_;
     Handshake said_;
     std::optional<Introduction> other_;  // From its challenge.

@@ -6,6 +6,7 @@
 
 #include "endpoint.hpp"
 #include "roster.hpp"
+#include "sockets.hpp"
 #include "twins.hpp"
 
 namespace little_raft::node {
@@ -14,7 +15,8 @@ namespace little_raft::node {
 inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
     tcp::endpoint at(asio::ip::make_address(bind), port);
     try {
-        acceptor.open(at.protocol());
+        if (auto error = detail::open_socket(acceptor, at.protocol()))
+            throw std::system_error(error);
         acceptor.set_option(tcp::acceptor::reuse_address(true));
         acceptor.bind(at);
         acceptor.listen();
@@ -28,7 +30,7 @@ template <class Address>
 class Listener {
  public:
     struct Session {
-        explicit Session(asio::io_context& io) : timer(io) {}
+        explicit Session(const asio::any_io_executor& executor) : timer(executor) {}
         std::shared_ptr<Channel> channel;
         asio::steady_timer timer;
         std::string remote;  // The machine that it comes from.
@@ -87,10 +89,12 @@ class Listener {
     static constexpr std::size_t sessions_max = 256;
 
     void accept() {
-        acceptor_.async_accept(
-            [this, stopped = stopped_](std::error_code error, tcp::socket socket) {
+        acceptor_.async_wait(
+            tcp::acceptor::wait_read, [this, stopped = stopped_](std::error_code error) {
                 if (*stopped) return;
-                if (!error && sessions_.size() < sessions_max) welcome(std::move(socket));
+                tcp::socket socket(home_.executor);
+                if (!error) error = detail::accept_socket(acceptor_, socket);
+                if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
                 if (error)
                     home_.log.warn("cannot accept a replica's connection: {}", error.message());
                 // Out of file descriptors, most likely: to try at once would only burn the
@@ -104,7 +108,7 @@ class Listener {
     }
 
     void welcome(tcp::socket socket) {
-        auto session = std::make_shared<Session>(home_.io);
+        auto session = std::make_shared<Session>(home_.executor);
         std::error_code unknown;
         session->remote = socket.remote_endpoint(unknown).address().to_string();
         session->channel = home_.make_channel(std::move(socket));
@@ -214,8 +218,8 @@ class Listener {
     Endpoint<Address>& home_;
     const Roster<Address>& roster_;
     Hooks hooks_;
-    tcp::acceptor acceptor_{home_.io};
-    asio::steady_timer accept_timer_{home_.io};
+    tcp::acceptor acceptor_{home_.executor};
+    asio::steady_timer accept_timer_{home_.executor};
     std::vector<std::shared_ptr<Session>> sessions_;
     Twins twins_;
     std::set<std::string> warned_;

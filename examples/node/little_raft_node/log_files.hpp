@@ -30,7 +30,8 @@ template <class T, class Config>
 class LogFiles {
  public:
     LogFiles(const std::string& directory, const Logger& log,
-             std::uint64_t segment_bytes = segment_bytes_default)
+             std::uint64_t segment_bytes = segment_bytes_default,
+             Segments::Access access = Segments::read_write)
         : segments_(
               directory, segment_bytes, log,
               [&, told = Clock::now()](std::uint64_t segment, std::string_view batch) mutable {
@@ -39,7 +40,8 @@ class LogFiles {
                   if (Clock::now() - told < std::chrono::seconds(1)) return;
                   log.info("has read the log up to entry {}", last_.value);
                   told = Clock::now();
-              }) {
+              },
+              access) {
         if (base_.index + loaded_.size() != last_)
             throw DiskError::of_damage("the log in " + directory + " lacks entries");
         note_terms(base_.index + 1, loaded_);
@@ -47,6 +49,7 @@ class LogFiles {
 
     const std::string& marker() const { return segments_.marker(); }
     void seal() { segments_.seal(); }
+    void require_files() const { segments_.require_files(); }
 
     /// Called once, before anything is written.
     StoredState<T, Config> load() {

@@ -24,7 +24,9 @@ class Lookup {
     using Endpoints = std::vector<tcp::endpoint>;
     using Found = std::function<void(std::error_code, const Endpoints&)>;
 
-    explicit Lookup(asio::io_context& io) : io_(io), home_(std::make_shared<Home>()) {
+    explicit Lookup(asio::io_context& io) : Lookup(io.get_executor()) {}
+    explicit Lookup(asio::any_io_executor executor)
+        : executor_(std::move(executor)), home_(std::make_shared<Home>()) {
         home_->lookup = this;
     }
     Lookup(const Lookup&) = delete;
@@ -61,14 +63,15 @@ class Lookup {
     };
 
     void end(std::uint64_t number, std::error_code error, Endpoints endpoints) {
-        asio::post(io_, [this, home = home_, number, error, endpoints = std::move(endpoints)] {
-            if (!home->lookup) return;  // Only the loop changes it.
-            auto asked = asked_.extract(number);
-            asked.mapped()(error, endpoints);
-        });
+        asio::post(executor_,
+                   [this, home = home_, number, error, endpoints = std::move(endpoints)] {
+                       if (!home->lookup) return;  // Only the loop changes it.
+                       auto asked = asked_.extract(number);
+                       asked.mapped()(error, endpoints);
+                   });
     }
 
-    asio::io_context& io_;
+    asio::any_io_executor executor_;
     std::shared_ptr<Home> home_;
     std::map<std::uint64_t, Found> asked_;
     std::uint64_t last_ = 0;

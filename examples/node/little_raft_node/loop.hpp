@@ -10,6 +10,7 @@
 #include "identity.hpp"
 #include "mailbox.hpp"
 #include "setup.hpp"
+#include "watchdog.hpp"
 #include "wishes.hpp"
 
 namespace little_raft::node {
@@ -17,19 +18,28 @@ namespace little_raft::node {
 class Loop {
  public:
     /// Throws what prevents a start. `on_end` is called on the loop when the replica has stopped.
-    Loop(asio::io_context& io, NodeOptions options, Service service, std::function<void()> on_end)
+    /// The executor belongs to `io`, and runs one handler at a time.
+    Loop(asio::io_context& io, asio::any_io_executor executor, NodeOptions options, Service service,
+         std::function<void()> on_end)
         : io_(io),
+          executor_(std::move(executor)),
           options_(std::move(options)),
           on_end_(std::move(on_end)),
+          types_(storage_, options_, service.shape),
           machine_(std::move(service), storage_, commands_, log_) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
+        storage_.refuse_unfinished_restore();
         machine_.started();
+        commands_.close_first({storage_.session()});
         transport_.on_news = [this] { wake(); };
         transport_.on_note = [this](ReplicaId from, std::string_view note) { on_note(from, note); };
         transport_.on_leader = [this] { on_leader(); };
         transport_.listen();
+        types_.record();
         log_.info("replica {} of cluster '{}' is at {}, with its data in {}", options_.id.value,
                   options_.cluster, transport_.address().text(), options_.directory);
+        if (!options_.members.empty())
+            detail::warn_of_second_cluster(log_, options_.members.size(), "--members");
         publish();
         wake();
     }
@@ -37,7 +47,14 @@ class Loop {
 
     /// From any thread, like status().
     void ask(Call call) {
+        // The loop's own calls always pass: a callback that asked again would never let it go on.
+        if (call.kind != Call::stop && is_too_much(mailbox_bytes_) &&
+            !io_.get_executor().running_in_this_thread())
+            return call.fail(NodeError::not_done, "not done: too many calls wait");
+        const std::size_t bytes = call.size();
+        mailbox_bytes_ += bytes;
         if (mailbox_.put(std::move(call))) return;
+        mailbox_bytes_ -= bytes;
         // NOLINTNEXTLINE(bugprone-use-after-move): a closed mailbox takes nothing.
         call.fail(NodeError::not_done, "not done: this replica has stopped");
     }
@@ -49,29 +66,53 @@ class Loop {
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
     void end(const std::string& fault) {
         if (!std::exchange(alive_, nullptr)) return;
+        publish_end(fault);  // First, so that a callback knows better than to ask again.
         mailbox_.close();
         transport_.stop();
         timer_.cancel();
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         log_.tell(fault.empty() ? Event::info : Event::critical, why);
         expire(never, why);
-        for (Call& call : mailbox_.take()) call.fail(NodeError::not_done, "not done: " + why);
-        {
-            std::lock_guard lock(mutex_);
-            published_.stopped = true;
-            published_.fault = fault;
-        }
+        for (Call& call : take_calls()) call.fail(NodeError::not_done, "not done: " + why);
+        watchdog_.stop();
         on_end_();
+    }
+
+    /// For a destructor that cannot wait for the loop. A leader tells a follower to take over, if
+    /// that has the whole log already.
+    void hand_over_and_end() {
+        const Time now = Clock::now();
+        const auto target =
+            alive_ && status_.leader == status_.id ? wishes_.best_heir(now) : std::nullopt;
+        if (target) {
+            transport_.transfer_to(*target);
+            replica_.poll(now);
+            transport_.flush();
+        }
+        end({});
     }
 
  private:
     /// Deadlines and repetitions are looked at this often.
     static constexpr std::chrono::milliseconds tick{20};
 
+    /// Bounds the mailbox, and the reads that wait. It leaves room for all that Commands takes.
+    bool is_too_much(std::size_t bytes) const {
+        return bytes > command_bytes_max && bytes - command_bytes_max > options_.waiting_bytes_max;
+    }
+
+    std::vector<Call> take_calls() {
+        std::vector<Call> calls = mailbox_.take();
+        std::size_t bytes = 0;
+        for (const Call& call : calls) bytes += call.size();
+        mailbox_bytes_ -= bytes;
+        return calls;
+    }
+
     /// From any thread.
     void wake() {
         if (woken_.exchange(true)) return;
-        asio::post(io_, [this, life = life_] {
+        asio::post(executor_, [this, life = life_] {
             if (life.expired()) return;
             woken_ = false;
             turn();
@@ -80,7 +121,8 @@ class Loop {
 
     void turn() {
         const Time now = Clock::now();
-        for (Call& call : mailbox_.take()) take(std::move(call), now);
+        watchdog_.on_turn();
+        for (Call& call : take_calls()) take(std::move(call), now);
         Time due = now + tick;
         if (first_start_.advance(now)) {
             ask_leader(now);
@@ -90,6 +132,7 @@ class Loop {
         }
         publish();
         if (std::string why = fault(); !why.empty()) return end(why);
+        storage_.save_session(commands_.session_to_close().value);
         if (now >= expire_at_) {
             expire(now, why_late());
             expire_at_ = now + tick;
@@ -113,6 +156,8 @@ class Loop {
             case Call::submit:
                 return commands_.add(std::move(call));
             case Call::read:
+                if (is_too_much(machine_.read_count() * call.size()))
+                    return call.fail(NodeError::not_done, "not done: too many reads wait");
                 return machine_.add_read(std::move(call));
             case Call::add:
             case Call::remove:
@@ -162,6 +207,7 @@ class Loop {
     }
 
     void on_leader() {
+        machine_.on_leader_change();
         if (!status_.leader) return log_.info("term {}: no leader is known", status_.term.value);
         log_.info("term {}: replica {} leads", status_.term.value, status_.leader->value);
     }
@@ -169,8 +215,8 @@ class Loop {
     /// Whether all calls have ended and another replica leads, or there is no use in waiting.
     bool has_handed_over(Time now) {
         if (!transport_.has_majority()) return true;
-        if (!commands_.is_idle() || machine_.has_reads() || !wishes_.is_idle() ||
-            !backups_.is_idle())
+        if (!commands_.is_idle() || commands_.has_kept_answers() || machine_.has_reads() ||
+            !wishes_.is_idle() || !backups_.is_idle())
             return false;
         // The heir may still need this replica's vote.
         if (status_.leader != status_.id) return status_.leader || !heir_;
@@ -211,6 +257,14 @@ class Loop {
         published_.lost_disk = has_lost_disk();
     }
 
+    void publish_end(const std::string& fault) {
+        std::lock_guard lock(mutex_);
+        published_.stopped = true;
+        published_.fault = fault;
+        published_.raft.role = Role::follower;
+        published_.raft.leader.reset();
+    }
+
     using Beginning = FirstStart<NodeTransport, DiskStorage<Proposal>>;
     Beginning::Program program() {
         return {[this] { return machine_.next_id(); },
@@ -221,6 +275,7 @@ class Loop {
     }
 
     asio::io_context& io_;
+    asio::any_io_executor executor_;
     NodeOptions options_;
     Logger log_{options_.on_event};
     std::function<void()> on_end_;
@@ -229,11 +284,13 @@ class Loop {
     const std::weak_ptr<bool> life_ = alive_;
     std::atomic<bool> woken_ = false;
     Mailbox<Call> mailbox_{[this] { wake(); }};
-    asio::steady_timer timer_{io_};
+    std::atomic<std::size_t> mailbox_bytes_ = 0;
+    asio::steady_timer timer_{executor_};
 
     DiskStorage<Proposal> storage_{storage_options(options_), [this] { wake(); }};
+    detail::StoredTypes types_;
     const std::vector<Member> founders_ = storage_.start().members.value_or(std::vector<Member>());
-    NodeTransport transport_{io_, transport_options(options_, storage_.start())};
+    NodeTransport transport_{io_, transport_options(options_, storage_.start()), executor_};
     Commands commands_{options_.waiting_bytes_max, options_.election_timeout};
     Machine machine_;
     Replica<NodeTransport, Machine, DiskStorage<Proposal>> replica_{
@@ -241,7 +298,7 @@ class Loop {
     const Status& status_ = replica_.status();
     Beginning first_start_{options_.id, founders_, transport_, storage_, program(), status_};
     Wishes wishes_{transport_, machine_, status_, options_.election_timeout};
-    Backups backups_{machine_, status_, options_.directory};
+    Backups backups_{machine_, status_, storage_.directory(), types_.shape()};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Term identity_term_;                  // In which this replica proposed an identity.
@@ -251,6 +308,7 @@ class Loop {
 
     std::mutex mutex_;  // Of published_.
     NodeStatus published_;
+    detail::Watchdog watchdog_{options_.id};
 };
 
 }  // namespace little_raft::node

@@ -6,6 +6,7 @@
 #include <future>
 #include <set>
 
+#include "command_id.hpp"
 #include "commands.hpp"
 #include "handshake.hpp"
 #include "service.hpp"
@@ -41,6 +42,13 @@ class Machine {
         proposals_.insert_or_assign(from, std::move(proposal));
     }
 
+    /// Its log may have lost what it was given in an earlier term.
+    void on_leader_change() { in_log_.clear(); }
+
+    /// For recovery. Called before each command; false leaves the command out.
+    std::function<bool(const detail::CommandId&)> before_command;
+
+    std::size_t read_count() const { return reads_.size() + asked_.size(); }
     void add_read(Call call) { reads_.push_back(std::move(call)); }
     bool has_reads() const { return !reads_.empty() || !asked_.empty(); }
     /// Called while a leader is known. True: there is news for the replica.
@@ -67,7 +75,15 @@ class Machine {
     }
 
     /// The state becomes that of another cluster, which has had this replica alone.
-    void begin_anew(const std::string& identity, ReplicaId id) { cluster_ = {identity, {id}}; }
+    void begin_anew(const std::string& identity, ReplicaId id) {
+        cluster_ = {identity, {id}};
+        for (const auto& session : sessions_.sessions().sessions)
+            sessions_.apply_transition({session.client, 0, 0, CloseSession{}});
+    }
+    /// Takes the state, and tells the storage nothing of the cluster that it comes from.
+    void load_backup(const Snapshot& backup) {
+        attempt([&] { load(backup); });
+    }
     /// The whole state: the node's own part, and then the user's. Both steps throw what the user's
     /// machine throws.
     SavedState begin_save() {
@@ -82,14 +98,21 @@ class Machine {
     std::vector<Proposal> get_pending_transitions() {
         std::vector<Proposal> all;
         for (auto& [from, proposal] : std::exchange(proposals_, {}))
-            all.push_back(std::move(proposal));
+            if (std::find(in_log_.begin(), in_log_.end(), proposal.get_id()) == in_log_.end())
+                all.push_back(std::move(proposal));
         return all;
     }
     void apply_transition(const Proposal& proposal) {
+        command_ = {proposal.client.value, proposal.sequence, 0};
         attempt([&] { sessions_.apply_transition(proposal); });
     }
-    /// Whoever proposed it repeats it until it is applied.
-    void register_transition_state(const Proposal::Id&, TransitionState) {}
+    /// Whoever proposed it repeats it until it is applied, but a slow commit needs no second copy.
+    void register_transition_state(const Proposal::Id& id, TransitionState state) {
+        if (state == TransitionState::queued)
+            in_log_.push_back(id);
+        else if (state != TransitionState::committed)
+            std::erase(in_log_, id);
+    }
 
     std::vector<Read> get_pending_reads() {
         if (round_ != Round::wanted) return {};
@@ -130,12 +153,7 @@ class Machine {
     }
     void set_snapshot(const Snapshot& snapshot) {
         attempt([&] {
-            const std::string_view bytes = snapshot.data;
-            Reader in(bytes);
-            sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
-            if (in.failed() || sessions_.fault())
-                throw std::runtime_error("the snapshot is of another program");
-            service_.load(bytes.substr(bytes.size() - in.remaining()));
+            load(snapshot);
             if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
             if (started_) storage_.save_snapshot(snapshot);
             commands_.on_snapshot();
@@ -173,6 +191,15 @@ class Machine {
         std::optional<little_raft::Snapshot<std::string>> get_snapshot() { return std::nullopt; }
     };
 
+    void load(const Snapshot& snapshot) {
+        const std::string_view bytes = snapshot.data;
+        Reader in(bytes);
+        sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
+        if (in.failed() || sessions_.fault())
+            throw std::runtime_error("the snapshot is of another program");
+        service_.load(bytes.substr(bytes.size() - in.remaining()));
+    }
+
     Answers apply(const Batch& batch) {
         // The first identity counts. Two leaders may have proposed one each.
         if (batch.identity.size() == identity_size && cluster_.identity.empty()) {
@@ -181,8 +208,21 @@ class Machine {
         }
         Answers answers;
         for (Reader in(batch.commands); in.remaining() > 0;)
-            answers.push_back(service_.apply(in.bytes()));
+            answers.push_back(apply_command(in.bytes()));
         return answers;
+    }
+
+    Answer apply_command(std::string_view bytes) {
+        ++command_.offset;
+        if (before_command && !before_command(command_)) return {"the command was skipped", true};
+        try {
+            return service_.apply(bytes);
+        } catch (const std::exception& wrong) {
+            throw std::runtime_error(
+                fmt::format("command {0} failed (if it does on every replica, stop them all and "
+                            "run one with --alone --skip {0}): {1}",
+                            command_.text(), wrong.what()));
+        }
     }
 
     /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
@@ -215,6 +255,8 @@ class Machine {
     ClusterState cluster_;
     Sessions<Inner> sessions_{std::in_place, Inner{this}};
     std::map<ReplicaId, Proposal> proposals_;
+    std::vector<Proposal::Id> in_log_;  // Taken as leader, and not yet applied.
+    detail::CommandId command_;         // The one that is being applied.
     // Safety: a read joins no round that began before it came.
     std::vector<Call> reads_, asked_;
     Round round_ = Round::none;

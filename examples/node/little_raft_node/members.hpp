@@ -11,7 +11,7 @@ namespace little_raft::node {
 /// One change of the members at a time, begun on the leader. An addition goes in two steps, so that
 /// a replica that has everything to learn holds up nobody: it becomes a learner, and a voter when
 /// it has caught up. Each step is a change of its own to the library; whoever asked is told when
-/// the last one is over.
+/// the last one is over. A removal may go between the two steps.
 template <class Transport, class Machine>
 class MemberChanges {
  public:
@@ -35,8 +35,10 @@ class MemberChanges {
               refuse_addition(id, address, learner));
     }
     void remove(ReplicaId id, Time now, OnOutcome ended) {
+        if (is_slow_to_catch_up(now)) suspended_ = std::exchange(change_, std::nullopt);
         begin({Change::removal, id, {}, false, now + patience_, std::move(ended)},
               refuse_removal(id));
+        if (!change_) change_ = std::exchange(suspended_, std::nullopt);
     }
 
     /// Called in each turn of the loop. True: there is news for the replica.
@@ -44,19 +46,51 @@ class MemberChanges {
         if (!change_) return false;
         if (change_->step == Change::catching_up) {
             const Member* member = transport_.find_member(change_->id);
-            if (status_.leader != id_ || !member || !member->learner)
+            if (status_.leader == id_ && !member) {
+                end({Outcome::try_again, "the replica was removed before it had caught up"});
+                return false;
+            }
+            if (status_.leader != id_ || !member->learner)
                 return end({Outcome::try_again,
                             "the leader changed; the replica is a learner at most"}),
                        false;
-            if (has_caught_up()) return change_->step = Change::as_voter, true;
+            if (has_caught_up(now)) return change_->step = Change::as_voter, true;
         }
-        if (now >= change_->deadline) give_up();
+        if (now >= change_->deadline) time_out();
         return false;
     }
 
-    /// The change that is under way, if one is, has no time left: says what is known of it.
+    /// What is under way has no time left: says what is known of it.
     void give_up() {
-        if (!change_) return;
+        if (suspended_) time_out();
+        if (change_) time_out();
+    }
+
+ private:
+    struct Change {
+        enum Step { removal, as_learner, catching_up, as_voter } step;
+        ReplicaId id;
+        std::string address;  // Of one that is added,
+        bool learner;         // ... as that and no more.
+        Time deadline;
+        OnOutcome ended;
+        bool asked = false;       // The library has it,
+        bool committed = false;   // ... and will make it.
+        Index round_target = {};  // While it catches up: what was committed
+        Time round_began = {};    // ... at this time.
+    };
+    /// A learner that is no more than this behind holds up no commit for long.
+    static constexpr std::chrono::milliseconds round_max{500};
+    /// So long an addition keeps its turn, so that a replacement adds before it removes.
+    static constexpr std::chrono::milliseconds addition_goes_first{1500};
+
+    bool is_slow_to_catch_up(Time now) const {
+        if (!change_ || change_->step != Change::catching_up) return false;
+        const Time began = change_->deadline - patience_;
+        return now >= began + addition_goes_first;
+    }
+
+    void time_out() {
         if (change_->committed)
             return end({Outcome::unknown,
                         "when the members change is unknown; it is certain that they will"});
@@ -68,20 +102,6 @@ class MemberChanges {
                                      ? "the change could not begin; the replica is a learner so far"
                                      : "the change could not begin; nothing changed"});
     }
-
- private:
-    struct Change {
-        enum Step { removal, as_learner, catching_up, as_voter } step;
-        ReplicaId id;
-        std::string address;  // Of one that is added,
-        bool learner;         // ... as that and no more.
-        Time deadline;
-        OnOutcome ended;
-        bool asked = false;      // The library has it,
-        bool committed = false;  // ... and will make it.
-    };
-    /// So close to the end of the log a learner is as good as there.
-    static constexpr std::uint64_t caught_up = 1000;
 
     void begin(Change change, std::string_view refusal) {
         if (change_ || !transport_.membership().outgoing.empty())
@@ -109,12 +129,18 @@ class MemberChanges {
         return "the cluster would be left without a voter";
     }
 
-    bool has_caught_up() const {
-        for (const auto& peer : status_.progress)
-            if (peer.id == change_->id)
-                return !peer.lost && peer.match_index > Index{} &&
-                       peer.match_index + caught_up >= status_.last_log_index;
-        return false;
+    /// A number of entries says nothing about their size, so this measures rounds [PhD 4.2.1]: how
+    /// long the learner takes to get what was committed when the round began.
+    bool has_caught_up(Time now) {
+        auto peer = std::find_if(status_.progress.begin(), status_.progress.end(),
+                                 [this](const Progress& each) { return each.id == change_->id; });
+        if (peer == status_.progress.end() || peer->lost || peer->match_index == Index{})
+            return false;
+        if (peer->match_index < change_->round_target) return false;
+        if (change_->round_target > Index{} && now - change_->round_began <= round_max) return true;
+        change_->round_target = status_.commit_index;
+        change_->round_began = now;
+        return peer->match_index >= status_.commit_index;
     }
 
     /// The members of now, and what the change's step makes of them.
@@ -174,7 +200,7 @@ class MemberChanges {
 
     void end(const Outcome& outcome) {
         Change change = std::move(*change_);
-        change_.reset();
+        change_ = std::exchange(suspended_, std::nullopt);
         change.ended(outcome);
     }
 
@@ -206,6 +232,7 @@ class MemberChanges {
     const Status& status_;
     std::chrono::milliseconds patience_;
     std::optional<Change> change_;
+    std::optional<Change> suspended_;  // An addition that catches up while change_ is a removal.
     bool was_member_ = false;
     std::string logged_;  // The members that were logged last.
 };

@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "address.hpp"
+#include "command_id.hpp"
 #include "events.hpp"
 #include "wire.hpp"
 
@@ -33,7 +34,7 @@ struct NodeOptions {
     std::size_t waiting_bytes_max = std::size_t{64} << 20;       ///< Of commands that wait here.
     node::EventHook on_event = node::print_event;
 
-    // For Node::recover, one of these three.
+    // For Node::recover, one of these three, or of the three further down.
     std::string restore = {};        ///< A backup, from which a new cluster begins.
     bool alone = false;              ///< A new cluster begins with the data of this replica.
     std::vector<Member> moves = {};  ///< New addresses.
@@ -43,7 +44,18 @@ struct NodeOptions {
     /// It also ignores SIGPIPE and SIGXFSZ.
     std::string program = {};
 
-    bool recovers() const { return !restore.empty() || alone || !moves.empty(); }
+    // Also for Node::recover.
+    bool init = false;     ///< Writes a new directory from `members` or `join`.
+    bool inspect = false;  ///< Describes the directory.
+    bool replay = false;   ///< Applies the log in memory, with an event before each command.
+    std::vector<std::string> skip = {};  ///< Commands that `alone` and `replay` leave out.
+
+    /// Opens data that was written with other types, although they may be misread.
+    bool accept_changed_types = false;
+
+    bool recovers() const {
+        return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
+    }
 };
 
 namespace node {
@@ -72,25 +84,41 @@ inline void check_members(std::vector<Member>& members) {
     }
 }
 
+namespace detail {
+
+inline void check_recovery(const NodeOptions& o) {
+    const bool chosen[] = {o.init,  o.inspect,       o.replay, !o.restore.empty(),
+                           o.alone, !o.moves.empty()};
+    require(std::count(std::begin(chosen), std::end(chosen), true) <= 1,
+            "--init, --inspect, --replay, --restore, --alone and --move exclude each other");
+    require(o.restore.empty() || !o.address.empty(), "--restore needs --address");
+    require(!o.init || o.join || !o.members.empty(), "--init needs --members or --join");
+    // Safety: a member of a live cluster that skipped a command would differ from the others.
+    require(o.skip.empty() || o.alone || o.replay, "--skip needs --alone or --replay");
+    for (const std::string& name : o.skip)
+        require(CommandId::parse(name).has_value(),
+                "--skip takes the name of a command, such as 3.17.1, not '" + name + "'");
+}
+
+}  // namespace detail
+
 /// The options with what follows from them. Throws std::invalid_argument.
 inline NodeOptions checked(NodeOptions o) {
-    require(o.id.value > 0, "--id is needed, a number from 1 on");
+    require(o.id.value > 0 || o.inspect, "--id is needed, a number from 1 on");
     require(!o.directory.empty(), "--dir is needed");
     require(!o.join || o.members.empty(), "--members and --join exclude each other");
     require(!o.join || !o.address.empty(), "--join needs --address");
     check_members(o.members);
     check_members(o.moves);
     if (!o.address.empty()) o.address = to_address(o.address).text();
-    if (!o.members.empty()) {
+    if (!o.members.empty() && !o.inspect) {
         auto own = std::find_if(o.members.begin(), o.members.end(),
                                 [&](const Member& member) { return member.id == o.id; });
         require(own != o.members.end(),
                 fmt::format("--members does not name replica {}", o.id.value));
         if (o.address.empty()) o.address = own->address;
     }
-    require(int(!o.restore.empty()) + int(o.alone) + int(!o.moves.empty()) <= 1,
-            "--restore, --alone and --move exclude each other");
-    require(o.restore.empty() || !o.address.empty(), "--restore needs --address");
+    detail::check_recovery(o);
     require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster takes 1 to 255 bytes");
     require(o.secret.empty() || o.secret.size() >= 16, "the secret has less than 16 bytes");
     require(o.tls_ca.empty() == o.tls_key.empty() && o.tls_ca.empty() == o.tls_certificate.empty(),

@@ -1,5 +1,7 @@
 // What an operator does to the data of a replica that does not run: a new cluster from a backup, or
 // from the one replica that is left; new addresses. All of it throws DiskError.
+//
+// Each takes effect in one atomic write, and can be repeated if it fails before that.
 #ifndef LITTLE_RAFT_NODE_RECOVERY_HPP
 #define LITTLE_RAFT_NODE_RECOVERY_HPP
 
@@ -8,16 +10,28 @@
 
 namespace little_raft::node {
 
-/// Where a replica's data end.
-struct History {
-    LogPosition last;
-    Membership membership;
-};
+namespace detail {
+
+/// Whether a restore would destroy something. What an unfinished one has left does not count.
+inline bool has_history(const std::string& directory) {
+    if (!has_data(directory)) return false;
+    if (Segments::has_batches(directory)) return true;
+    if (!std::filesystem::exists(directory + "/snapshot")) return false;
+    const auto origin = Origin::file_in(directory).read_value<Origin>();
+    return !origin || origin->next_identity.empty() || !origin->identity.empty();
+}
+
+inline void require_no_gap(const auto& snapshot, const auto& stored) {
+    if (stored.last_included.index > (snapshot ? snapshot->last_included.index : Index{}))
+        throw DiskError("the snapshot is missing, or older than the log");
+}
+
+}  // namespace detail
 
 /// Reads a backup that is to be restored to this directory.
 inline Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
                                                      const std::string& directory) {
-    if (has_data(directory))
+    if (detail::has_history(directory))
         throw DiskError("there is data in " + directory +
                         ": a backup is restored to a directory without");
     auto snapshot = SnapshotFile<>(file).read();
@@ -29,26 +43,15 @@ inline Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
 template <class T>
 History replay(DiskStorage<T>& storage, auto& machine) {
     if (!storage.has_log()) throw DiskError("this replica has no log: choose one that has");
-    History history;
-    if (auto snapshot = storage.snapshot()) {
+    auto snapshot = storage.snapshot();
+    const auto stored = storage.load();
+    detail::require_no_gap(snapshot, stored);
+    if (snapshot) {
         machine.set_snapshot(*snapshot);
-        history = {snapshot->last_included, snapshot->membership};
+        snapshot->data = {};
     }
-    auto stored = storage.load();
-    LogPosition at = stored.last_included;
-    if (at.index > history.last.index)
-        throw DiskError("the snapshot is missing, or older than the log");
-    for (const auto& entry : stored.entries) {
-        // Safety: a log that does not hold the snapshot's last entry is of an overruled leader.
-        bool continues = at == history.last;
-        at = {entry.term, at.index + 1};
-        if (!continues) continue;
-        history.last = at;
-        if (const auto* transition = std::get_if<T>(&entry.command))
-            machine.apply_transition(*transition);
-        else
-            history.membership = *std::get_if<Membership>(&entry.command);
-    }
+    History history = detail::follow_log(
+        snapshot, stored, [&](const T& transition) { machine.apply_transition(transition); });
     history.last.term = std::max(history.last.term, stored.term);
     return history;
 }
@@ -63,10 +66,19 @@ template <class T>
 void begin_anew(DiskStorage<T>& storage, ReplicaId id, LogPosition last, const auto& save) {
     const std::string identity = random_bytes(identity_size);
     storage.expect_identity(identity);
+    storage.expect_move();
     const LogPosition at{{last.term.value + 1}, last.index + 1};
-    storage.save_snapshot({at, SharedBytes(save(identity)), {{{id, storage.start().address}}, {}}});
-    storage.compact(at);
-    storage.sync_and_wait();
+    storage.write_snapshot(
+        {at, SharedBytes(save(identity)), {{{id, storage.start().address}}, {}}});
+    try {
+        storage.compact(at);
+        storage.sync_and_wait();
+    } catch (const DiskError& error) {
+        throw DiskError(fmt::format(
+            "{}; the new cluster is complete nevertheless: start it when the disk works",
+            error.what()));
+    }
+    storage.save_identity(identity);
 }
 
 /// Lines for the operator who has made a new cluster of the replica `id`.
@@ -82,6 +94,7 @@ inline std::string warn_of_old_members(const Membership& old, ReplicaId id) {
 }
 
 /// Gives members new addresses, in the snapshot and the log. False: they had these already.
+/// Only the last membership is in force, so the write that changes that one decides.
 template <class T>
 bool move_members(DiskStorage<T>& storage, const std::vector<Member>& moves) {
     std::map<ReplicaId, std::string> addresses;
@@ -106,6 +119,7 @@ bool move_members(DiskStorage<T>& storage, const std::vector<Member>& moves) {
     if (!unknown.empty())
         throw DiskError(fmt::format("this replica knows no member {}; nothing was changed",
                                     unknown.begin()->first.value));
+    storage.expect_move();
     storage.append(stored.last_included.index + 1, stored.entries);
     storage.sync_and_wait();
     return changed;

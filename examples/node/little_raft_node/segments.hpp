@@ -2,14 +2,18 @@
 //
 //     raft.index   which segments there are, and how many bytes of each are known to be whole
 //     raft.N       a segment: batches of marker, size, checksum and content; then maybe zeros
+//     synced       see SyncedSize
 //
 // A checksum covers the one before it, so no batch can be left out or moved. The marker is drawn at
 // random when the log is made, so no client can put it into a batch.
 //
 // Safety: a batch is written only when the one before it is durable. So only the last one can be
-// torn. A wrong checksum is damage if the marker stands anywhere behind it, or if the index knows
-// that the batch was whole. The index is written at each start, each clean stop and each new
-// segment.
+// torn. A wrong checksum is damage if the marker stands anywhere behind it, or if the index or
+// `synced` knows that the batch was whole. The index is written at each start, each clean stop and
+// each new segment.
+//
+// Batches share sectors. So the disk must leave the bytes outside a write as they were, even when
+// power fails during that write.
 #ifndef LITTLE_RAFT_NODE_SEGMENTS_HPP
 #define LITTLE_RAFT_NODE_SEGMENTS_HPP
 
@@ -19,6 +23,7 @@
 #include "address.hpp"
 #include "disk.hpp"
 #include "events.hpp"
+#include "synced_size.hpp"
 
 namespace little_raft::node {
 
@@ -27,10 +32,13 @@ class Segments {
  public:
     using OnBatch = std::function<void(std::uint64_t segment, std::string_view content)>;
 
+    /// With `read_only` no file changes, and only const members may be called.
+    enum Access { read_write, read_only };
+
     /// Reads all batches and makes them durable. A damaged log is left as it is.
     Segments(std::string directory, std::uint64_t segment_bytes, const Logger& log,
-             const OnBatch& on_batch)
-        : directory_(std::move(directory)), segment_bytes_(segment_bytes) {
+             const OnBatch& on_batch, Access access = read_write)
+        : directory_(std::move(directory)), segment_bytes_(segment_bytes), access_(access) {
         auto stored = index_file_.read_value<Contents>();
         if (!stored || stored->segments.empty()) {
             create();
@@ -38,6 +46,7 @@ class Segments {
         }
         index_ = std::move(*stored);
         for (Segment& segment : index_.segments) read(segment, log, on_batch);
+        if (access_ == read_only) return;
         file_.emplace(path_of(last()), O_WRONLY);
         seal();
         remove_unlisted();
@@ -65,6 +74,8 @@ class Segments {
         file_->seek(end);
         file_->write(batch_);
         file_->sync_data();
+        file_->require_in_place();
+        synced_.write(marker(), last(), end);
         file_size_ = std::max(file_size_, end + batch_.size());
         end += size;
         if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
@@ -83,7 +94,23 @@ class Segments {
         file_size_ = index_.segments.back().size;
         file_->truncate(file_size_);
         file_->sync();
+        file_->require_in_place();
         index_file_.write(to_bytes(index_));
+        synced_.remove();
+    }
+
+    /// Throws if a file of the log is gone.
+    void require_files() const {
+        detail::require_present(index_file_.path);
+        for (const Segment& segment : index_.segments)
+            detail::require_present(path_of(segment.number));
+    }
+
+    /// Whether anything was ever appended in this directory.
+    static bool has_batches(const std::string& directory) {
+        for (const auto& file : std::filesystem::directory_iterator(directory))
+            if (number_of(file) && file.file_size() > 0) return true;
+        return false;
     }
 
     /// Removes a log that nobody has open.
@@ -121,15 +148,17 @@ class Segments {
     }
 
     void create() {
-        for (const auto& file : std::filesystem::directory_iterator(directory_))
-            if (number_of(file) && file.file_size() > 0)
-                throw DiskError::of_damage(index_file_.path + " is missing");
+        if (access_ == read_only || has_batches(directory_))
+            throw DiskError::of_damage(index_file_.path + " is missing");
         index_.marker = random_bytes(marker_size);
         begin_segment(1);
     }
 
     void begin_segment(std::uint64_t number) {
-        if (file_) file_->truncate(index_.segments.back().size);
+        if (file_) {
+            file_->require_in_place();
+            file_->truncate(index_.segments.back().size);
+        }
         file_.emplace(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
         sync_directory(directory_);  // Safety: the index never names a file that a crash can lose.
         index_.segments.push_back({number, 0});
@@ -168,10 +197,13 @@ class Segments {
         checksum_ = std::to_string(segment.number);
         while (auto content = take_batch(rest)) on_batch(segment.number, *content);
         const std::uint64_t whole = bytes.size() - rest.size();
-        if (whole < segment.size || rest.find(marker(), 1) != rest.npos)
+        const std::uint64_t durable =
+            std::max(segment.size, synced_.read(marker(), segment.number));
+        if (whole < durable || rest.find(marker(), 1) != rest.npos)
             throw DiskError::of_damage(fmt::format("{} is damaged at byte {}", path, whole));
         if (rest.find_first_not_of('\0') != rest.npos)
             log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
+        if (access_ == read_only) return;
         // After a sync that failed, the system may show bytes that it will never write by itself.
         File file(path, O_WRONLY);
         file.seek(segment.size);
@@ -181,6 +213,8 @@ class Segments {
 
     std::string directory_;
     std::uint64_t segment_bytes_;
+    Access access_;
+    detail::SyncedSize synced_{directory_};
     CheckedFile index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
     Contents index_;
     std::optional<File> file_;     // The last segment,

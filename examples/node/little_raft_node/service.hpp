@@ -4,6 +4,7 @@
 
 #include "call.hpp"
 #include "codec.hpp"
+#include "shape.hpp"
 
 namespace little_raft::node {
 
@@ -21,11 +22,23 @@ concept SavesAndLoads = requires(M& m) {
     { m.load(std::string_view()) } -> std::same_as<void>;
 };
 
+namespace detail {
+
+template <class T>
+void decode_or_throw(T& value, std::string_view bytes, const char* what) {
+    if (!detail::decode_into(value, bytes))
+        throw std::runtime_error(std::string("this program cannot read ") + what +
+                                 "; is that of another version?");
+}
+
+}  // namespace detail
+
 template <class T>
 T decoded(std::string_view bytes, const char* what) {
-    if (auto value = from_bytes<T>(bytes)) return std::move(*value);
-    throw std::runtime_error(std::string("this program cannot read ") + what +
-                             "; is that of another version?");
+    return detail::with_blank<T>([&](T& value) {
+        detail::decode_or_throw(value, bytes, what);
+        return std::move(value);
+    });
 }
 
 /// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
@@ -60,10 +73,16 @@ SavedState to_saved_state(Saved saved) {
 /// The machine outlives the result.
 template <class M>
 Service service_of(M& machine) {
+    using Command = typename M::Command;
     Service service;
     service.apply = [&machine](std::string_view bytes) {
-        return node::apply_to(machine, decoded<typename M::Command>(bytes, "a command"));
+        return detail::with_blank<Command>([&](Command& command) {
+            detail::decode_or_throw(command, bytes, "a command");
+            return node::apply_to(machine, command);
+        });
     };
+    detail::MachineShape shape{detail::ShapeBuilder::shape_of<Command>(),
+                               {{detail::ShapePart::saved_by_user}}};
     if constexpr (SavesItself<M>) {
         static_assert(SavesAndLoads<M>,
                       "little_raft: a machine has both save() const and void "
@@ -74,10 +93,14 @@ Service service_of(M& machine) {
         static_assert(std::is_aggregate_v<M> || codec::EncodesItself<M>,
                       "little_raft: the machine is no plain struct, so it needs save and load");
         service.save = [&machine] { return node::to_saved_state(node::to_bytes(machine)); };
+        // In place: a member that is newer than the snapshot keeps the value that `initial` gave
+        // it, as it does on a replica that replays the log.
         service.load = [&machine](std::string_view bytes) {
-            machine = decoded<M>(bytes, "the snapshot");
+            detail::decode_or_throw(machine, bytes, "the snapshot");
         };
+        shape.state = detail::ShapeBuilder::shape_of<M>();
     }
+    service.shape = node::to_bytes(shape);
     return service;
 }
 

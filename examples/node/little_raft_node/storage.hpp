@@ -14,40 +14,13 @@
 #include <mutex>
 #include <thread>
 
+#include "history.hpp"
 #include "log_files.hpp"
+#include "origin.hpp"
 #include "printable.hpp"
 #include "snapshot_file.hpp"
 
 namespace little_raft::node {
-
-/// What a replica is told when it starts for the first time, and need not be told again.
-struct Start {
-    std::string address = {};  ///< Where others reach it; empty: as before.
-    /// Of a new cluster; none for one that joins. Nothing: as before.
-    std::optional<std::vector<Member>> members = {};
-};
-
-/// The content of the file `replica`.
-struct Origin {
-    std::string cluster;
-    ReplicaId id;
-    std::string log_marker;  ///< Of the log that belongs to it.
-    std::string address;
-    std::vector<Member> members;
-    bool marked = false;
-    std::string identity;
-    std::string next_identity;  ///< Drawn by a recovery: the only one that may replace `identity`.
-
-    static CheckedFile file_in(const std::string& directory) {
-        return {directory + "/replica", "little_raft replica 1\n"};
-    }
-};
-
-/// Whether a replica has ever been started there.
-inline bool has_data(const std::string& directory) {
-    return std::filesystem::exists(directory + "/replica") ||
-           std::filesystem::exists(directory + "/snapshot");
-}
 
 struct StorageOptions {
     std::string directory;
@@ -75,7 +48,7 @@ class DiskStorage {
     /// thread: let it wake the replica's loop.
     DiskStorage(const StorageOptions& options, std::function<void()> ended)
         : ended_(std::move(ended)),
-          directory_(options.directory),
+          directory_(absolute(options.directory)),
           lock_(directory_),
           file_(directory_ + "/snapshot") {
         auto found = origin_file_.read_value<Origin>();
@@ -137,7 +110,6 @@ class DiskStorage {
     /// With the next sync, before what that writes.
     void save_snapshot(Snapshot snapshot) {
         next_.snapshot = std::make_shared<const Snapshot>(std::move(snapshot));
-        has_snapshot_ = true;
     }
 
     /// For a thread of the caller's; the log is synced meanwhile. On return this snapshot or a
@@ -169,18 +141,34 @@ class DiskStorage {
 
     /// Whole: nothing is left out.
     const Start& start() const { return start_; }
+    /// An absolute path.
+    const std::string& directory() const { return directory_; }
     /// When it began to open the directory.
     Time opened() const { return opened_; }
 
     /// Whether there was a log, or at least a term, when the directory was opened.
     bool has_log() const { return has_log_; }
+    bool has_snapshot() const { return has_snapshot_; }
+    /// Whether a start would apply such a transition. Ask before load() and snapshot().
+    bool has_after_snapshot(const auto& matches) const {
+        bool found = false;
+        detail::follow_log(saved_snapshot_, stored_,
+                           [&](const T& each) { found |= matches(each); });
+        return found;
+    }
 
     /// Whether this replica takes part in its cluster's first start; see FirstStart. Once it is
     /// durable.
     bool is_marked() const { return marked_; }
-    void save_mark(bool marked) {
+    void save_mark(bool marked, detail::BootstrapMark mark = {}) {
         origin_.marked = marked;
+        origin_.mark = std::move(mark);
         save_origin();
+    }
+    /// The durable one, if there is one.
+    std::optional<detail::BootstrapMark> bootstrap_mark() const {
+        std::lock_guard lock(mutex_);
+        return marked_ ? std::optional(mark_) : std::nullopt;
     }
 
     /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
@@ -197,7 +185,25 @@ class DiskStorage {
     /// A recovery is about to save a snapshot with this one.
     void expect_identity(const std::string& identity) {
         origin_.next_identity = identity;
+        origin_.mark = {};
         save_origin();
+    }
+    /// A recovery may be about to give this replica another address.
+    void expect_move() {
+        if (!stored_address_.empty()) origin_.former_addresses.insert(stored_address_);
+        save_origin();
+    }
+    /// Call this before the replica serves, or it would serve an empty state.
+    void refuse_unfinished_restore() const {
+        if (!has_log_ && !origin_.next_identity.empty())
+            throw DiskError("a --restore to " + directory_ +
+                            " did not finish: repeat it, or empty the directory");
+    }
+
+    /// See Origin::session.
+    std::uint64_t session() const { return origin_.session; }
+    void save_session(std::uint64_t session) {
+        if (std::exchange(origin_.session, session) != session) save_origin();
     }
 
     // ----- What the loop asks --------------------------------------------------------------------
@@ -226,6 +232,14 @@ class DiskStorage {
         std::shared_ptr<const Snapshot> snapshot;
     };
 
+    /// The program may change its working directory later.
+    static std::string absolute(const std::string& directory) {
+        std::error_code error;
+        std::string path = std::filesystem::absolute(directory, error);
+        if (error) throw DiskError("cannot make " + directory + ": " + error.message());
+        return path;
+    }
+
     void log_size(const Logger& log) const {
         double of_log = 0, of_snapshot = 0;
         for (const auto& file : std::filesystem::directory_iterator(directory_)) {
@@ -248,14 +262,15 @@ class DiskStorage {
                                         found.id.value, printable(found.cluster)));
         if (own) origin_ = found;
         marked_ = origin_.marked;
+        mark_ = origin_.mark;
     }
 
-    /// Of all that is stored, the latest.
-    std::vector<Member> stored_members() const {
+    /// This replica's, in the membership that is in force. Empty: it is no member there.
+    std::string find_stored_address() const {
         if constexpr (std::is_same_v<Config, Membership>) {
-            for (auto entry = stored_.entries.rbegin(); entry != stored_.entries.rend(); ++entry)
-                if (const auto* found = std::get_if<Config>(&entry->command)) return found->members;
-            if (saved_snapshot_) return saved_snapshot_->membership.members;
+            const History history = detail::follow_log(saved_snapshot_, stored_, [](const T&) {});
+            for (const Member& member : history.membership.members)
+                if (member.id == origin_.id) return member.address;
         }
         return {};
     }
@@ -267,15 +282,15 @@ class DiskStorage {
         origin_.cluster = options.cluster;
         origin_.id = options.id;
         origin_.log_marker = log_->marker();
-        for (const Member& member : stored_members()) {
-            if (member.id != options.id) continue;
-            origin_.address = member.address;
-            if (!told.address.empty() && told.address != member.address)
-                Logger{options.on_event}.warn(
-                    "this replica was started at {}, but the others look for it at {}: see --move",
-                    told.address, member.address);
-        }
-        if (!told.address.empty()) origin_.address = told.address;
+        stored_address_ = find_stored_address();
+        if (!stored_address_.empty()) origin_.address = stored_address_;
+        // A supervisor repeats the first command line, also after a move.
+        const bool is_outdated = told.members && origin_.former_addresses.contains(told.address);
+        if (!told.address.empty() && !is_outdated) origin_.address = told.address;
+        if (!stored_address_.empty() && origin_.address != stored_address_)
+            Logger{options.on_event}.warn(
+                "this replica was started at {}, but the others look for it at {}: see --move",
+                origin_.address, stored_address_);
         if (told.members) origin_.members = *told.members;
         start_ = {origin_.address, origin_.members};
     }
@@ -304,9 +319,13 @@ class DiskStorage {
             wakes_.wait(lock, [this] { return works_ || stops_ || next_origin_; });
             if (auto origin = std::exchange(next_origin_, std::nullopt)) {
                 attempt(lock, [&] {
+                    lock_.require_in_place();
                     origin_file_.write(to_bytes(*origin));
-                    marked_ = origin->marked;
                 });
+                if (error_.empty()) {
+                    marked_ = origin->marked;
+                    mark_ = origin->mark;
+                }
                 origin_is_durable_ = !next_origin_;
                 origin_written_.notify_all();
                 ended_();
@@ -345,6 +364,7 @@ class DiskStorage {
     void write_unless_older(const Snapshot& snapshot) {
         std::lock_guard lock(file_mutex_);
         if (snapshot.last_included.index < file_index_) return;
+        lock_.require_in_place();
         file_.write(snapshot);
         file_index_ = snapshot.last_included.index;
         has_snapshot_ = true;
@@ -353,6 +373,16 @@ class DiskStorage {
     void write() {
         if (job_.snapshot) write_unless_older(*job_.snapshot);
         log_->write(job_);
+        if (Clock::now() >= next_file_check_) require_files();
+    }
+
+    /// Each sync checks the segment that it wrote to. The other files are checked once a second.
+    void require_files() {
+        lock_.require_in_place();
+        log_->require_files();
+        detail::require_present(origin_file_.path);
+        if (has_snapshot_) detail::require_present(file_.path());
+        next_file_check_ = Clock::now() + std::chrono::seconds(1);
     }
 
     Time opened_ = Clock::now();
@@ -366,9 +396,11 @@ class DiskStorage {
     std::optional<LogFiles<T, Config>> log_;  // Only the thread uses it, once that is there.
     StoredState<T, Config> stored_;           // Until load() takes it.
     std::optional<Snapshot> saved_snapshot_;  // Until the library takes it, at its start.
-    std::atomic<bool> has_snapshot_ = false;
+    std::atomic<bool> has_snapshot_ = false;  // In its file.
+    Time next_file_check_ = {};
     bool has_log_ = false;
     Start start_;
+    std::string stored_address_;
     Origin origin_;
     std::atomic<bool> marked_ = false;
 
@@ -376,7 +408,8 @@ class DiskStorage {
     Job job_;            // What the thread writes; it is left alone while works_ is set.
     bool busy_ = false;  // The replica waits for a sync.
 
-    std::mutex mutex_;  // Of those below.
+    mutable std::mutex mutex_;    // Of those below.
+    detail::BootstrapMark mark_;  // As on disk.
     std::condition_variable wakes_, origin_written_;
     std::atomic<bool> works_ = false;
     bool stops_ = false, origin_is_durable_ = true;

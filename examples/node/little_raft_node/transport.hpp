@@ -41,6 +41,10 @@ class Transport {
 
     Transport(asio::io_context& io, TransportOptions<Address> options)
         : home_{io, std::move(options)} {}
+    /// All handlers go through the executor, which belongs to `io` and runs one at a time.
+    Transport(asio::io_context& io, TransportOptions<Address> options,
+              asio::any_io_executor executor)
+        : home_{io, std::move(options), std::move(executor)} {}
     Transport(const Transport&) = delete;
     ~Transport() { stop(); }
 
@@ -367,7 +371,7 @@ class Transport {
     Endpoint<Address> home_;
     Roster<Address> roster_;
     Listener<Address> listener_{home_, roster_, hooks()};
-    asio::steady_timer removal_timer_{home_.io};
+    asio::steady_timer removal_timer_{home_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;

@@ -1,7 +1,8 @@
 // add, remove and transfer, from any replica to the leader and back.
 //
-// A wish is repeated until the leader says that it holds or cannot hold. To wish what already holds
-// succeeds, so a repetition does no harm.
+// A request is repeated until the leader says that it holds or cannot hold. To ask for what already
+// holds succeeds, so a repetition does no harm. Each attempt has a number, because a refusal speaks
+// only of its own attempt.
 #ifndef LITTLE_RAFT_NODE_WISHES_HPP
 #define LITTLE_RAFT_NODE_WISHES_HPP
 
@@ -33,6 +34,7 @@ class Wishes {
         : transport_(transport),
           machine_(machine),
           status_(status),
+          election_timeout_(election_timeout),
           changes_(status.id, transport, machine, status, attempt_time),
           handover_(status.id, transport, status, election_timeout) {
         transport_.on_membership = [this, tell = transport_.on_membership](
@@ -49,7 +51,7 @@ class Wishes {
 
     /// Called after each poll. True: there is news for the replica.
     bool advance(Time now) {
-        while (!own_.empty() && pursue(own_.front(), now)) own_.pop_front();
+        advance_own(now);
         news_ |= changes_.advance(now);
         news_ |= handover_.advance(now);
         return std::exchange(news_, false);
@@ -61,8 +63,7 @@ class Wishes {
             if (!own.sent)
                 own.call.fail(NodeError::not_done, "not done: " + why);
             else
-                own.call.fail(NodeError::unknown,
-                              "outcome unknown: " + why + progress_of(own.call));
+                own.call.fail(NodeError::unknown, "outcome unknown: " + why + progress_of(own));
         }
     }
 
@@ -76,7 +77,7 @@ class Wishes {
         news_ = true;
         if (wish.kind == Call::transfer)
             return id == status_.id ? reply({}) : handover_.begin(id, now, reply);
-        if (!is_settled()) return;
+        if (!is_settled()) return reply({Outcome::try_again});
         const Member* member = transport_.find_member(id);
         if (wish.kind == Call::remove)
             return is_removed(id) ? reply({}) : changes_.remove(id, now, reply);
@@ -89,17 +90,25 @@ class Wishes {
     }
 
     void on(const WishReply& reply) {
-        if (!own_.empty() && own_.front().number == reply.number &&
-            reply.outcome.kind <= Outcome::refused)
-            own_.front().outcome = reply.outcome;
+        for (Own& own : own_) {
+            const std::uint64_t attempt = reply.number - own.first_number;
+            if (attempt >= own.attempts) continue;
+            const bool is_done = reply.outcome.kind == Outcome::done;
+            own.accepted |= is_done;
+            own.attempts_without_effect += !is_done;
+            if (attempt + 1 == own.attempts) own.reply = reply.outcome;
+        }
     }
 
  private:
     struct Own {
         Call call;
-        std::uint64_t number = random_number();
-        std::optional<Time> sent = {};
-        std::optional<Outcome> outcome = {};
+        std::uint64_t first_number = random_number();
+        std::uint64_t attempts = 0, attempts_without_effect = 0;
+        bool accepted = false;  // A leader has made the change, or has begun the transfer.
+        std::optional<Time> first_sent = {}, sent = {};
+        Term term = {};                     // In which the last attempt was sent,
+        std::optional<Outcome> reply = {};  // ... and what the leader said to that one.
     };
     /// A leader works on a wish for so long unless it is repeated, so that it blocks no later one.
     static constexpr std::chrono::milliseconds attempt_time{2000}, repeat_after{100};
@@ -113,38 +122,87 @@ class Wishes {
         return is_settled() && machine_.was_member(id) && !transport_.find_member(id);
     }
 
-    std::string progress_of(const Call& call) const {
-        const Member* member = transport_.find_member(call.member.id);
-        return member && member->learner ? "; that replica is a learner so far" : "";
+    bool is_learner(ReplicaId id) const {
+        const Member* member = transport_.find_member(id);
+        return member && member->learner;
+    }
+    std::string progress_of(const Own& own) const {
+        return is_learner(own.call.member.id) ? "; that replica is a learner so far" : "";
     }
 
-    /// True: it has ended.
-    bool pursue(Own& own, Time now) {
+    /// In order, except that removals and transfers pass an addition that is slow to catch up.
+    void advance_own(Time now) {
+        Own* passed = nullptr;
+        for (Own& own : own_) {
+            if (own.call.has_ended() || (passed && own.call.kind == Call::add)) continue;
+            if (passed && own.call.kind == Call::remove &&
+                own.call.member.id == passed->call.member.id)
+                passed->call.fail(NodeError::unknown,
+                                  "outcome unknown: a later call removes that replica");
+            if (passed && needs_earlier_addition(own)) break;
+            maybe_end(own);
+            if (own.call.has_ended()) continue;
+            maybe_send(own, now);
+            if (!is_slow_addition(own, now)) break;
+            passed = &own;
+        }
+        std::erase_if(own_, [](const Own& own) { return own.call.has_ended(); });
+    }
+
+    bool is_slow_addition(const Own& own, Time now) const {
+        return own.call.kind == Call::add && is_learner(own.call.member.id) && own.first_sent &&
+               now >= *own.first_sent + attempt_time;
+    }
+
+    /// It names a replica that is yet to be added, or removes the only voter.
+    bool needs_earlier_addition(const Own& own) const {
+        const ReplicaId id = own.call.member.id;
+        for (auto earlier = own_.begin(); &*earlier != &own; ++earlier)
+            if (!earlier->call.has_ended() && earlier->call.member.id == id) return true;
+        const auto& members = transport_.membership().members;
+        return own.call.kind == Call::remove &&
+               std::all_of(members.begin(), members.end(), [id](const Member& member) {
+                   return member.learner || member.id == id;
+               });
+    }
+
+    void maybe_end(Own& own) {
         Call& call = own.call;
-        if (own.outcome && own.outcome->kind == Outcome::refused)
-            call.fail(NodeError::refused, own.outcome->why);
-        if (call.kind == Call::transfer ? status_.leader == call.member.id
-                                        : own.outcome.has_value())
-            call.succeed();
+        const bool transfers = call.kind == Call::transfer;
+        if (transfers ? status_.leader == call.member.id : own.accepted) return call.succeed();
         // A replica that removes itself may get no reply.
-        if (call.kind == Call::remove && is_removed(call.member.id)) call.succeed();
-        if (call.has_ended()) return true;
-        if (!status_.leader || (own.sent && now < *own.sent + repeat_after)) return false;
+        if (call.kind == Call::remove && is_removed(call.member.id)) return call.succeed();
+        if (!own.reply || own.reply->kind != Outcome::refused) return;
+        // A target that an earlier attempt has reached may start its election at any time.
+        if (transfers && own.attempts_without_effect < own.attempts) return;
+        call.fail(NodeError::refused, own.reply->why);
+    }
+
+    void maybe_send(Own& own, Time now) {
+        const bool leads = status_.leader == status_.id;
+        if (!status_.leader || (!leads && !transport_.is_connected(*status_.leader))) return;
+        // A leader may take an election timeout to refuse a transfer.
+        const bool awaits_reply = !own.reply && own.term == status_.term;
+        const Duration pause = awaits_reply ? 2 * election_timeout_ : repeat_after;
+        if (own.sent && now < *own.sent + pause) return;
         own.sent = now;
-        Wish wish{own.number, call.kind, call.member};
-        if (status_.leader == status_.id)
+        own.first_sent = own.first_sent.value_or(now);
+        own.term = status_.term;
+        own.reply.reset();
+        const Wish wish{own.first_number + own.attempts++, own.call.kind, own.call.member};
+        if (leads)
             on(status_.id, wish, now);
         else
             transport_.send_note(*status_.leader, to_bytes(Note(wish)));
-        return false;
     }
 
     NodeTransport& transport_;
     Machine& machine_;
     const Status& status_;
+    Duration election_timeout_;
     MemberChanges<NodeTransport, Machine> changes_;
     Handover<NodeTransport> handover_;
-    std::deque<Own> own_;  // They are pursued one after the other.
+    std::deque<Own> own_;
     std::string applied_;  // The membership that was applied last, as bytes.
     bool news_ = false;
 };

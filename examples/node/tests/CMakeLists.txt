@@ -8,10 +8,10 @@ set(LITTLE_RAFT_NODE ON)
 add_subdirectory(../../.. little_raft)
 find_package(doctest REQUIRED)
 
-add_executable(node_tests transport.cpp storage.cpp node.cpp commands.cpp codec.cpp)
+add_executable(node_tests types.cpp admin.cpp bootstrap.cpp lifetime.cpp transport.cpp storage.cpp node.cpp commands.cpp codec.cpp)
 target_link_libraries(node_tests PRIVATE little_raft::node_compiled little_raft::testing doctest::doctest)
 # As one file they compile in half the time.
-set_target_properties(node_tests PROPERTIES UNITY_BUILD ON)
+set_target_properties(node_tests PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_compile_definitions(node_tests PRIVATE DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN)
 
 add_executable(service service.cpp)

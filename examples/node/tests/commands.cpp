@@ -98,6 +98,56 @@ TEST_CASE("commands_after_expiry") {
     CHECK(side.state == "a");
 }
 
+TEST_CASE("commands_are_appended_once") {
+    Opened side;
+    const Proposal batch = side.next();
+    auto is_taken = [&] {
+        side.machine.propose({1}, batch);
+        return !side.machine.get_pending_transitions().empty();
+    };
+    for (auto end : {TransitionState::applied, TransitionState::outcome_unknown}) {
+        CHECK(is_taken());
+        side.machine.register_transition_state(batch.get_id(), TransitionState::queued);
+        CHECK(!is_taken());
+        side.machine.register_transition_state(batch.get_id(), end);
+    }
+    side.machine.register_transition_state(batch.get_id(), TransitionState::queued);
+    side.machine.on_leader_change();
+    CHECK(is_taken());
+}
+
+TEST_CASE("commands_release_large_answers") {
+    Opened side;
+    side.state.assign(10'000, 'x');
+    const Proposal batch = side.next();
+    side.machine.apply_transition(batch);
+    REQUIRE(side.machine.save().size() > 20'000);
+
+    Side after_a_kill;
+    after_a_kill.copy(side);
+    after_a_kill.commands.close_first(side.commands.session_to_close());
+    for (Side* each : {&after_a_kill, static_cast<Side*>(&side)}) {
+        const Proposal release = each->next();
+        each->machine.apply_transition(release);
+        CHECK(each->machine.save().size() < 11'000);
+        CHECK(!each->commands.next(each->now += 1min));
+        each->submit("b");
+        for (const Proposal& late : {batch, release}) each->machine.apply_transition(late);
+        while (!each->commands.is_idle()) each->step();
+        CHECK(each->state.ends_with("xab"));
+    }
+}
+
+TEST_CASE("commands_skipped") {
+    Opened side;
+    side.submit("b");
+    side.submit("c");
+    side.machine.before_command = [](const auto& command) { return command.text() != "1.1.2"; };
+    const Proposal batch = side.next();
+    for (int copies = 0; copies < 2; ++copies) side.machine.apply_transition(batch);
+    CHECK(side.state == "ac");
+}
+
 TEST_CASE("snapshot_unreadable_for_a_while") {
     Side side;
     side.storage.write_snapshot({});

@@ -4,21 +4,12 @@
 
 #include "little_raft_node.hpp"
 #include "little_raft_node/mailbox.hpp"
-#include "support.hpp"
+#include "nodes.hpp"
 
 namespace {
 
-using namespace little_raft;
+using namespace node_tests;
 using namespace std::chrono_literals;
-
-struct Length {
-    using Command = std::string;
-    std::size_t apply(const Command& text) {
-        if (text.empty()) throw std::invalid_argument("empty");
-        return sum += text.size();
-    }
-    std::size_t sum = 0;
-};
 
 /// It has no answers, and makes all its bytes itself.
 class Own {
@@ -66,25 +57,6 @@ struct Slow {
     std::shared_future<void> may_end;
     int sum = 0;
 };
-
-NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {
-    NodeOptions made{.id = {id},
-                     .directory = scratch.path + "/" + std::to_string(id),
-                     .timeout = 60s,
-                     .snapshot_every = 10};
-    for (std::uint64_t i = 1; i <= count; ++i) made.members.push_back({{i}, own_address(i)});
-    return made;
-}
-
-template <class T>
-std::optional<NodeError::Kind> error_of(std::future<T> future) {
-    try {
-        future.get();
-    } catch (const NodeError& error) {
-        return error.kind;
-    }
-    return std::nullopt;
-}
 
 }  // namespace
 

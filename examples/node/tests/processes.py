@@ -350,14 +350,14 @@ def test_certificate_is_no_secret(c):
     c[1].says("its certificate is refused")
 
 
-def main():
+def main(tests):
     random.seed(1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("told to stop"))
     with tempfile.TemporaryDirectory() as home:
         os.chdir(home)
         cluster = Cluster()
         try:
-            globals()["test_" + sys.argv[1]](cluster)
+            tests["test_" + sys.argv[1]](cluster)
         except BaseException:
             for replica in cluster.all[-6:]:
                 print("---", *replica.process.args[1:5], "\n" + replica.log[-1500:])
@@ -369,4 +369,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    main(globals())

@@ -1,10 +1,15 @@
 // The service of all tests with processes: a list of words. Each line of input begins with a tag,
 // which its answer repeats, so that many can be under way.
 //
-//     TAG append WORD   the length of the list then
+//     TAG append WORD   the length of the list then; apply fails for too-large and crash
+//     TAG block         waits for the node on its loop
+//     TAG exit          returns from main while the node runs
 //     TAG length, TAG list, TAG and any line for administer()
+#include <dlfcn.h>
+#include <netdb.h>
 #include <sys/syscall.h>
 
+#include <csignal>
 #include <iostream>
 
 #include "../../kv/tests/broken_disk.hpp"
@@ -15,6 +20,8 @@ namespace {
 struct Words {
     using Command = std::string;
     std::string apply(const Command& word) {
+        if (word == "too-large") throw std::bad_alloc();
+        if (word == "crash") std::raise(SIGKILL);
         words.push_back(word);
         return length();
     }
@@ -33,6 +40,7 @@ void reply(const std::string& tag, const std::string& text) {
 }
 
 sockaddr_in source{};
+std::optional<little_raft::Node<Words>> global_node;
 
 }  // namespace
 
@@ -44,6 +52,17 @@ extern "C" int connect(int fd, const sockaddr* to, socklen_t size) {
     return static_cast<int>(syscall(SYS_connect, fd, to, size));
 }
 
+/// A name A_B stands for the two IP addresses A and B.
+extern "C" int getaddrinfo(const char* host, const char* port, const addrinfo* hints,
+                           addrinfo** found) {
+    static const auto ask = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, __func__));
+    const std::string name = host;
+    const std::size_t middle = name.find('_');
+    const int error = ask(name.substr(0, middle).c_str(), port, hints, found);
+    if (error != 0 || middle == name.npos) return error;
+    return ask(name.substr(middle + 1).c_str(), port, hints, &(*found)->ai_next);
+}
+
 int main(int argc, char** argv) {
     if (argc == 5 && argv[1] == std::string("lose-power")) {
         std::cout << kv_tests::BrokenDisk(argv[2], argv[3], "").lose_power(std::stod(argv[4]));
@@ -52,7 +71,7 @@ int main(int argc, char** argv) {
     auto options = little_raft::node_options(argc, argv);
     if (inet_pton(AF_INET, options.bind.c_str(), &source.sin_addr) == 1)
         source.sin_family = AF_INET;
-    little_raft::Node<Words> node(options);
+    little_raft::Node<Words>& node = global_node.emplace(options);
     for (std::string tag, line; std::cin >> tag >> std::ws && std::getline(std::cin, line);) {
         auto answer = [tag](std::future<std::string> result) {
             try {
@@ -66,6 +85,10 @@ int main(int argc, char** argv) {
             node.submit(line.substr(7), answer);
         else if (line == "length" || line == "list")
             node.read(line == "list" ? &Words::list : &Words::length, answer);
+        else if (line == "block")
+            node.read([&node](const Words&) { return node.submit("never").get(); }, answer);
+        else if (line == "exit")
+            return 0;
         else
             reply(tag, little_raft::administer(node, line));
     }

@@ -113,6 +113,54 @@ TEST_CASE("storage_torn") {
     }
 }
 
+TEST_CASE("storage_lost_tail") {
+    const Small small;
+    for (std::size_t at = 0; at < small.last_begins; ++at) {
+        Files cut = small.crashed, zeroed = cut;
+        cut["raft.2"].resize(at);
+        std::fill(&zeroed["raft.2"][at], &zeroed["raft.2"][small.last_ends], '\0');
+        for (const Files* damaged : {&cut, &zeroed}) CHECK(entries_of(*damaged) == -1);
+    }
+    // What tells that is not synced, so a crash may leave anything in it.
+    for (std::size_t at = 0; at < small.crashed.at("synced").size(); ++at)
+        CHECK(entries_of(flipped(small.crashed, "synced", at)) == 6);
+}
+
+TEST_CASE("storage_directory_gone") {
+    namespace fs = std::filesystem;
+    for (std::uint64_t segment_bytes : {1u, 1000u})
+        for (const std::string how : {"deleted", "moved", "replaced by a copy"}) {
+            Scratch scratch;
+            const std::string directory = scratch.path + "/data", away = scratch.path + "/away";
+            auto disk = open(directory, segment_bytes);
+            append(*disk, 1);
+            fs::rename(directory, away);
+            if (how == "deleted") fs::remove_all(away);
+            if (how == "replaced by a copy") fs::copy(away, directory);
+            CHECK_THROWS_AS(append(*disk, 2), DiskError);
+            CHECK(disk->error().find("was deleted, moved or replaced") != std::string::npos);
+        }
+}
+
+TEST_CASE("storage_file_gone") {
+    for (const std::string name :
+         {"raft.1", "raft.2", "raft.index", "replica", "snapshot", "lock"}) {
+        Scratch scratch;
+        auto disk = open(scratch.path);
+        disk->write_snapshot({});
+        for (std::uint64_t index = 1; index <= 4; ++index) append(*disk, index);
+        disk.reset();
+        disk = open(scratch.path);  // Its first sync checks all files.
+        REQUIRE(std::filesystem::remove(scratch.path + "/" + name));
+        CHECK_THROWS_AS(append(*disk, 5), DiskError);
+    }
+}
+
+TEST_CASE("storage_lock_error") {
+    Scratch scratch;
+    CHECK_THROWS_AS(File(scratch.path, O_PATH).lock(), DiskError);  // It is not "in use".
+}
+
 TEST_CASE("storage_wrong_files") {
     const Small small, other;
     for (const char* name : {"raft.1", "raft.2", "raft.index", "replica"}) {
@@ -136,7 +184,7 @@ TEST_CASE("storage_bounded") {
     for (std::uint64_t index = 1; index <= 500; ++index) {
         if (index % 20 == 0) disk->compact({{1}, {index - 10}});
         append(*disk, index);
-        REQUIRE(files_in(scratch).size() <= 3 + 4);
+        REQUIRE(files_in(scratch).size() <= 4 + 4);  // Four are segments.
     }
     disk.reset();
     CHECK(open(scratch.path)->load().entries.size() == 10);

@@ -1,0 +1,78 @@
+// Options that work on the data of a replica that does not run: --init, --inspect, --restore.
+#include <doctest/doctest.h>
+
+#include "cluster.hpp"
+
+namespace kv_tests {
+
+namespace {
+
+std::vector<std::string> offline_command(Cluster& cluster, std::vector<std::string> words) {
+    words.insert(words.begin(), {settings.server, "--id", "1", "--dir", cluster.directory(0)});
+    return words;
+}
+
+void check_offline(Cluster& cluster, const std::vector<std::string>& words, int code,
+                   const std::string& text) {
+    const Ran ran = run_command(offline_command(cluster, words));
+    CHECK_MESSAGE((ran.code == code && ran.output.find(text) != std::string::npos), ran.output);
+}
+
+}  // namespace
+
+TEST_CASE("init_and_inspect") {
+    Cluster cluster({.replicas = 1, .start = false});
+    const std::string member = "1=" + cluster.full_address(0);
+    check_offline(cluster, {"--version"}, 0, "kv_server 0.");
+    check_offline(cluster, {"--init"}, 2, "needs --bootstrap or --join");
+    check_offline(cluster, {"--init", "--bootstrap", member}, 0, "is initialized");
+    cluster.start_again(0);
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    CHECK(read_file(cluster.log(0)).find("--init") == std::string::npos);
+    const std::string identity = raft_field(cluster, 0, "cluster_identity");
+    const std::string last = raft_field(cluster, 0, "last_applied");
+    check_offline(cluster, {"--inspect"}, 1, "in use");
+    cluster.process(0).kill_now();
+    check_offline(cluster, {"--init", "--bootstrap", member}, 1, "there is data in");
+    check_offline(cluster, {"--inspect"}, 0,
+                  identity + "\nmembers: " + member +
+                      "\nsnapshot: none\nlast entry: term 1, index " + last + "\n");
+    cluster.start(0);
+    CHECK(log_says(cluster, 0, "founds a second, empty cluster"));
+}
+
+TEST_CASE("upgrade_not_begun_by_inspect") {
+    if (settings.released.empty())
+        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    Cluster cluster({.replicas = 1, .server = settings.released});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    const std::string last = raft_field(cluster, 0, "last_applied");
+    cluster.process(0).kill_now();
+    check_offline(cluster, {"--inspect"}, 0, "index " + last + "\ndamage: none");
+    check_offline(cluster, {"--restore", "any", "--address", cluster.full_address(0)}, 1,
+                  "there is data in");
+    cluster.start(0);
+    CHECK(ask(cluster, 0, {"GET", "kept"}).is("$1"));
+}
+
+TEST_CASE("restore_repeated") {
+    Cluster cluster({.replicas = 1});
+    REQUIRE(write(cluster, {"SET", "kept", std::string(500'000, 'x')}).is("+OK"));
+    write(cluster, {"RAFT", "SNAPSHOT"});
+    cluster.process(0).kill_now();
+    const std::string backup = cluster.files() / "backup";
+    std::filesystem::rename(cluster.directory(0) / "backup", backup);
+    std::filesystem::remove_all(cluster.directory(0));
+
+    const std::vector<std::string> restore{"--restore", backup, "--address",
+                                           cluster.full_address(0)};
+    std::vector<std::string> limited = offline_command(cluster, restore);
+    limited.insert(limited.begin(), {"prlimit", "--fsize=200000"});
+    REQUIRE(run_command(limited).code == exit_code_of_fault);
+    check_offline(cluster, {"--secret-file", cluster.secret_file()}, 1, "did not finish");
+    check_offline(cluster, restore, 0, "is a new cluster");
+    cluster.start(0);
+    CHECK(ask(cluster, 0, {"STRLEN", "kept"}).is(":500000"));
+}
+
+}  // namespace kv_tests

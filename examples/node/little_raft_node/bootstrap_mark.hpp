@@ -1,0 +1,29 @@
+// What ties an initial member to the one cluster that began with it. See FirstStart.
+#ifndef LITTLE_RAFT_NODE_BOOTSTRAP_MARK_HPP
+#define LITTLE_RAFT_NODE_BOOTSTRAP_MARK_HPP
+
+#include <cstdint>
+#include <string>
+
+namespace little_raft::node::detail {
+
+struct BootstrapMark {
+    /// Random, so a lost disk never gets the same one again. 0: an initial member ran version
+    /// 0.1.0, whose marks have no numbers.
+    std::uint64_t number = 0;
+    /// A digest of the numbers of all initial members, which becomes the cluster's identity. Empty
+    /// until they are known.
+    std::string identity = {};
+
+    friend bool operator==(const BootstrapMark&, const BootstrapMark&) = default;
+};
+
+/// A storage of the user's own may know only whether there is a mark.
+template <class Storage>
+concept KeepsBootstrapMark = requires(Storage& storage) {
+    storage.bootstrap_mark();
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_BOOTSTRAP_MARK_HPP

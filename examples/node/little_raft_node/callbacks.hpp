@@ -1,0 +1,38 @@
+// Bounds how deeply a user's callbacks nest.
+#ifndef LITTLE_RAFT_NODE_CALLBACKS_HPP
+#define LITTLE_RAFT_NODE_CALLBACKS_HPP
+
+#include <deque>
+#include <functional>
+
+namespace little_raft::node::detail {
+
+/// A stopped node calls back at once, so callbacks that each make the next call would exhaust the
+/// stack. Beyond some depth, one is therefore called when the one that caused it has returned.
+class CallbackNesting {
+ public:
+    template <class Callback>
+    static void call(Callback callback) {
+        if (postponed_) return postponed_->push_back(std::move(callback));
+        const CallbackNesting level;
+        if (depth_ < depth_max) return callback();
+        std::deque<std::function<void()>> queue{std::move(callback)};
+        for (postponed_ = &queue; !queue.empty(); queue.pop_front()) queue.front()();
+    }
+
+ private:
+    static constexpr int depth_max = 32;
+
+    CallbackNesting() { ++depth_; }
+    ~CallbackNesting() {
+        --depth_;
+        postponed_ = nullptr;
+    }
+
+    static inline thread_local int depth_ = 0;
+    static inline thread_local std::deque<std::function<void()>>* postponed_ = nullptr;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CALLBACKS_HPP

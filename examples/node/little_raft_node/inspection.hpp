@@ -1,0 +1,110 @@
+// --inspect: what the directory of a stopped replica holds. No file is changed.
+#ifndef LITTLE_RAFT_NODE_INSPECTION_HPP
+#define LITTLE_RAFT_NODE_INSPECTION_HPP
+
+#include "recovery.hpp"
+
+namespace little_raft::node::detail {
+
+/// T is the transition in the log.
+template <class T>
+class Inspection {
+ public:
+    /// Throws DiskError if there is no data, or if a replica uses it.
+    explicit Inspection(const std::string& directory) {
+        if (!has_data(directory) && !std::filesystem::exists(directory + "/raft.index"))
+            throw DiskError("there is no data in " + directory);
+        std::optional<File> lock;
+        if (std::filesystem::exists(directory + "/lock") &&
+            !lock.emplace(directory + "/lock", O_RDONLY).lock(LOCK_SH))
+            throw DiskError(directory + " is in use by another process");
+        has_origin_ = attempt([&] { read_origin(directory); });
+        has_read_snapshot_ =
+            attempt([&] { snapshot_ = SnapshotFile<>(directory + "/snapshot").read(); });
+        attempt([&] { read_log(directory); });
+    }
+
+    bool found_damage() const { return !damage_.empty(); }
+
+    /// Lines of the form "name: value".
+    std::string text() const {
+        const std::string unknown = "unknown";
+        const LogPosition snapshot = snapshot_ ? snapshot_->last_included : LogPosition{};
+        return fmt::format(
+            "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}",
+            has_origin_ ? describe_replica() : unknown, has_origin_ ? describe_identity() : unknown,
+            history_ ? describe(history_->membership) : unknown,
+            has_read_snapshot_ ? describe(snapshot) : unknown,
+            history_ ? describe(history_->last) : unknown, notes_,
+            found_damage() ? damage_ : "damage: none\n");
+    }
+
+ private:
+    /// False: it found damage. The other files may still tell something.
+    bool attempt(const std::function<void()>& read) {
+        try {
+            read();
+            return true;
+        } catch (const DiskError& error) {
+            damage_ += fmt::format("damage: {}\n", error.what());
+            return false;
+        }
+    }
+
+    void read_origin(const std::string& directory) {
+        const CheckedFile file = Origin::file_in(directory);
+        auto origin = file.read_value<Origin>();
+        if (!origin) throw DiskError::of_damage(file.path + " is missing");
+        origin_ = std::move(*origin);
+    }
+
+    void read_log(const std::string& directory) {
+        const Logger notes{[this](const Event& event) {
+            if (event.level >= Event::warning)
+                notes_ += fmt::format("at the next start: {}\n", event.text);
+        }};
+        LogFiles<T, Membership> log(directory, notes, segment_bytes_default, Segments::read_only);
+        if (has_origin_ && origin_.log_marker != log.marker())
+            throw DiskError::of_damage("the log in " + directory + " is that of another replica");
+        if (!has_read_snapshot_) return;
+        const auto stored = log.load();
+        require_no_gap(snapshot_, stored);
+        history_ = follow_log(snapshot_, stored, [](const T&) {});
+        if (history_->last.index > Index{}) return;
+        history_->membership.members = origin_.members;
+        if (!origin_.next_identity.empty()) throw DiskError("a --restore did not finish");
+    }
+
+    std::string describe_replica() const {
+        return fmt::format("{} of cluster '{}'", origin_.id.value, printable(origin_.cluster));
+    }
+    std::string describe_identity() const {
+        const std::string& known =
+            origin_.identity.empty() ? origin_.mark.identity : origin_.identity;
+        return known.empty() ? "none" : to_hex(known);
+    }
+    static std::string describe(LogPosition at) {
+        if (at.index == Index{}) return "none";
+        return fmt::format("term {}, index {}", at.term.value, at.index.value);
+    }
+    static std::string describe(const Membership& membership) {
+        if (membership.outgoing.empty()) return describe(membership.members);
+        return describe(membership.members) + ", changing from " + describe(membership.outgoing);
+    }
+    static std::string describe(const std::vector<Member>& members) {
+        std::string text;
+        for (const auto& [id, address, learner] : members)
+            text += fmt::format(" {}={}{}", id.value, address, learner ? " (learner)" : "");
+        return text.empty() ? "none" : text.substr(1);
+    }
+
+    Origin origin_;
+    std::optional<SnapshotFile<>::Snapshot> snapshot_;
+    bool has_origin_ = false, has_read_snapshot_ = false;
+    std::optional<History> history_;
+    std::string notes_, damage_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_INSPECTION_HPP

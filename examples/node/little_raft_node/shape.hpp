@@ -1,0 +1,157 @@
+// The shape of a type: all that decides what its bytes mean. It follows codec::put case by case.
+#ifndef LITTLE_RAFT_NODE_SHAPE_HPP
+#define LITTLE_RAFT_NODE_SHAPE_HPP
+
+#include "codec.hpp"
+
+namespace little_raft::node::detail {
+
+/// One type within a shape. This is a stored format: append to it, and change nothing.
+struct ShapePart {
+    enum Kind : unsigned char {
+        saved_by_user,  ///< A machine with save() and load().
+        encoded_by_user,
+        unsigned_number,
+        signed_number,
+        floating_point,
+        string,
+        plain_struct,
+        variant,
+        // The following all are a count and then the items.
+        optional,
+        sequence,  ///< Any container that may hold an item twice.
+        set,
+        map,
+        array,
+        tuple,
+    } kind = saved_by_user;
+    std::vector<std::uint32_t> children = {};  ///< Places in the shape.
+    std::uint64_t length = 0;                  ///< Of an array or tuple.
+    std::string unit = {}, clock = {};         ///< Of a duration or time point.
+    std::string name = {};                     ///< Of a struct, class or enum.
+
+    friend bool operator==(const ShapePart&, const ShapePart&) = default;
+};
+
+/// The type itself comes first. A recursive type refers back to an earlier part.
+using Shape = std::vector<ShapePart>;
+
+struct MachineShape {
+    Shape command, state;
+};
+
+/// As g++ and clang++ print it, without RTTI.
+template <class T>
+auto type_name() {
+    const std::string_view signature = __PRETTY_FUNCTION__;
+    const std::size_t begin = signature.find("T = ") + 4;
+    return signature.substr(begin, signature.size() - begin - 1);
+}
+
+class ShapeBuilder {
+ public:
+    template <class T>
+    static Shape shape_of() {
+        ShapeBuilder builder;
+        builder.add<T>();
+        return std::move(builder.shape_);
+    }
+
+ private:
+    template <class... T>
+    struct Types {};
+    struct ListTypes {
+        template <class... T>
+        Types<T...> operator()(const T&...) const {
+            return {};
+        }
+    };
+    /// Its address stands for T.
+    template <class T>
+    static inline char tag = 0;
+
+    template <class T>
+    std::uint32_t add() {
+        const auto [place, is_new] =
+            places_.emplace(&tag<T>, static_cast<std::uint32_t>(shape_.size()));
+        if (is_new) {
+            shape_.emplace_back();
+            ShapePart part = describe<std::remove_cv_t<T>>();
+            shape_[place->second] = std::move(part);
+        }
+        return place->second;
+    }
+    template <template <class...> class List, class... T>
+    std::vector<std::uint32_t> add_all(std::type_identity<List<T...>>) {
+        return {add<T>()...};
+    }
+
+    template <class T>
+    ShapePart describe() {
+        if constexpr (codec::EncodesItself<T>) {
+            return named<T>({ShapePart::encoded_by_user});
+        } else if constexpr (std::is_enum_v<T>) {
+            return named<T>(describe<std::underlying_type_t<T>>());
+        } else if constexpr (std::is_floating_point_v<T>) {
+            return {ShapePart::floating_point};
+        } else if constexpr (std::is_integral_v<T>) {
+            constexpr bool has_sign = std::is_signed_v<T> && !std::is_same_v<T, char>;
+            return {has_sign ? ShapePart::signed_number : ShapePart::unsigned_number};
+        } else if constexpr (std::is_same_v<T, std::string>) {
+            return {ShapePart::string};
+        } else if constexpr (codec::is_a<T, std::chrono::duration> ||
+                             codec::is_a<T, std::chrono::time_point>) {
+            return describe_time<T>();
+        } else if constexpr (codec::is_a<T, std::optional>) {
+            return {ShapePart::optional, {add<typename T::value_type>()}};
+        } else if constexpr (codec::is_a<T, std::variant>) {
+            return {ShapePart::variant, add_all(std::type_identity<T>())};
+        } else if constexpr (codec::Container<T>) {
+            return {container_kind<T>(), {add<decltype(codec::blank_item<T>())>()}};
+        } else if constexpr (codec::Tuple<T> && requires(const T& value) { value.size(); }) {
+            return {ShapePart::array, {add<typename T::value_type>()}, std::tuple_size_v<T>};
+        } else if constexpr (codec::Tuple<T>) {
+            using Items = decltype(std::apply(ListTypes(), std::declval<T&>()));
+            return {ShapePart::tuple, add_all(std::type_identity<Items>()), std::tuple_size_v<T>};
+        } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
+            using Members = decltype(node::with_fields(std::declval<T&>(), ListTypes()));
+            return named<T>({ShapePart::plain_struct, add_all(std::type_identity<Members>())});
+        } else {
+            return named<T>({ShapePart::plain_struct});
+        }
+    }
+
+    template <class T>
+    ShapePart describe_time() {
+        ShapePart part = describe<typename T::rep>();
+        part.unit = std::to_string(T::period::num) + "/" + std::to_string(T::period::den) + " s";
+        if constexpr (requires { typename T::clock; }) {
+            if (std::is_same_v<typename T::clock, std::chrono::system_clock>) part.clock = "system";
+            if (std::is_same_v<typename T::clock, std::chrono::steady_clock>) part.clock = "steady";
+        }
+        return part;
+    }
+
+    template <class T>
+    static ShapePart::Kind container_kind() {
+        constexpr bool has_unique_keys = requires(T & all, typename T::value_type item) {
+            all.insert(std::move(item)).second;
+        };
+        constexpr bool has_values = requires { typename T::mapped_type; };
+        if (!has_unique_keys) return ShapePart::sequence;
+        return has_values ? ShapePart::map : ShapePart::set;
+    }
+
+    template <class T>
+    static ShapePart named(ShapePart part) {
+        part.name = type_name<T>();
+        return part;
+    }
+
+    Shape shape_;
+    std::map<const char*, std::uint32_t> places_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SHAPE_HPP

@@ -1,0 +1,121 @@
+// Whether bytes that were written with one shape mean the same with another.
+#ifndef LITTLE_RAFT_NODE_SHAPE_CHANGE_HPP
+#define LITTLE_RAFT_NODE_SHAPE_CHANGE_HPP
+
+#include <fmt/format.h>
+
+#include "shape.hpp"
+
+namespace little_raft::node::detail {
+
+/// A change that the codec reads correctly or refuses value by value, such as a narrower integer,
+/// passes. So does whatever the user's own code decodes.
+class ShapeChange {
+ public:
+    /// The first place that would be misread, and why. `root` is what to call the whole type.
+    static std::optional<std::string> find_misreading(const Shape& written, const Shape& reading,
+                                                      const std::string& root) {
+        return ShapeChange(written, reading).compare(0, 0, root);
+    }
+
+ private:
+    using enum ShapePart::Kind;
+
+    ShapeChange(const Shape& written, const Shape& reading)
+        : written_(written), reading_(reading) {}
+
+    std::optional<std::string> compare(std::uint32_t old_place, std::uint32_t new_place,
+                                       const std::string& path) {
+        if (!compared_.emplace(old_place, new_place).second) return std::nullopt;
+        const ShapePart &was = written_.at(old_place), &is = reading_.at(new_place);
+        if (!reads(was, is))
+            return fmt::format("{} was {} and is {}", path, describe(was), describe(is));
+        for (std::size_t i = 0; i < common_children(was, is); ++i) {
+            const std::string below = path + ", " + name_of_child(is, i);
+            if (is.kind == variant && has_moved(was, i, reading_.at(is.children[i]).name))
+                return fmt::format("{} is {}, which had another position", below,
+                                   reading_.at(is.children[i]).name);
+            if (auto found = compare(child(was, i), child(is, i), below)) return found;
+        }
+        return std::nullopt;
+    }
+
+    /// Apart from their children.
+    static bool reads(const ShapePart& was, const ShapePart& is) {
+        if (was.kind == saved_by_user || is.kind == saved_by_user) return true;
+        if (was.kind == encoded_by_user || is.kind == encoded_by_user)
+            return is_bytes(was) && is_bytes(is);
+        if (!is_counted(was) || !is_counted(is))
+            return was.kind == is.kind && agree(was.unit, is.unit) && agree(was.clock, is.clock);
+        if (has_length(was) && has_length(is)) return was.length == is.length;
+        // These drop items with equal keys.
+        if (is.kind == set || is.kind == map)
+            return was.kind == is.kind || was.kind == map || was.kind == optional;
+        return true;
+    }
+
+    /// Alternatives often have equal shapes, so only their names show that they were reordered.
+    bool has_moved(const ShapePart& was, std::size_t position, const std::string& name) const {
+        auto has_name = [&](std::uint32_t place) { return written_.at(place).name == name; };
+        return !name.empty() && !has_name(was.children[position]) &&
+               std::any_of(was.children.begin(), was.children.end(), has_name);
+    }
+
+    static bool agree(const std::string& a, const std::string& b) {
+        return a.empty() || b.empty() || a == b;
+    }
+    static bool is_bytes(const ShapePart& part) {
+        return part.kind == encoded_by_user || part.kind == string || part.kind == plain_struct;
+    }
+    static bool is_counted(const ShapePart& part) {
+        return optional <= part.kind && part.kind <= tuple;
+    }
+    static bool has_length(const ShapePart& part) {
+        return part.kind == array || part.kind == tuple;
+    }
+
+    /// A container's one child stands for each element of a tuple.
+    static std::size_t common_children(const ShapePart& was, const ShapePart& is) {
+        const std::size_t fewer = std::min(was.children.size(), is.children.size());
+        return fewer > 0 && is_counted(is) ? std::max(was.children.size(), is.children.size())
+                                           : fewer;
+    }
+    static std::uint32_t child(const ShapePart& part, std::size_t i) {
+        return part.children[std::min(i, part.children.size() - 1)];
+    }
+
+    static std::string name_of_child(const ShapePart& part, std::size_t i) {
+        if (part.kind == plain_struct) return fmt::format("member {} of {}", i + 1, part.name);
+        if (part.kind == variant) return fmt::format("alternative {}", i + 1);
+        return part.kind == tuple ? fmt::format("element {}", i + 1) : "each item";
+    }
+
+    static std::string describe(const ShapePart& part) {
+        static constexpr const char* kinds[] = {"saved by the program",
+                                                "a class with encode",
+                                                "an unsigned integer",
+                                                "a signed integer",
+                                                "a floating-point number",
+                                                "a string",
+                                                "a struct",
+                                                "a variant",
+                                                "an optional",
+                                                "a container that allows duplicates",
+                                                "a set",
+                                                "a map",
+                                                "an array",
+                                                "a tuple"};
+        std::string text = part.kind < std::size(kinds) ? kinds[part.kind] : "of a later version";
+        if (has_length(part)) text += fmt::format(" of {}", part.length);
+        if (!part.unit.empty()) text += " in units of " + part.unit;
+        if (!part.clock.empty()) text += " on the " + part.clock + " clock";
+        return part.name.empty() ? text : text + " (" + part.name + ")";
+    }
+
+    const Shape &written_, &reading_;
+    std::set<std::pair<std::uint32_t, std::uint32_t>> compared_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SHAPE_CHANGE_HPP

@@ -1,0 +1,43 @@
+// Sockets that no child process inherits.
+//
+// Asio opens its own without close-on-exec, and to set the flag afterwards would race with a fork
+// in another thread.
+#ifndef LITTLE_RAFT_NODE_SOCKETS_HPP
+#define LITTLE_RAFT_NODE_SOCKETS_HPP
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <asio/ip/tcp.hpp>
+
+namespace little_raft::node::detail {
+
+/// Gives a socket or acceptor the result of socket() or accept4().
+std::error_code adopt_descriptor(auto& socket, asio::ip::tcp protocol, int descriptor) {
+    if (descriptor < 0) return {errno, asio::error::get_system_category()};
+    std::error_code error;
+    socket.assign(protocol, descriptor, error);
+    if (error) ::close(descriptor);
+    return error;
+}
+
+std::error_code open_socket(auto& socket, asio::ip::tcp protocol) {
+    return adopt_descriptor(socket, protocol,
+                            ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
+}
+
+/// Never blocks. Without an error the socket may still be closed: no connection was waiting.
+inline std::error_code accept_socket(asio::ip::tcp::acceptor& acceptor,
+                                     asio::ip::tcp::socket& socket) {
+    std::error_code error;
+    const asio::ip::tcp protocol = acceptor.local_endpoint(error).protocol();
+    if (!error) acceptor.native_non_blocking(true, error);
+    if (error) return error;
+    const int descriptor = ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC);
+    if (descriptor < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED)) return {};
+    return adopt_descriptor(socket, protocol, descriptor);
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SOCKETS_HPP

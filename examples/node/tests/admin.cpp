@@ -1,0 +1,82 @@
+// add, remove and transfer when something is slow.
+#include <atomic>
+#include <deque>
+
+#include "little_raft_node/members.hpp"
+#include "little_raft_node/transport.hpp"
+#include "nodes.hpp"
+
+namespace admin_tests {
+
+using namespace node_tests;
+
+TEST_CASE("admin_transfer_that_has_begun_is_not_refused") {
+    Scratch scratch;
+    std::atomic<bool> pauses = false;
+    std::promise<void> resume;
+    std::deque<Node<Length>> nodes;
+    for (std::uint64_t id : {1u, 2u, 3u}) {
+        NodeOptions made = options(scratch, id, 3);
+        made.timeout = 4s;
+        made.on_event = [&](const node::Event& event) {
+            if (event.text.find("the leader hands over") != event.text.npos &&
+                pauses.exchange(false))
+                resume.get_future().wait();
+        };
+        nodes.emplace_back(made);
+    }
+    REQUIRE(eventually([&] { return !error_of(nodes[0].transfer({1})); }));
+    for (auto& each : nodes) each.submit("x", 60s).get();
+    pauses = true;
+    const auto error = error_of(nodes[0].transfer({2}));
+    resume.set_value();
+    CHECK(!pauses);
+    CHECK(error == NodeError::unknown);
+}
+
+TEST_CASE("admin_slow_addition_blocks_nothing") {
+    Scratch scratch;
+    Node<Length> one(options(scratch, 1, 3)), two(options(scratch, 2, 3)),
+        three(options(scratch, 3, 3));
+    one.submit("x").get();
+    auto absent = one.add({{4}, own_address(4)});
+    REQUIRE(eventually([&] { return !error_of(one.transfer({2})); }));
+    one.remove({3}).get();
+    CHECK((absent.wait_for(0s) == std::future_status::timeout));
+    one.remove({4}).get();
+    CHECK(error_of(std::move(absent)) == NodeError::unknown);
+
+    auto late = one.add({{5}, own_address(5)});
+    auto refused = one.remove({9}), to_the_late = one.transfer({5});
+    CHECK(error_of(std::move(refused)) == NodeError::refused);
+    Node<Length> five(joining(scratch, 5));
+    CHECK(!error_of(std::move(late)));
+    CHECK(!error_of(std::move(to_the_late)));
+}
+
+TEST_CASE("admin_learner_catches_up_in_rounds") {
+    struct NoIds {
+        void note_members(const Membership&) {}
+        bool was_member(ReplicaId) const { return false; }
+    } ids;
+    asio::io_context io;
+    node::Transport<int, Noop> transport(io, {.id = {1}});
+    transport.set_members({{{1}, own_address(1)}, {{2}, own_address(2), true}});
+    Status status;
+    status.leader = ReplicaId{1};
+    status.progress.push_back({.id = {2}});
+    node::MemberChanges changes({1}, transport, ids, status, 1h);
+    Time now = {};
+    changes.add({2}, *node::Address::parse(own_address(2)), false, now, [](const auto&) {});
+    auto is_promoted = [&](Duration later, std::uint64_t has, std::uint64_t committed) {
+        status.progress[0].match_index = {has};
+        status.last_log_index = status.commit_index = {committed};
+        return changes.advance(now += later);
+    };
+    CHECK(!is_promoted(1ms, 1, 100));
+    CHECK(!is_promoted(10s, 99, 110));
+    CHECK(!is_promoted(1ms, 100, 110));
+    CHECK(is_promoted(100ms, 110, 5000));
+}
+
+}  // namespace admin_tests

@@ -1,0 +1,181 @@
+// A Node in an ordinary program: thread pools, shared ownership, retries, signals, child processes.
+#include <fcntl.h>
+
+#include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
+#include <csignal>
+
+#include "nodes.hpp"
+
+namespace lifetime_tests {
+
+using namespace node_tests;
+namespace fs = std::filesystem;
+
+struct Pool {
+    Pool() {
+        for (std::thread& thread : threads) thread = std::thread([this] { io.run(); });
+    }
+    ~Pool() {
+        work.reset();
+        for (std::thread& thread : threads) thread.join();
+    }
+    asio::io_context io;
+    asio::executor_work_guard<asio::io_context::executor_type> work{io.get_executor()};
+    std::thread threads[4];
+};
+
+TEST_CASE("node_thread_pool") {
+    Scratch scratch;
+    Pool pool;
+    std::size_t sum = 0;
+    for (int start = 0; start < 2; ++start) {
+        Node<Length> one(pool.io, options(scratch, 1, 2)), two(pool.io, options(scratch, 2, 2));
+        for (int round = 0; round < 100; ++round) {
+            std::future<std::size_t> answers[20];
+            for (auto& answer : answers) answer = (round % 2 ? one : two).submit("x");
+            for (auto& answer : answers) REQUIRE(answer.get() == ++sum);
+        }
+    }
+}
+
+TEST_CASE("node_destroyed_in_a_callback") {
+    struct Tracked : Length {
+        std::string save() const { return std::to_string(sum); }
+        void load(std::string_view bytes) { sum = std::stoul(std::string(bytes)); }
+        std::shared_ptr<int> life = std::make_shared<int>();
+    };
+    Scratch scratch;
+    Pool pool;
+    for (bool has_thread : {true, false}) {
+        Tracked machine;
+        const std::weak_ptr<int> life = machine.life;
+        const NodeOptions made = options(scratch, 1, 1);
+        auto owner = has_thread
+                         ? std::make_shared<Node<Tracked>>(made, std::move(machine))
+                         : std::make_shared<Node<Tracked>>(pool.io, made, std::move(machine));
+        std::promise<void> is_last;
+        std::promise<std::future<std::size_t>> left_over;
+        owner->submit("x", [owner, &is_last, &left_over](auto) mutable {
+            is_last.get_future().wait();
+            auto answer = owner->submit("never");
+            owner.reset();
+            left_over.set_value(std::move(answer));
+        });
+        owner.reset();
+        is_last.set_value();
+        CHECK(error_of(left_over.get_future().get()) == NodeError::not_done);
+        REQUIRE(eventually([&] { return life.expired(); }));
+    }
+}
+
+TEST_CASE("node_destructor_hands_over") {
+    Scratch scratch;
+    asio::io_context io;
+    bool was_handed_over = false;
+    std::optional<Node<Length>> nodes[3];
+    for (std::uint64_t id : {1u, 2u, 3u}) {
+        NodeOptions made = options(scratch, id, 3);
+        made.heartbeat = 400ms;
+        made.election_timeout = id == 1 ? 2s : 1h;
+        made.on_event = [&](const node::Event& event) {
+            was_handed_over |= event.text.find("the leader hands over") != event.text.npos;
+        };
+        nodes[id - 1].emplace(io, made);
+    }
+    REQUIRE(eventually([&] {
+        io.poll();
+        return !nodes[1]->status().identity.empty() && !nodes[2]->status().identity.empty();
+    }));
+    nodes[0].reset();
+    CHECK(eventually([&] {
+        io.poll();
+        return was_handed_over;
+    }));
+}
+
+TEST_CASE("node_retries_at_stop") {
+    Scratch scratch;
+    Node<Length> alone(options(scratch, 1, 3));
+    int after_stop = 0;
+    Node<Length>::Callback<std::size_t> retry = [&](auto) {
+        if (!alone.status().stopped || ++after_stop < 50'000) alone.submit("x", retry);
+    };
+    alone.submit("x", retry);
+    alone.stop();
+    CHECK(alone.wait() == 0);
+    CHECK(after_stop == 50'000);
+}
+
+TEST_CASE("node_stopped") {
+    Scratch scratch;
+    Node<Length> one(options(scratch, 1, 1));
+    one.submit("x").get();
+    void (*const own)(int) = [](int) {};
+    const auto before = std::signal(SIGTERM, own);
+    one.stop();
+    one.wait();
+    CHECK((std::signal(SIGTERM, before) == own));
+    CHECK(one.status().raft.role == Role::follower);
+    CHECK(!one.status().raft.leader);
+}
+
+TEST_CASE("node_leaves_no_descriptor_to_children") {
+    auto inheritable = [] {
+        int count = 0;
+        for (int descriptor = 0; descriptor < 1024; ++descriptor)
+            count += fcntl(descriptor, F_GETFD) == 0;
+        return count;
+    };
+    const int before = inheritable();
+    Scratch scratch;
+    Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
+    one.submit("x").get();
+    CHECK(inheritable() == before);
+}
+
+TEST_CASE("node_survives_chdir") {
+    Scratch scratch;
+    const fs::path before = fs::current_path();
+    fs::current_path(scratch.path);
+    NodeOptions relative = options(scratch, 1, 1);
+    relative.directory = "1";
+    Node<Length> one(relative);
+    auto backup = one.backup("backup");
+    fs::current_path(before);
+    while (one.status().raft.snapshot.index == Index{}) one.submit("x").get();
+    backup.get();
+    CHECK(fs::exists(scratch.path + "/backup"));
+    CHECK(error_of(one.backup(scratch.path + "/1/snapshot")) == NodeError::refused);
+}
+
+TEST_CASE("node_bounds_waiting_calls") {
+    Scratch scratch;
+    for (bool loop_runs : {false, true}) {
+        asio::io_context io;
+        NodeOptions small = options(scratch, 1, 3);
+        small.waiting_bytes_max = 1000;
+        small.timeout = 1h;
+        bool has_refused = false;
+        Node<Length> alone(io, small);
+        for (int calls = 1; calls < 200'000 && !has_refused; ++calls) {
+            alone.read(&Length::sum, [&](auto) { has_refused = true; });
+            if (loop_runs && calls % 50'000 == 0) io.run_for(100ms);
+        }
+        CHECK(has_refused);
+    }
+}
+
+TEST_CASE("node_keeps_no_answers_over_a_stop") {
+    struct Echo {
+        using Command = std::string;
+        std::string apply(const Command& text) { return text; }
+    };
+    Scratch scratch;
+    Node<Echo> one(options(scratch, 1, 3)), two(options(scratch, 2, 3));
+    Node<Echo>(options(scratch, 3, 3)).submit(std::string(100'000, 'x')).get();
+    one.backup(scratch.path + "/backup").get();
+    CHECK(fs::file_size(scratch.path + "/backup") < 1000);
+}
+
+}  // namespace lifetime_tests

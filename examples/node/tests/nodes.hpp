@@ -1,0 +1,56 @@
+// What the tests of whole Nodes in one process share.
+#pragma once
+
+#include <thread>
+
+#include "little_raft_node.hpp"
+#include "support.hpp"
+
+namespace node_tests {
+
+using namespace little_raft;
+using namespace std::chrono_literals;
+
+struct Length {
+    using Command = std::string;
+    std::size_t apply(const Command& text) {
+        if (text.empty()) throw std::invalid_argument("empty");
+        return sum += text.size();
+    }
+    std::size_t sum = 0;
+};
+
+/// Of a replica among the initial members 1 to `count`.
+inline NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {
+    NodeOptions made{.id = {id},
+                     .directory = scratch.path + "/" + std::to_string(id),
+                     .timeout = 60s,
+                     .snapshot_every = 10};
+    for (std::uint64_t i = 1; i <= count; ++i) made.members.push_back({{i}, own_address(i)});
+    return made;
+}
+
+template <class T>
+std::optional<NodeError::Kind> error_of(std::future<T> future) {
+    try {
+        future.get();
+    } catch (const NodeError& error) {
+        return error.kind;
+    }
+    return std::nullopt;
+}
+
+inline NodeOptions joining(const Scratch& scratch, std::uint64_t id) {
+    NodeOptions made = options(scratch, id, 0);
+    made.join = true;
+    made.address = own_address(id);
+    return made;
+}
+
+inline bool eventually(const std::function<bool()>& holds) {
+    for (const Time end = Clock::now() + 60s; !holds(); std::this_thread::sleep_for(2ms))
+        if (Clock::now() > end) return false;
+    return true;
+}
+
+}  // namespace node_tests
