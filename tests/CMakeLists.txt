@@ -1,11 +1,7 @@
-# Each tests/NAME.cpp is one program and one ctest test NAME. Some files are not plain doctest programs:
-#   main.cpp         holds doctest's main, compiled once and linked to every test;
-#   determinism.cpp  prints the hash of a trace and has a main of its own, as has soak.cpp, which goes on for as long as
-#                    it is told to;
-#   compiled/*.cpp   have the kit for some subjects, for the tests that include compiled/compiled.hpp;
-#   a file that includes rapidcheck is left out where that is missing, or with -DLITTLE_RAFT_RAPIDCHECK=OFF (its
-#   packages are built against libstdc++, so a libc++ build goes without).
+# Each FOLDER/NAME.cpp is one CTest test NAME, with its folder as the label. A file that includes rapidcheck is left out
+# where that is missing, or with -DLITTLE_RAFT_RAPIDCHECK=OFF (its packages are built against libstdc++).
 option(LITTLE_RAFT_RAPIDCHECK "Build the tests that need rapidcheck" ON)
+option(LITTLE_RAFT_EXTENDED_TESTS "Add the tests whose tools tests/run installs: docs, clients, upgrades, packaging" OFF)
 
 find_package(doctest QUIET)
 if(NOT doctest_FOUND)
@@ -15,47 +11,54 @@ endif()
 if(LITTLE_RAFT_RAPIDCHECK)
     find_package(rapidcheck QUIET)
 endif()
-
-# Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
-add_library(little_raft_test_settings INTERFACE)
-target_compile_options(little_raft_test_settings INTERFACE
-                       -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
-target_link_libraries(little_raft_test_settings INTERFACE little_raft::little_raft)
+find_package(Python3 QUIET)
 
 set(CMAKE_CXX_EXTENSIONS OFF)
-add_library(little_raft_test_main OBJECT main.cpp)
-target_link_libraries(little_raft_test_main PUBLIC little_raft_test_settings doctest::doctest)
+include(support/tests.cmake)
 
-file(GLOB compiled_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/compiled/*.cpp")
+file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
 target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_settings)
-target_compile_options(little_raft_test_compiled PRIVATE "$<$<CONFIG:Quick>:-O2>")
 
-file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
-list(REMOVE_ITEM sources "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
+# Files that instantiate the same templates share a program. Any other file is a program of its own.
+set(shared_programs replica storage simulator)
+set(files_of_replica log progress quorum bad_input events reads regressions start transfer transitions)
+set(files_of_storage async_storage durability log_size lost_disk machines snapshots)
+set(files_of_simulator kit kit_costs kit_laws kit_members metamorphic swarm swarm_members)
+
+file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
-# tests/run has a build type Quick, which optimizes nothing, since nearly all tests compile for longer than they run. These
-# are worth what they run in a second, and those run for long.
-set(little_raft_volume growth pure_enumeration)
-set(little_raft_long_runs explore kit_users linearizability membership sessions)
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
-    set(little_raft_long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
-endif()
 set(skipped "")
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM name)
+    string(REGEX REPLACE ".*/([^/]+)/[^/]+$" "\\1" folder "${source}")
     file(STRINGS "${source}" needs_rapidcheck REGEX "^#include <rapidcheck")
-    file(STRINGS "${source}" needs_compiled REGEX "^#include \"compiled/")
+    file(STRINGS "${source}" needs_compiled REGEX "^#include .*/compiled.hpp")
     file(STRINGS "${source}" has_main REGEX "^int main\\(")
     if(needs_rapidcheck AND NOT rapidcheck_FOUND)
         list(APPEND skipped ${name})
         continue()
     endif()
 
-    set(target little_raft_test_${name})
-    add_executable(${target} "${source}")
-    set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name})
-    target_link_libraries(${target} PRIVATE little_raft_test_settings)
+    set(program ${name})
+    foreach(shared IN LISTS shared_programs)
+        if(name IN_LIST files_of_${shared})
+            set(program ${shared})
+        endif()
+    endforeach()
+    set(target little_raft_test_${program})
+    if(NOT TARGET ${target})
+        add_executable(${target})
+        set_target_properties(${target} PROPERTIES OUTPUT_NAME ${program})
+        target_link_libraries(${target} PRIVATE little_raft_test_settings)
+    endif()
+    if(program STREQUAL name)
+        target_sources(${target} PRIVATE "${source}")
+        little_raft_add_test(${name} ${folder} ${target} ${target})
+    else()
+        list(APPEND sources_of_${program} "${source}")
+        little_raft_add_test(${name} ${folder} ${target} ${target} "--source-file=*/${name}.cpp")
+    endif()
     if(NOT has_main)
         target_link_libraries(${target} PRIVATE little_raft_test_main)
     endif()
@@ -65,24 +68,46 @@ foreach(source IN LISTS sources)
     if(needs_rapidcheck)
         target_link_libraries(${target} PRIVATE rapidcheck)
     endif()
-    add_test(NAME ${name} COMMAND ${target})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 1500) # Against what hangs, under sanitizers on a busy machine too.
-    if(name IN_LIST little_raft_volume)
-        target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O2>")
-    elseif(name IN_LIST little_raft_long_runs)
-        target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
-    endif()
     if(name MATCHES "^kit|explore|linearizability")
         set_tests_properties(${name} PROPERTIES COST 100) # The longest begin first.
     endif()
 endforeach()
-if(TEST start)
-    # Its waits are in real time, so it has the machine to itself.
-    set_tests_properties(start PROPERTIES RUN_SERIAL TRUE)
-endif()
+foreach(program IN LISTS shared_programs)
+    little_raft_add_unit(little_raft_test_${program} ${program} tests ${sources_of_${program}})
+endforeach()
 if(skipped)
     list(JOIN skipped ", " skipped)
     message(STATUS "Tests left out without rapidcheck (Debian, Ubuntu: librapidcheck-dev): ${skipped}")
 endif()
+set_tests_properties(start PROPERTIES RUN_SERIAL TRUE) # Its waits are in real time.
+
+# Other scripts compile this file by itself, so it does not name the compiled kit.
+target_compile_options(little_raft_test_determinism PRIVATE
+                       -include "${CMAKE_CURRENT_SOURCE_DIR}/support/compiled/compiled.hpp")
+target_link_libraries(little_raft_test_determinism PRIVATE little_raft_test_compiled)
+
+# The build type Quick of tests/run optimizes only what runs for longer than it compiles.
+set(long_runs explore kit_users linearizability membership sessions)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    set(long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
+endif()
+foreach(program IN ITEMS compiled growth pure_enumeration)
+    target_compile_options(little_raft_test_${program} PRIVATE "$<$<CONFIG:Quick>:-O2>")
+endforeach()
+foreach(program IN LISTS long_runs)
+    target_compile_options(little_raft_test_${program} PRIVATE "$<$<CONFIG:Quick>:-O1>")
+endforeach()
 
 add_subdirectory(bench)
+if(LITTLE_RAFT_EXAMPLES)
+    include(addons/examples.cmake)
+endif()
+if(TARGET little_raft::node AND Python3_FOUND)
+    add_subdirectory(../examples/node/tests node)
+endif()
+if(TARGET little_raft_kv_server)
+    add_subdirectory(../examples/kv/tests kv)
+endif()
+if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft_kv_server AND TARGET little_raft::node)
+    add_subdirectory(docs)
+endif()

@@ -51,7 +51,7 @@ target_link_libraries(little_raft_kv_server PRIVATE little_raft::little_raft Ope
 
 # Binary packages: cpack, in the build directory. They hold the server alone, and a plain installation leaves it out.
 # A project that includes this one keeps CPack for itself.
-if(NOT CMAKE_PROJECT_NAME MATCHES "^little_raft(_kv_tests)?$")
+if(NOT CMAKE_PROJECT_NAME STREQUAL "little_raft")
     return()
 endif()
 install(TARGETS little_raft_kv_server RUNTIME DESTINATION bin COMPONENT kv EXCLUDE_FROM_ALL)

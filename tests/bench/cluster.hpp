@@ -252,6 +252,10 @@ class Cluster {
             deadlines_[i] = replicas_[i]->poll(now_);
         }
     }
+    /// A poll applies a bounded number of entries, and asks for the next one at once if more wait.
+    void poll_while_due(std::size_t i) {
+        while (replicas_[i]->poll(now_) <= now_) continue;
+    }
     void poll_idle() { replicas_[leader_]->poll(now_); }
     /// The leader's heartbeat is due.
     void beat() {
@@ -276,6 +280,7 @@ void catch_up(Cluster<T>& cluster, std::size_t late) {
     cluster.cut_off(late, false);
     cluster.beat();
     cluster.settle();
+    cluster.poll_while_due(late);
     require(cluster.agrees(), "it has not caught up");
 }
 

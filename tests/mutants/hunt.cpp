@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "kit_machines.hpp"
+#include "kit/kit_machines.hpp"
 #include "testing/swarm.hpp"
 
 using namespace little_raft::testing;

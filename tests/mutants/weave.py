@@ -2,7 +2,7 @@
 
 A function that bug 7 changes becomes
 
-    void f() { if (planted(7)) { its body with the bug } else { its body } }
+    void f() { if (LITTLE_RAFT_PLANTED(7)) { its body with the bug } else { its body } }
 
 and the variable PLANTED_BUG of the environment chooses the bug when the program starts.
 """
@@ -11,7 +11,7 @@ import re
 SWITCH = """#include <cstdlib>
 #include <type_traits>
 inline const int planted_bug = std::atoi(std::getenv("PLANTED_BUG"));
-#define planted(number) (!std::is_constant_evaluated() && planted_bug == number)
+#define LITTLE_RAFT_PLANTED(number) (!std::is_constant_evaluated() && planted_bug == number)
 """
 
 # Comments and literals are matched so that the braces in them are skipped.
@@ -48,6 +48,6 @@ def weave(clean, bugs):
     for number, name, broken in bugs:
         for place, body in enumerate(split(broken)):
             if body != pieces[place]:
-                branches[place] += f'if (planted({number})) [[unlikely]]\n#line 1 "{name}.patch"\n{body} else '
+                branches[place] += f'if (LITTLE_RAFT_PLANTED({number})) [[unlikely]]\n#line 1 "{name}.patch"\n{body} else '
     return "".join(f'{{ {others}\n#line 1 "unpatched"\n{piece} }}' if others else piece
                    for others, piece in zip(branches, pieces))

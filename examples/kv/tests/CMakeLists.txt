@@ -1,54 +1,73 @@
-# The tests of the key-value server, as a project of their own; ./run builds and runs them.
-cmake_minimum_required(VERSION 3.21)
-project(little_raft_kv_tests LANGUAGES CXX)
-option(KV_FUZZ "Build the fuzz targets instead, with clang++" OFF)
-
-set(CMAKE_CXX_EXTENSIONS OFF)
-set(LITTLE_RAFT_TESTS OFF)
-set(LITTLE_RAFT_EXAMPLES OFF)
-set(LITTLE_RAFT_INSTALL OFF)
-add_subdirectory("${CMAKE_CURRENT_SOURCE_DIR}/../../.." little_raft)
-
-add_library(kv_tests_settings INTERFACE)
-target_compile_options(kv_tests_settings INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
-target_link_libraries(kv_tests_settings INTERFACE little_raft::little_raft)
-
-if(KV_FUZZ)
-    foreach(name IN ITEMS requests frames)
-        add_executable(fuzz_${name} fuzz_${name}.cpp)
-        target_compile_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-        target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-        target_link_libraries(fuzz_${name} PRIVATE kv_tests_settings)
-    endforeach()
+# Each test case in this folder is a CTest test kv.NAME.
+find_package(OpenSSL REQUIRED)
+find_package(fmt QUIET)
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+    pkg_check_modules(hiredis QUIET IMPORTED_TARGET hiredis)
+endif()
+if(NOT hiredis_FOUND OR NOT fmt_FOUND)
+    message(STATUS "The tests of kv_server are left out (Debian, Ubuntu: libfmt-dev libhiredis-dev pkgconf redis-tools)")
     return()
 endif()
 
-add_subdirectory("${CMAKE_CURRENT_SOURCE_DIR}/.." kv)
-find_package(doctest REQUIRED)
-find_package(OpenSSL REQUIRED)
-find_package(PkgConfig REQUIRED)
-find_package(fmt REQUIRED)
-pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
-add_executable(kv_tests main.cpp background.cpp clients.cpp cluster.cpp commands.cpp config.cpp disks.cpp faults.cpp
-                        first_start.cpp first_start_model.cpp history.cpp
-                        hostile.cpp identity.cpp large.cpp limits.cpp members.cpp metrics.cpp offline.cpp operations.cpp process.cpp restarts.cpp
-                        scripts.cpp store.cpp traitor.cpp transactions.cpp)
-target_compile_options(kv_tests PRIVATE -O0) # They wait for most of the time that they run, and compile in half.
+little_raft_add_preload(silent_names silent_names.cpp)
+little_raft_add_preload(wrong_clock wrong_clock.cpp)
+add_executable(hiredis_client clients/hiredis.cpp)
+target_link_libraries(hiredis_client PRIVATE little_raft_test_settings PkgConfig::hiredis)
+
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER sources EXCLUDE REGEX "/(main|cluster|faults|history|silent_names|wrong_clock|fuzz_[a-z]+).cpp$")
+add_executable(kv_tests main.cpp cluster.cpp faults.cpp history.cpp)
+little_raft_add_unit(kv_tests kv kv_tests ${sources})
+target_compile_options(kv_tests PRIVATE -O0) # They wait for most of the time that they run.
 target_compile_definitions(kv_tests PRIVATE "KV_TESTS_DIRECTORY=\"${CMAKE_CURRENT_SOURCE_DIR}\""
                            "KV_SILENT_NAMES=\"$<TARGET_FILE:silent_names>\""
                            "KV_WRONG_CLOCK=\"$<TARGET_FILE:wrong_clock>\""
                            "KV_HIREDIS_CLIENT=\"$<TARGET_FILE:hiredis_client>\"")
-target_link_libraries(kv_tests PRIVATE kv_tests_settings little_raft::testing doctest::doctest OpenSSL::Crypto
+target_link_libraries(kv_tests PRIVATE little_raft_test_settings little_raft::testing doctest::doctest OpenSSL::Crypto
                       PkgConfig::hiredis fmt::fmt)
-target_precompile_headers(kv_tests PRIVATE faults.hpp)
-set_source_files_properties(main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+add_dependencies(kv_tests broken_disk silent_names wrong_clock hiredis_client)
+add_custom_target(kv_tests_and_server DEPENDS little_raft_kv_server kv_tests)
+target_compile_options(little_raft_kv_server PRIVATE "$<$<CONFIG:Quick>:-O1>")
 
-add_executable(hiredis_client clients/hiredis.cpp)
-target_link_libraries(hiredis_client PRIVATE kv_tests_settings PkgConfig::hiredis)
+if(LITTLE_RAFT_EXTENDED_TESTS)
+    find_package(spdlog REQUIRED)
+    find_package(SQLite3 REQUIRED)
+    set(released "${CMAKE_CURRENT_BINARY_DIR}/released")
+    file(ARCHIVE_EXTRACT INPUT "${PROJECT_SOURCE_DIR}/tests/compat/0.1.0/sources.tar.gz" DESTINATION "${released}")
+    add_executable(kv_released "${released}/examples/kv/kv_server.cpp")
+    target_include_directories(kv_released PRIVATE "${released}")
+    target_compile_features(kv_released PRIVATE cxx_std_20)
+    target_link_libraries(kv_released PRIVATE OpenSSL::SSL SQLite::SQLite3 spdlog::spdlog)
+    add_dependencies(kv_released kv_tests_and_server)
+    little_raft_add_test(kv.packages packaging little_raft_kv_server "${CMAKE_CURRENT_SOURCE_DIR}/packages" "${PROJECT_BINARY_DIR}")
+endif()
 
-add_library(broken_disk MODULE broken_disk.cpp)
-target_link_libraries(broken_disk PRIVATE kv_tests_settings)
-add_library(silent_names MODULE silent_names.cpp)
-target_link_libraries(silent_names PRIVATE kv_tests_settings ${CMAKE_DL_LIBS})
-add_library(wrong_clock MODULE wrong_clock.cpp)
-target_link_libraries(wrong_clock PRIVATE kv_tests_settings)
+set(run kv_tests --server $<TARGET_FILE:little_raft_kv_server> --broken-disk $<TARGET_FILE:broken_disk>)
+little_raft_find_cases(cases faults.cpp ${sources})
+foreach(name IN LISTS cases)
+    if(NOT name MATCHES "^(upgrade|clients)")
+        little_raft_add_test(kv.${name} kv kv_tests_and_server ${run} ${name})
+        set_tests_properties(kv.${name} PROPERTIES SKIP_RETURN_CODE 77) # No namespaces, or no IPv6.
+    elseif(LITTLE_RAFT_EXTENDED_TESTS AND name MATCHES "^upgrade")
+        little_raft_add_test(kv.${name} upgrade kv_released ${run} --released $<TARGET_FILE:kv_released> ${name})
+    elseif(LITTLE_RAFT_EXTENDED_TESTS)
+        little_raft_add_test(kv.${name} clients kv_tests_and_server ${run} ${name})
+    endif()
+endforeach()
+# These keep both processors busy, and check that the leader stays.
+set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES PROCESSORS 4)
+
+# The check of histories must fail where nothing is replicated.
+little_raft_add_test(kv.control kv kv_tests kv_tests --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
+set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as")
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    foreach(name IN ITEMS requests frames)
+        add_executable(fuzz_${name} fuzz_${name}.cpp)
+        target_compile_options(fuzz_${name} PRIVATE -O1 -fsanitize=fuzzer)
+        target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
+        target_link_libraries(fuzz_${name} PRIVATE little_raft_test_settings)
+        little_raft_add_test(kv.fuzz_${name} fuzz fuzz_${name} "${CMAKE_CURRENT_SOURCE_DIR}/fuzz" ${name})
+    endforeach()
+endif()

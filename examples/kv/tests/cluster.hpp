@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "broken_disk.hpp"
+#include "../../../tests/support/broken_disk.hpp"
 #include "network.hpp"
 #include "resp_client.hpp"
 

@@ -67,8 +67,7 @@ TEST_CASE("namesake") {
 }
 
 TEST_CASE("upgrade") {
-    if (settings.released.empty())
-        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    REQUIRE(!settings.released.empty());
     Cluster cluster({.arguments = {"--snapshot-every", "200"}, .server = settings.released});
     cluster.wait_for_leader();
     Workload workload(cluster, settings.seed);
@@ -140,8 +139,7 @@ TEST_CASE("upgrade") {
 }
 
 TEST_CASE("upgrade_before_start") {
-    if (settings.released.empty())
-        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    REQUIRE(!settings.released.empty());
     // It was started alone, and nothing had begun.
     Cluster cluster({.start = false, .server = settings.released});
     cluster.start(0);
@@ -158,8 +156,7 @@ TEST_CASE("upgrade_before_start") {
 
 /// Power is lost at each sync of the way forth and back.
 TEST_CASE("upgrade_interrupted") {
-    if (settings.released.empty())
-        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    REQUIRE(!settings.released.empty());
     namespace fs = std::filesystem;
     Cluster cluster(
         {.replicas = 1, .arguments = {"--snapshot-every", "20"}, .server = settings.released});

@@ -1,4 +1,4 @@
-// The options of the tests that run processes; examples/kv/tests/run gives them. Each test is a
+// The options of the tests that run processes; CMakeLists.txt gives them. Each test is a
 // process of its own, so it may put itself into other namespaces.
 #define DOCTEST_CONFIG_IMPLEMENT
 #include <doctest/doctest.h>
@@ -17,6 +17,7 @@ int usage() {
                  "[--seconds N] [--seed "
                  "S] [--verbose]\n"
                  "                (--list | TEST)\n"
+                 "KV_SERVER, KV_SECONDS and LITTLE_RAFT_SEED in the environment override these.\n"
                  "Exit code: 0 passed, 1 failed, 77 cannot be run on this machine.\n";
     return 2;
 }
@@ -71,6 +72,9 @@ int main(int argc, char** argv) {
         }
     }
     if (test.empty()) return usage();
+    if (const char* server = std::getenv("KV_SERVER")) take_option("--server", server);
+    if (const char* seconds = std::getenv("KV_SECONDS")) take_option("--seconds", seconds);
+    if (const char* seed = std::getenv("LITTLE_RAFT_SEED")) take_option("--seed", seed);
     context.setOption("test-case", test.c_str());
     int result = context.run();
     return reason_to_skip.empty() ? result : skipped;

@@ -42,8 +42,7 @@ TEST_CASE("init_and_inspect") {
 }
 
 TEST_CASE("upgrade_not_begun_by_inspect") {
-    if (settings.released.empty())
-        throw Skip("git has no commit ce59f29 here, which is version 0.1.0");
+    REQUIRE(!settings.released.empty());
     Cluster cluster({.replicas = 1, .server = settings.released});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     const std::string last = raft_field(cluster, 0, "last_applied");

@@ -42,8 +42,8 @@ struct Settings {
     std::string released = "";         ///< The same of version 0.1.0; empty if there is none.
     std::string broken_disk = "";      ///< The library that makes a disk fail; see broken_disk.cpp.
     std::uint64_t seed = 1;
-    std::chrono::seconds length{20};  ///< For how long a test that has no end of its own goes on.
-    bool verbose = false;             ///< Tell of every fault as it happens.
+    std::chrono::seconds length{4};  ///< For how long a test that has no end of its own goes on.
+    bool verbose = false;            ///< Tell of every fault as it happens.
 };
 inline Settings settings;
 
@@ -112,7 +112,7 @@ inline std::string tail_of(const std::filesystem::path& path, std::size_t lines 
 
 /// A TCP port of the loopback interface that nobody listens on. It is below those that the system
 /// gives to outgoing connections: one of these could take a replica's port while it is down. So
-/// could another test, so that those of near process ids begin hundreds of ports apart.
+/// could another test, so each one holds the UDP port of the same number until it ends.
 inline int free_port() {
     static int next = 20'000 + static_cast<int>(getpid() * 7'919L % 12'000);
     for (int tries = 0; tries < 10'000; ++tries) {
@@ -125,7 +125,10 @@ inline int free_port() {
         address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         int bound = bind(socket_fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
         close(socket_fd);
-        if (bound == 0) return port;
+        int claim = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (bound == 0 && bind(claim, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0)
+            return port;
+        close(claim);
     }
     throw std::runtime_error("no port between 20000 and 32000 is free");
 }

@@ -8,12 +8,13 @@ import shutil
 import socket
 import subprocess
 
-from cluster import BUILD, PATIENCE, PORT, SERVICE, wait_until
+from cluster import BROKEN_DISK, SERVICE
+from harness import PORT, TIMEOUT, wait_until
 from processes import ends, filled, main, offline
 
 
 def inspect(i, status=0):
-    ran = subprocess.run([SERVICE, "--dir", f"data{i}", "--inspect"], capture_output=True, text=True, timeout=PATIENCE)
+    ran = subprocess.run([SERVICE, "--dir", f"data{i}", "--inspect"], capture_output=True, text=True, timeout=TIMEOUT)
     assert ran.returncode == status, ran.stdout + ran.stderr
     return dict(line.split(": ", 1) for line in ran.stdout.splitlines())
 
@@ -103,7 +104,7 @@ def interrupted(original, *arguments):
     for sync in itertools.count(1):
         shutil.rmtree("data1")
         shutil.copytree(original, "data1")
-        disk = {"LD_PRELOAD": str(BUILD / "libbroken_disk.so"), "KV_BROKEN_DISK": os.path.abspath("data1"),
+        disk = {"LD_PRELOAD": BROKEN_DISK, "KV_BROKEN_DISK": os.path.abspath("data1"),
                 "KV_BROKEN_DISK_CONTROL": "control1", "KV_BROKEN_DISK_LAST_SYNC": str(sync)}
         status = subprocess.call([SERVICE, "--id=1", "--dir=data1", *arguments], env={**os.environ, **disk})
         if status == 0:
@@ -180,7 +181,7 @@ def test_command_that_crashes(c):
 
 def test_blocked_loop(c):
     lone_replica(c, [])
-    os.write(c[1].process.stdin.fileno(), b"tag block\n")
+    c[1].process.write_line("tag block")
     c[1].says("the loop of replica 1 has been blocked")
 
 

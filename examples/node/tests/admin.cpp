@@ -6,7 +6,7 @@
 #include "little_raft_node/transport.hpp"
 #include "nodes.hpp"
 
-namespace admin_tests {
+namespace {
 
 using namespace node_tests;
 
@@ -79,4 +79,4 @@ TEST_CASE("admin_learner_catches_up_in_rounds") {
     CHECK(is_promoted(100ms, 110, 5000));
 }
 
-}  // namespace admin_tests
+}  // namespace

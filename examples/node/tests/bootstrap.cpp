@@ -5,7 +5,7 @@
 #include "little_raft_node/transport.hpp"
 #include "support.hpp"
 
-namespace bootstrap_tests {
+namespace {
 
 using namespace little_raft;
 using namespace std::chrono_literals;
@@ -106,4 +106,4 @@ TEST_CASE("bootstrap_beside_the_first_version") {
     CHECK(!one.hear({{3, has_log}}));
 }
 
-}  // namespace bootstrap_tests
+}  // namespace

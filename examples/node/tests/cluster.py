@@ -10,38 +10,15 @@ import subprocess
 import threading
 import time
 
-BUILD = pathlib.Path(os.environ["NODE_BUILD"])
-SERVICE = str(BUILD / "service")
-PATIENCE = 60  # Seconds. It only bounds how long a broken replica makes a test wait.
-PORT = 7430
+from harness import PORT, TIMEOUT, Process, beside, reserve_network, wait_until
 
-
-def wait_until(condition, what):
-    end = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < end, f"waited in vain until {what}"
-        time.sleep(0.02)
-    return result
-
-
-def beside(work, *arguments):
-    thread = threading.Thread(target=work, args=arguments, daemon=True)
-    thread.start()
-    return thread
-
-
-def reserve_network():
-    """The first three numbers of addresses, and the socket that keeps other tests away from them."""
-    for number in range(250):
-        with contextlib.suppress(OSError):
-            return f"127.92.{number}", socket.create_server((f"127.92.{number}.254", PORT))
-    raise AssertionError("no addresses are free")
+SERVICE, BROKEN_DISK = os.environ["NODE_SERVICE"], os.environ["BROKEN_DISK"]
 
 
 class Replica:
     def __init__(self, arguments, environment=None):
-        self.process = subprocess.Popen([SERVICE, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=subprocess.PIPE, env={**os.environ, **(environment or {})})
+        self.process = Process([SERVICE, *arguments], bufsize=-1, stderr=subprocess.PIPE,
+                               env={**os.environ, **(environment or {})})
         self.log, self.waiting, self.tags, self.gone = "", {}, itertools.count(), False
         self.lock = threading.Lock()
         self.readers = [beside(self.read_answers), beside(self.read_log)]
@@ -67,8 +44,8 @@ class Replica:
             tag = str(next(self.tags))
             box = self.waiting[tag] = queue.SimpleQueue()
             with contextlib.suppress(BrokenPipeError):
-                os.write(self.process.stdin.fileno(), f"{tag} {line}\n".encode())
-        return box.get(timeout=2 * PATIENCE)
+                self.process.write_line(f"{tag} {line}")
+        return box.get(timeout=2 * TIMEOUT)
 
     def insist(self, line):
         """For what may be repeated."""
@@ -83,7 +60,7 @@ class Replica:
     def exit_status(self):
         with self.lock:
             self.process.stdin.close()
-        status = self.process.wait(PATIENCE)
+        status = self.process.wait(TIMEOUT)
         for reader in self.readers:
             reader.join()
         return status
@@ -106,7 +83,7 @@ class Cluster(dict):
     """The latest process of each id. The data are in the current directory."""
 
     def __init__(self):
-        self.network, self.reservation = reserve_network()
+        self.network = reserve_network()
         self.all, self.broken_disks, self.proxied = [], False, False
         self.cut, self.overheard = set(), bytearray()
         self.election_timeout = "300"
@@ -127,7 +104,7 @@ class Cluster(dict):
         if self.proxied:
             arguments += ["--bind", f"{self.network}.{100 + i}"]
         os.makedirs(f"control{i}", exist_ok=True)
-        disk = {"LD_PRELOAD": str(BUILD / "libbroken_disk.so"), "KV_BROKEN_DISK": directory,
+        disk = {"LD_PRELOAD": BROKEN_DISK, "KV_BROKEN_DISK": directory,
                 "KV_BROKEN_DISK_CONTROL": f"control{i}"}
         self[i] = Replica(arguments, disk if self.broken_disks else None)
         self.all.append(self[i])

@@ -4,7 +4,7 @@ import itertools
 import math
 import time
 
-from cluster import beside, wait_until
+from harness import beside, wait_until
 
 Operation = collections.namedtuple("Operation", "word began ended answer")  # A read has no word.
 

@@ -7,7 +7,7 @@
 
 #include "nodes.hpp"
 
-namespace lifetime_tests {
+namespace {
 
 using namespace node_tests;
 namespace fs = std::filesystem;
@@ -178,4 +178,4 @@ TEST_CASE("node_keeps_no_answers_over_a_stop") {
     CHECK(fs::file_size(scratch.path + "/backup") < 1000);
 }
 
-}  // namespace lifetime_tests
+}  // namespace

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests with real processes: processes.py NAME runs test_NAME. See ./run."""
+"""Tests with real processes: processes.py NAME runs test_NAME."""
 import contextlib
 import os
 import pathlib
@@ -11,9 +11,9 @@ import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 
-from cluster import PATIENCE, PORT, SERVICE, Cluster, Replica, wait_until
+from cluster import SERVICE, Cluster, Replica
+from harness import PORT, TIMEOUT, scratch_directory, wait_until
 from history import Operation, Workload, check
 
 
@@ -30,7 +30,7 @@ def filled(c):
 
 
 def offline(i, *arguments):
-    return subprocess.check_output([SERVICE, "--id", str(i), "--dir", f"data{i}", *arguments], text=True, timeout=PATIENCE)
+    return subprocess.check_output([SERVICE, "--id", str(i), "--dir", f"data{i}", *arguments], text=True, timeout=TIMEOUT)
 
 
 def test_control(_):
@@ -298,12 +298,12 @@ def test_hostile(c):
     c.start_all()
     target = (f"{c.network}.{c.leader()}", PORT)
     with Workload(c):
-        silent = [socket.create_connection(target, PATIENCE) for _ in range(20)]
+        silent = [socket.create_connection(target, TIMEOUT) for _ in range(20)]
         for front in [b"", b"\xff" * 4, b"GET / HTTP/1.1\r\n", b"\x16\x03\x01\x00\x40\x01"] * 20:
-            with socket.create_connection(target, PATIENCE) as stranger, contextlib.suppress(ConnectionError):
+            with socket.create_connection(target, TIMEOUT) as stranger, contextlib.suppress(ConnectionError):
                 stranger.sendall(front + random.randbytes(random.choice([0, 3, 100, 50000])))
         with contextlib.suppress(ssl.SSLError, ConnectionError):
-            ssl._create_unverified_context().wrap_socket(socket.create_connection(target, PATIENCE))
+            ssl._create_unverified_context().wrap_socket(socket.create_connection(target, TIMEOUT))
             sys.exit("TLS without the key succeeds")
         assert all(connection.recv(1) == b"" for connection in silent)
         c[3].kill()
@@ -342,7 +342,7 @@ def test_certificate_is_no_secret(c):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain("own", "own.key")
     with socket.create_server((f"{c.network}.2", PORT)) as listener:
-        listener.settimeout(PATIENCE)
+        listener.settimeout(TIMEOUT)
         c.start(1)
         with contextlib.suppress(ssl.SSLError, ConnectionError):
             context.wrap_socket(listener.accept()[0], server_side=True)
@@ -352,9 +352,7 @@ def test_certificate_is_no_secret(c):
 
 def main(tests):
     random.seed(1)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("told to stop"))
-    with tempfile.TemporaryDirectory() as home:
-        os.chdir(home)
+    with scratch_directory():
         cluster = Cluster()
         try:
             tests["test_" + sys.argv[1]](cluster)
@@ -362,10 +360,6 @@ def main(tests):
             for replica in cluster.all[-6:]:
                 print("---", *replica.process.args[1:5], "\n" + replica.log[-1500:])
             raise
-        finally:
-            for replica in cluster.all:
-                replica.process.kill()
-                replica.process.wait()
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@
 #include <csignal>
 #include <iostream>
 
-#include "../../kv/tests/broken_disk.hpp"
+#include "../../../tests/support/broken_disk.hpp"
 #include "little_raft_node.hpp"
 
 namespace {

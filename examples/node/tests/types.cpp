@@ -7,7 +7,7 @@
 #include "little_raft_node/shape_change.hpp"
 #include "nodes.hpp"
 
-namespace type_tests {
+namespace {
 
 using namespace node_tests;
 using namespace std::string_literals;
@@ -69,9 +69,10 @@ TEST_CASE("types_safe_changes") {
 }
 
 TEST_CASE("types_unsafe_changes") {
-    CHECK(misreading<std::map<int, Nested<int>>, std::map<int, Nested<double>>>() ==
-          "it, each item, element 2, member 2 of type_tests::Nested<double> was a signed integer "
-          "and is a floating-point number");
+    const std::string place =
+        misreading<std::map<int, Nested<int>>, std::map<int, Nested<double>>>();
+    CHECK(place.starts_with("it, each item, element 2, member 2 of "));
+    CHECK(place.ends_with("Nested<double> was a signed integer and is a floating-point number"));
     CHECK(misreading<seconds, milliseconds>().ends_with("in units of 1/1000 s"));
     CHECK(!misreading<char, int>().empty());
     CHECK(!misreading<Natural, WithSign>().empty());
@@ -157,4 +158,4 @@ TEST_CASE("types_larger_than_a_stack") {
     CHECK(Node<Large>(usual).submit(0).get() == 4);
 }
 
-}  // namespace type_tests
+}  // namespace

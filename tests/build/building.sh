@@ -1,0 +1,173 @@
+# For tests/run: configures a build directory, builds in it, and runs its CTest tests.
+# shellcheck shell=bash
+
+# These choose the directory.
+compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
+
+header_groups=(unit protocol simulation kit addons)
+service_groups=(node kv)
+excluded='' # A pattern of tests that are not run.
+
+# Runs a command; its output is shown only if it fails.
+quietly() {
+    local log
+    log=$(mktemp)
+    if ! "$@" >"$log" 2>&1 </dev/null; then
+        cat "$log"
+        rm -f "$log"
+        echo "Failed: $*"
+        return 1
+    fi
+    rm -f "$log"
+}
+
+need_for_build() {
+    local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
+        asio boost cli11 hiredis msgpack-cxx openssl redis-cli robin-map spdlog deb:libfmt-dev deb:liblua5.1-0-dev)
+    [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
+    if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
+    [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt)
+    tests/build/need "${tools[@]}" || return 1
+    command -v "$compiler" >/dev/null || mistake "there is no $compiler on this machine"
+}
+
+# Runs a build by ninja. Every ten seconds it says how far the build is; the build's own output is shown only if
+# it fails.
+with_progress() {
+    local log start=$SECONDS
+    log=$(mktemp)
+    if ! "$@" 2>&1 </dev/null | tee "$log" | show_progress; then
+        cat "$log"
+        rm -f "$log"
+        echo "Failed: $*"
+        return 1
+    fi
+    rm -f "$log"
+}
+
+show_progress() {
+    local line steps='' said=$SECONDS status
+    while true; do
+        status=0
+        IFS= read -t 10 -r line || status=$?
+        ((status == 0 || status > 128)) || return 0 # Above 128 is a timeout, below it the end.
+        [[ ! $line =~ ^\[([0-9]+)/([0-9]+)\] ]] || steps="${BASH_REMATCH[1]} of ${BASH_REMATCH[2]} steps"
+        if ((SECONDS >= said + 10)); then
+            said=$SECONDS
+            echo "  ${steps:-first step} after $((SECONDS - start)) s"
+        fi
+    done
+}
+
+# Sets build_dir.
+configure() {
+    need_for_build || return 1
+    build_dir=.build/$compiler-$stdlib-cxx$std-$build_type${sanitize:+-$sanitize}
+    local flags=() rapidcheck=ON
+    if [[ $stdlib == libc++ ]]; then
+        flags+=(-stdlib=libc++)
+        rapidcheck=OFF
+    fi
+    [[ -z $sanitize ]] || flags+=("-fsanitize=$sanitize" -fno-sanitize-recover=all -fno-omit-frame-pointer -g1)
+    # Most checks are for null pointers and alignment, and to compile a message for each takes a fifth of the time;
+    # a finding of these is an illegal instruction, at the line that the stack tells.
+    [[ $sanitize != *undefined* || $compiler != clang* ]] || flags+=('-fsanitize-trap=null,alignment')
+    quietly cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
+        -DCMAKE_CXX_FLAGS="${flags[*]}" -DCMAKE_BUILD_TYPE="$build_type" -DCMAKE_CXX_FLAGS_QUICK=-O0 \
+        -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON
+}
+
+# Of the tests with these names or in these groups: 1 their names, 2 their groups, 3 their targets.
+look_up() { # COLUMN NAME...
+    awk -v column="$1" -v names=" ${*:2} " 'index(names, " " $1 " ") || index(names, " " $2 " ") { print $column }' \
+        "$build_dir/tests.txt" | sort -u
+}
+
+build_targets() { with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"; }
+
+build() { # TEST_OR_GROUP...
+    local targets start=$SECONDS
+    mapfile -t targets < <(look_up 3 "$@")
+    ((${#targets[@]} > 0)) || { echo "$build_dir has no tests '$*'" && return 1; }
+    echo "Building $* in $build_dir; the first time takes minutes"
+    build_targets "${targets[@]}" || return 1
+    echo "Built $* in $((SECONDS - start)) s"
+}
+
+# What some groups need beyond the build.
+need_for_groups() { # GROUP...
+    local group
+    for group; do
+        case $group in
+            clients) quietly examples/kv/tests/clients/install .build/kv-clients ;;
+            packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file ;;
+        esac || return 1
+    done
+    export NODE_PATH=$PWD/.build/kv-clients/node_modules
+}
+
+# ThreadSanitizer of some releases does not start under address space randomization as newer kernels do it.
+in_fixed_address_space() {
+    local machine
+    machine=$(uname -m)
+    if [[ $sanitize == *thread* ]] && setarch "$machine" -R true 2>/dev/null; then
+        setarch "$machine" -R "$@"
+    else
+        "$@"
+    fi
+}
+
+# Tests kill processes and hide their output, so sanitizers write to files, and any such file is a failure.
+with_sanitizer_reports() { # COMMAND...
+    local reports status=0
+    reports=$(mktemp -d)
+    # Stacks of all allocations would take a quarter of the time; a finding tells two frames of them.
+    ASAN_OPTIONS=log_path=$reports/asan:malloc_context_size=2:handle_sigill=1:verify_asan_link_order=0:${ASAN_OPTIONS:-} \
+        UBSAN_OPTIONS=log_path=$reports/ubsan:print_stacktrace=1 \
+        TSAN_OPTIONS=log_path=$reports/tsan:suppressions=$PWD/tests/support/tsan_suppressions.txt \
+        in_fixed_address_space "$@" || status=1
+    if [[ -n $(ls "$reports") ]]; then
+        head -v -n 80 "$reports"/*
+        status=1
+    fi
+    rm -r "$reports"
+    return "$status"
+}
+
+run_tests() { # TEST_OR_GROUP...
+    local groups jobs
+    mapfile -t groups < <(look_up 2 "$@")
+    need_for_groups "${groups[@]}" || return 1
+    jobs=$(nproc)
+    # Tests of running services mostly wait.
+    [[ ! "${groups[*]} " =~ ^((node|kv|clients|upgrade)\ )+$ ]] || jobs=$((2 * jobs))
+    with_sanitizer_reports ctest --test-dir "$build_dir" --output-on-failure --no-tests=error -j "$jobs" \
+        -R "^($(look_up 1 "$@" | paste -sd '|'))\$" ${excluded:+-E "$excluded"} </dev/null |
+        grep --line-buffered -vE '^ +Start +[0-9]+:'
+}
+
+build_and_test() { configure && build "$@" && run_tests "$@"; }
+
+# The header's tests compile while those of the services wait.
+test_product() {
+    local builder status=0
+    configure && build "${service_groups[@]}" || return 1
+    niceness=10 build "${header_groups[@]}" &
+    builder=$!
+    run_tests "${service_groups[@]}" || status=1
+    wait "$builder" && run_tests "${header_groups[@]}" || status=1
+    ((status == 0)) || echo "Some tests FAILED; see above."
+    return "$status"
+}
+
+# Runs the program of a built test without CTest, so that its output shows.
+run_directly() { # TEST ARGUMENT...
+    local words
+    mapfile -t words < <(ctest --test-dir "$build_dir" -R "^$1\$" --show-only=json-v1 | python3 -c '
+import json, sys
+for test in json.load(sys.stdin)["tests"]:
+    environment, = (each["value"] for each in test["properties"] if each["name"] == "ENVIRONMENT")
+    print(*environment, *test["command"], sep="\n")')
+    ((${#words[@]} > 0)) || mistake "arguments after -- are for one test's program, and '$1' is a group"
+    with_sanitizer_reports env "${words[@]}" "${@:2}"
+}

@@ -1,0 +1,223 @@
+# For tests/run: the legs of continuous integration and of the nightly run.
+#
+# Nearly all the time goes into compiling. One test file of middle size takes g++ 5 s at -O0, 8 s at -O1, 17 s at -O2 with
+# debug information, and 67 s with the sanitizers besides; it takes clang++ 3 s at -O0 and 9 s at -O1, with the
+# sanitizers 7 s and 18 s. The kit takes three times as long, so tests/support/compiled has it for several tests,
+# every leg builds Quick, and the sanitizers are clang's; g++ also warns with them of what is not there.
+# shellcheck shell=bash
+# shellcheck source=tests/build/building.sh
+source tests/build/building.sh
+
+# These only compute, and have no timeouts. They take the processor time that the others leave.
+background_legs=(ratchet hygiene must-not-compile tidy)
+ci_legs=(format lint budget tests extended compat asan asan-services tsan tsan-services determinism schedules workloads
+    current consumers packages "${background_legs[@]}")
+nightly_legs=(volume targets traces services planted)
+
+leg_format() {
+    tests/build/need clang-format
+    local files
+    mapfile -t files < <(find . -name '.?*' -prune -o \( -name '*.hpp' -o -name '*.cpp' -o -name '*.cppm' \) -print)
+    clang-format-14 --dry-run -Werror "${files[@]}" && echo "format: ${#files[@]} of ${#files[@]} checks pass"
+}
+
+leg_budget() {
+    tests/build/need clang-format cloc python3
+    # Lines are counted as the formatter lays them out.
+    clang-format-14 --dry-run -Werror little_raft.hpp
+    tests/build/budget.py --self-test
+    tests/build/budget.py little_raft.hpp
+}
+
+leg_ratchet() { tests/bench/ratchet; }
+leg_tests() { test_product; }
+leg_hygiene() { tests/build/hygiene/run; }
+leg_must-not-compile() { tests/build/must_not_compile/run; }
+leg_consumers() { tests/build/consumers/run; }
+leg_packages() { tests/build/packages; }
+leg_targets() { tests/build/targets/run; }
+leg_lint() { tests/build/lint; }
+leg_tidy() { tests/build/tidy; }
+leg_current() { tests/build/current; }
+leg_traces() { tests/build/determinism; }
+leg_planted() { tests/mutants/run; }
+leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
+
+leg_extended() {
+    configure
+    build clients upgrade packaging docs
+    run_tests clients upgrade
+    leg_examples
+    run_tests packaging
+}
+
+leg_examples() {
+    echo "$ echo +3 | examples/run"
+    echo +3 | timeout 120 examples/run | tail -n 3
+    tests/addons/counter_files.py examples/run
+    echo "examples: 2 of 2 checks pass"
+    build_and_test docs
+}
+
+leg_compat() {
+    configure
+    build_targets little_raft_kv_server
+    LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run
+}
+
+leg_workloads() {
+    configure
+    build_targets little_raft_bench
+    "$build_dir/tests/bench/little_raft_bench" --once
+}
+
+# The node, and the present build's kv_server under the ordinary build's tests.
+test_sanitized_services() { # PATTERN of kv tests that cannot hold with this sanitizer
+    local status=0
+    configure
+    build_targets little_raft_kv_server node_tests node_service
+    run_tests node || status=1
+    export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
+    compiler=g++ sanitize='' configure
+    build_targets kv_tests
+    # Sanitizers need terabytes of address space. Freed memory is kept briefly, so that limits on memory can be seen.
+    ASAN_OPTIONS=quarantine_size_mb=16 excluded="^kv.(control|script_address_limit${1:+|$1})\$" run_tests kv || status=1
+    return "$status"
+}
+
+leg_asan() {
+    local with_rapidcheck
+    compiler=clang++ sanitize=address,undefined stdlib=libc++
+    # Nothing is optimized here but what lives by volume, so that few states are walked.
+    LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' build_and_test "${header_groups[@]}"
+    stdlib=libstdc++
+    mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
+    build_and_test "${with_rapidcheck[@]}"
+}
+
+leg_asan-services() {
+    compiler=clang++ sanitize=address,undefined
+    build_and_test fuzz
+    test_sanitized_services ''
+}
+
+leg_tsan() {
+    compiler=clang++ sanitize=thread
+    LITTLE_RAFT_SEED=4 LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' \
+        build_and_test start swarm swarm_members explore file_storage example_counter
+}
+
+leg_tsan-services() {
+    compiler=clang++ sanitize=thread
+    test_sanitized_services ''
+}
+
+# The builds of tests, asan and tsan have the kit compiled already.
+leg_determinism() {
+    local setting programs=()
+    for setting in 'g++ libstdc++' 'clang++ libc++ address,undefined' 'clang++ libstdc++ thread'; do
+        read -r compiler stdlib sanitize <<<"$setting"
+        configure
+        build determinism
+        programs+=("$build_dir/tests/determinism")
+    done
+    in_fixed_address_space tests/build/determinism "${programs[@]}"
+}
+
+# More than the tests run by themselves, and others, by another seed; in a fifth of them members change.
+many_schedules() { # NUMBER SEED
+    local few=$(($1 / 5)) threads
+    local -x LITTLE_RAFT_SEED=$2
+    threads=$(nproc)
+    configure
+    build swarm swarm_members
+    echo "$1 schedules, $few of them with changes of the members"
+    LITTLE_RAFT_SCHEDULES=$(($1 - few)) LITTLE_RAFT_THREADS=$threads run_directly swarm
+    LITTLE_RAFT_SCHEDULES=$few LITTLE_RAFT_THREADS=$threads run_directly swarm_members
+}
+
+leg_schedules() { many_schedules 100000 3; }
+
+leg_volume() {
+    many_schedules 900000 3
+    build explore
+    LITTLE_RAFT_EXPLORE='replicas=3 terms=2 transitions=0 crashes=0' run_directly explore
+    compiler=clang++ sanitize=address,undefined stdlib=libc++ many_schedules 92000 2
+}
+
+# ----- Running legs ------------------------------------------------------------------------------
+
+# The checks of which a leg's output tells: "PASSED ALL".
+count_checks() { # LOG
+    local good=0 all=0 these of
+    while read -r these of; do
+        good=$((good + these)) all=$((all + of))
+    done < <(sed -nE -e 's/^[a-z-]+: ([0-9]+) of ([0-9]+) checks pass$/\1 \2/p' \
+        -e 's/^.* tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\2-\1 \2/p' \
+        -e 's/^([0-9]+) passed, ([0-9]+) failed$/\1 \1+\2/p' "$1")
+    echo "$good $all"
+}
+
+# Leaves "STATUS SECONDS PROCESSOR_SECONDS" in .build/logs/LEG.result.
+run_leg() { # LEG
+    local log=.build/logs/$1 status elapsed user system TIMEFORMAT='%0R %0U %0S'
+    echo "== $1"
+    # A leg changes the variables of its own shell only, and stops at its first error.
+    set +e
+    {
+        time (
+            set -e
+            "leg_$1"
+        ) 2>&1 | tee "$log"
+        status=${PIPESTATUS[0]}
+    } 2>"$log.time"
+    set -e
+    read -r elapsed user system <"$log.time"
+    echo "$status $elapsed $((user + system))" >"$log.result"
+    if ((status == 0)); then echo "== $1 passed in $elapsed s"; else echo "== $1 FAILED (again: tests/run $1)"; fi
+    echo
+}
+
+summarize() { # LEG...
+    local leg status elapsed processor good all passed=0 failed=0
+    printf '%-18s %8s %12s\n' leg seconds 'processor s'
+    for leg; do
+        read -r status elapsed processor <".build/logs/$leg.result"
+        read -r good all <<<"$(count_checks ".build/logs/$leg")"
+        ((status == 0 || good < all)) || all=$((good + 1))
+        ((status != 0 || all > 0)) || good=1 all=1
+        passed=$((passed + good)) failed=$((failed + all - good))
+        printf '%-18s %8s %12s %s\n' "$leg" "$elapsed" "$processor" "$( ((good == all)) || echo FAILED)"
+    done
+    echo "$SECONDS s in all"
+    echo "$passed passed, $failed failed"
+    ((failed == 0))
+}
+
+run_legs() { # LEG_OR_all_OR_nightly...
+    local leg legs=() beside=()
+    for leg; do
+        case $leg in
+            all) legs+=("${ci_legs[@]}") beside=("${background_legs[@]}") ;;
+            nightly) legs+=("${nightly_legs[@]}") ;;
+            *) legs+=("$leg") ;;
+        esac
+    done
+    mkdir -p .build/logs
+    # An installation at low priority would hold up the others.
+    if ((${#beside[@]} > 0)); then
+        need_for_build
+        tests/build/need clang++ libc++ patch valgrind deb:clang-tidy-14 deb:nlohmann-json3-dev
+    fi
+    (
+        self=$BASHPID
+        renice -n 19 -p "$self" >/dev/null
+        for leg in "${beside[@]}"; do run_leg "$leg"; done
+    ) >.build/logs/background 2>&1 &
+    for leg in "${legs[@]}"; do
+        if ! is_one_of "$leg" "${beside[@]}"; then run_leg "$leg"; fi
+    done
+    wait
+    cat .build/logs/background
+    summarize "${legs[@]}"
+}

@@ -1,0 +1,142 @@
+// Machines that keep their own state or make snapshots in the background: right ones pass the
+// swarm and the contracts, and the kit finds each of their usual mistakes.
+#include "kit_machines.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <string>
+
+#include "../support/sanitized.hpp"
+#include "../testing/contracts.hpp"
+#include "../testing/swarm.hpp"
+
+using namespace little_raft::testing;
+using machines::Mistake;
+
+namespace {
+
+/// As long as it lives, all machines make this mistake.
+struct Making {
+    explicit Making(Mistake made) { machines::mistake = made; }
+    Making(const Making&) = delete;
+    Making& operator=(const Making&) = delete;
+    ~Making() { machines::mistake = Mistake::none; }
+};
+
+machines::Files files_on(MemoryDisk& disk) {
+    auto replace = [&disk](const std::string& name, const std::string& text, bool syncs) {
+        disk.truncate("new", 0);
+        disk.write("new", 0, text);
+        disk.sync("new");
+        disk.rename("new", name);
+        if (syncs) disk.sync_directory();
+    };
+    return {[&disk](const std::string& name) { return disk.read(name); }, replace};
+}
+
+machines::Files files_on(const std::filesystem::path& directory) {
+    auto read = [directory](const std::string& name) {
+        std::string text;
+        std::getline(std::ifstream(directory / name), text);
+        return text;
+    };
+    auto replace = [directory](const std::string& name, const std::string& text, bool) {
+        std::ofstream(directory / name) << text;
+    };
+    return {read, replace};
+}
+
+template <class S>
+struct Open {
+    auto operator()(auto& place) const {
+        return std::make_unique<typename S::Machine>(files_on(place));
+    }
+};
+
+void passes(const Check& check) { CHECK_MESSAGE(check.passed, check.text); }
+
+void fails(const Check& check, const std::string& words) {
+    CHECK_FALSE(check.passed);
+    CHECK_MESSAGE(check.text.find(words) != std::string::npos, check.text);
+}
+
+}  // namespace
+
+// ----- In clusters -------------------------------------------------------------------------------
+
+TEST_CASE_TEMPLATE("clusters of such machines break no law", S, DatabaseTest, BackgroundTest) {
+    // From 1,000 schedules on, each kind of restart and of overtaking must have happened.
+    Result result = check<S>(Settings::from_environment({.schedules = 1'000 / one_in}));
+    CHECK_MESSAGE(result.passed, result.text);
+}
+
+TEST_CASE("regression: under steady writes, a leader with a slow disk never answered a read") {
+    // Its followers commit each entry long before its own machine may have it.
+    Result result = replay<DatabaseTest>(
+        "finale=9 async_disk=1 snapshot_delta=0 uncommitted_entries=1000 inflight_messages=256 "
+        "sync_us=1000 slow=3 slow_times=100 every_ms=20 lasts_ms=3000",
+        "");
+    CHECK_MESSAGE(result.passed, result.text);
+    CHECK(result.coverage[Event::worked] == 1);
+}
+
+TEST_CASE("a cluster shows the mistakes of such machines") {
+    auto broken_by = [](Mistake mistake) {
+        Making making(mistake);
+        Result result = check<DatabaseTest>(
+            {.timeline_directory = std::filesystem::temp_directory_path().string(),
+             .shrinks = false});
+        REQUIRE(result.failure);
+        return result.failure->law;
+    };
+    CHECK(broken_by(Mistake::skips_after_snapshot) == Law::state_machine_safety);
+    CHECK(broken_by(Mistake::late_state) == Law::state_machine_safety);
+    CHECK(broken_by(Mistake::not_given_up) == Law::snapshots_come_back);
+}
+
+// ----- By themselves -----------------------------------------------------------------------------
+
+TEST_CASE_TEMPLATE("such machines keep all contracts", S, DurableTest, BackgroundTest,
+                   DatabaseTest) {
+    passes(check_machine<S>());
+    passes(check_snapshots<S>());
+    passes(check_restarts_on_memory_disk<S>(Open<S>{}, {.rounds = 100 / one_in, .length = 12}));
+}
+
+TEST_CASE("check_pending takes a machine that keeps its own state") {
+    passes(check_pending<DatabaseTest>(
+        [](auto& machine, const Command& command) { machine.pending.push_back(command); }));
+}
+
+TEST_CASE("check_snapshots finds the mistakes of snapshots in the background") {
+    auto with = [](Mistake mistake) {
+        Making making(mistake);
+        return check_snapshots<BackgroundTest>();
+    };
+    fails(with(Mistake::late_state), "not of the state at which it was begun");
+    fails(with(Mistake::not_given_up), "after set_snapshot overtook");
+    fails(with(Mistake::last_removed), "while the next snapshot is under way");
+}
+
+TEST_CASE("check_restarts finds what a crash inside a call or a power loss breaks") {
+    auto with = [](Mistake mistake) {
+        Making making(mistake);
+        return check_restarts_on_memory_disk<DatabaseTest>(Open<DatabaseTest>{});
+    };
+    fails(with(Mistake::position_apart), "its state is not that of its position");
+    fails(with(Mistake::term_not_stored), "which it was never told");
+    fails(with(Mistake::state_first), "the state of a snapshot that it has not saved");
+    fails(with(Mistake::late_state), "is not what it was to save");
+    for (Mistake mistake : {Mistake::not_synced, Mistake::not_given_up, Mistake::last_removed})
+        fails(with(mistake), "was durable");
+}
+
+TEST_CASE("check_restarts works in real directories") {
+    passes(check_restarts<DatabaseTest>(Open<DatabaseTest>{}));
+    Making making(Mistake::term_not_stored);
+    fails(check_restarts<DatabaseTest>(Open<DatabaseTest>{}), "which it was never told");
+}

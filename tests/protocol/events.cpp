@@ -1,0 +1,155 @@
+// What a Cluster with register_raft_event is told, and that a calm cluster tells nothing.
+#include <doctest/doctest.h>
+
+#include <ostream>
+
+#include "../support/support.hpp"
+
+namespace {
+
+using namespace support;
+using lr::RequestVote;
+
+struct Listener : Wire {
+    std::string lines;
+    void register_raft_event(const auto& event) {
+        lines.append(event.name).append(": ").append(event.reason);
+        if (event.peer) lines.append(" #").append(std::to_string(event.peer->value));
+        if (event.by != 0ms) lines.append(" by ").append(std::to_string(event.by / 1ms));
+        lines += '\n';
+    }
+};
+using Watched = NodeOf<Machine, Disk, Listener>;
+static_assert(sizeof(Watched::Replica) == sizeof(Replica));
+
+/// Since the last call.
+std::string told(auto& node) { return std::exchange(node.wire.lines, {}); }
+
+/// Polls in time until there is something to tell.
+std::string next_told(Watched& node) {
+    for (int i = 0; i < 500 && node.wire.lines.empty(); ++i) node.advance(10ms);
+    return told(node);
+}
+
+TEST_CASE("an election says why it began and how it ended") {
+    Watched node;
+    CHECK(next_told(node) == "pre_vote_started: no leader is heard\n");
+    node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+    CHECK(told(node) == "election_started: a majority would vote\n");
+    SUBCASE("won") {
+        node.poll({node.from(2, 1, lr::RequestVoteResponse{false, true})});
+        CHECK(told(node) == "election_won: a majority voted for this replica\n");
+    }
+    SUBCASE("refused") {
+        node.poll({node.from(2, 1, lr::RequestVoteResponse{})});
+        CHECK(told(node) == "message_dropped: it refuses its vote #2\n");
+        CHECK(next_told(node).starts_with("election_lost: no majority voted in time\n"));
+    }
+    SUBCASE("won by another") {
+        node.poll({node.from(2, 1, AppendEntries{})});
+        CHECK(told(node) == "election_lost: another replica leads\n");
+    }
+    SUBCASE("overtaken") {
+        node.poll({node.from(2, 2, AppendEntries{})});
+        CHECK(told(node) == "election_lost: a later term has begun\n");
+    }
+}
+
+TEST_CASE("a refused vote says why") {
+    Watched node;
+    node.disk.written = {Term{2}, ReplicaId{2}, {}, entries_of_terms({1})};
+    auto asked_in = [&](std::uint64_t term) {
+        node.poll({node.from(3, term, RequestVote{})});
+        return told(node);
+    };
+    CHECK(asked_in(1) == "vote_refused: its term is over #3\n");
+    CHECK(asked_in(2) == "vote_refused: another candidate has the vote #3\n");
+    CHECK(asked_in(3) == "vote_refused: its log is behind #3\n");
+    node.poll({node.from(2, 3, AppendEntries{})});
+    CHECK(asked_in(4) == "vote_refused: a leader lives #3\n");
+}
+
+TEST_CASE("a dropped message says why") {
+    Watched node;
+    node.poll({node.from(2, 2, AppendEntries{}), node.from(9, 2, AppendEntries{}),
+               node.from(3, 1, AppendEntries{}), node.from(3, 2, AppendEntries{}),
+               node.from(3, 2, lr::AppendEntriesResponse{}),
+               node.from(2, 2, InstallSnapshot{{Term{1}, Index{5}}, 8, "x", false})});
+    CHECK(told(node) ==
+          "message_dropped: its sender, receiver or content is impossible #9\n"
+          "message_dropped: its term is over #3\n"
+          "message_dropped: another replica leads #3\n"
+          "message_dropped: it was not asked for #3\n"
+          "message_dropped: it is not the next chunk of the snapshot #2\n");
+}
+
+TEST_CASE("a calm cluster tells nothing, and a leader names who is silent") {
+    GroupOf<Watched> group(3);
+    REQUIRE(group.elect(1));
+    for (Watched& node : group.nodes) told(node);
+    group[1].machine.pending = {{1, 1}};
+    REQUIRE(group.advance(5s));
+    for (Watched& node : group.nodes) CHECK(told(node).empty());
+    group.down = {3};
+    REQUIRE(group.advance(2s));
+    std::string lines = told(group[1]);
+    CHECK(lines.starts_with("follower_silent: it did not respond for an election timeout #3\n"));
+    CHECK(lines.find("#2") == std::string::npos);
+    group.down = {2, 3};
+    while (group.leader() == 1 && group[1].now < lr::Time{20s}) group.advance(10ms);
+    CHECK(told(group[1]).ends_with("stepped_down: no majority responds\n"));
+}
+
+TEST_CASE("a late poll, a clock that falls and one that stands still are told") {
+    Watched node(1, {});
+    node.now += 100h;
+    node.options.lease_reads = 10ms;
+    node.poll();
+    CHECK(told(node).empty());  // Nobody asked for the first poll.
+    node.elect();
+    told(node);
+    node.now = node.poll() + 50ms;
+    node.now = node.poll() + 300ms;
+    CHECK(told(node).empty());
+    node.poll();
+    CHECK(told(node) == "poll_late: the thread was busy or blocked by 300\n");
+    for (int i = 0; i < 25'000; ++i) node.poll();
+    CHECK(told(node) == "clock_stands: 10,000 polls had one time\n");
+    node.advance(-7ms);
+    CHECK(told(node) == "clock_fell: it is behind an earlier reading by 7\n");
+    node.now = lr::Time::min();
+    node.poll();
+    const std::string fell = told(node);
+    CHECK(fell.starts_with("clock_fell"));
+    CHECK(fell.find("by -") == fell.npos);
+    CHECK(fell.find("poll_late") == fell.npos);
+}
+
+TEST_CASE("a snapshot says why it began, that it ended, and that it is missing") {
+    GroupOf<Watched> group(3, {.snapshot_delta = 2, .snapshot_trailing = 0});
+    group.down = {3};
+    REQUIRE(group.elect(1));
+    told(group[1]);
+    group[1].machine.pending = {{1, 1}};
+    REQUIRE(group.settle());
+    CHECK(told(group[1]) ==
+          "snapshot_begun: snapshot_delta is reached\nsnapshot_ended: it is durable\n");
+    group[1].machine.saved.reset();
+    group.down = {};
+    REQUIRE(group.advance(100ms));
+    CHECK(told(group[1]).starts_with("snapshot_missing: get_snapshot did not return it #3\n"));
+}
+
+TEST_CASE("a snapshot in the background says that it was given up") {
+    struct Endless : Machine {
+        void create_snapshot(Index, Term) {}
+        std::optional<std::uint64_t> sync_snapshot() { return {}; }
+    };
+    NodeOf<Endless, Disk, Listener> node(1, {2, 3}, {.log_bytes_max = 1});
+    node.poll({node.from(2, 1, AppendEntries{{}, Index{1}, entries_of_terms({1})})});
+    CHECK(told(node) == "snapshot_begun: log_bytes_max is reached\n");
+    node.poll({node.from(2, 1, InstallSnapshot{{Term{1}, Index{5}}, 0, "", true})});
+    CHECK(told(node) == "snapshot_given_up: the leader's is newer\n");
+}
+
+}  // namespace

@@ -1,0 +1,162 @@
+// How large the log may grow: when a snapshot is due because of bytes, what stays behind one, and
+// what a leader keeps for a follower that is sent one.
+#include <doctest/doctest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "../support/support.hpp"
+#include "little_raft.hpp"
+
+namespace {
+
+using support::Index;
+using support::ReplicaId;
+using support::Term;
+namespace lr = little_raft;
+using lr::AppendEntriesResponse;
+using lr::Progress;
+
+struct Blob {
+    std::uint64_t id = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t get_id() const { return id; }
+    std::uint64_t get_size() const { return bytes; }
+};
+
+/// Its state takes as many bytes as the test says.
+struct Store {
+    using Transition = Blob;
+    using SnapshotData = std::string;
+    std::vector<Blob> pending = {};
+    std::size_t state_bytes = 10;
+    std::optional<lr::Snapshot<std::string>> saved = {};
+    int snapshots = 0;
+
+    void register_transition_state(std::uint64_t, lr::TransitionState) {}
+    void apply_transition(const Blob&) {}
+    std::vector<Blob> get_pending_transitions() { return std::exchange(pending, {}); }
+    std::optional<lr::Snapshot<std::string>> get_snapshot() { return saved; }
+    std::string create_snapshot(Index index, Term term) {
+        ++snapshots;
+        saved = lr::Snapshot<std::string>{{term, index}, std::string(state_bytes, 'x')};
+        return saved->data;
+    }
+    void set_snapshot(const lr::Snapshot<std::string>& snapshot) { saved = snapshot; }
+};
+
+struct Wire {
+    using Message = lr::MessageOf<Store>;
+    std::vector<Message> inbox = {}, sent = {};
+    void send_message(ReplicaId, Message message) { sent.push_back(std::move(message)); }
+    std::vector<Message> receive_messages() { return std::exchange(inbox, {}); }
+    bool halt() const { return false; }
+    void register_leader(std::optional<ReplicaId>) {}
+};
+
+/// Replica 1 leads in term 1. Replica 3 acknowledges all that it is sent, replica 2 what the test
+/// says.
+struct Leader {
+    Store store;
+    Wire wire;
+    lr::Replica<Wire, Store> replica;
+    lr::Time now = {};
+    std::uint64_t last_id = 0;
+
+    explicit Leader(const lr::Options<Store>& options)
+        : replica(ReplicaId{1}, {{2}, {3}}, wire, store, options) {
+        replica.poll(now);
+        pass(std::chrono::seconds(2));
+        answer(3, lr::RequestVoteResponse{true, true}, 0);
+        answer(3, lr::RequestVoteResponse{false, true});
+        acknowledge();
+    }
+
+    void pass(lr::Duration time) { replica.poll(now += time); }
+    void answer(std::uint64_t from, auto body, std::uint64_t term = 1) {
+        wire.inbox.push_back({{from}, {1}, {term}, body});
+        replica.poll(now);
+    }
+    void acknowledge() {
+        Index last = replica.status().last_log_index;
+        answer(3, AppendEntriesResponse{true, last, {}, 0, now});
+        while (replica.status().last_applied < last) replica.poll(now);
+    }
+    void write(std::uint64_t bytes) {
+        store.pending.push_back({++last_id, bytes});
+        replica.poll(now);
+        acknowledge();
+    }
+    std::uint64_t entries() const {
+        return replica.status().last_log_index.value + 1 - replica.status().first_log_index.value;
+    }
+    /// Replica 2 has nothing. It answers the heartbeat that comes now.
+    void send_snapshot_to_2() {
+        pass(std::chrono::milliseconds(50));
+        Index asked = replica.status().progress.at(1).next_index - 1;
+        answer(2, AppendEntriesResponse{false, asked, {}, 0, now});
+        REQUIRE(replica.status().progress.at(1).state == Progress::snapshot);
+    }
+};
+
+}  // namespace
+
+TEST_CASE("a snapshot is due when the log outgrows its limit, however few its entries") {
+    Leader leader({.log_bytes_max = 10'000});
+    for (int i = 0; i < 100; ++i) {
+        leader.write(1'000);
+        CHECK(leader.entries() <= 20);
+    }
+    CHECK(leader.store.snapshots >= 9);
+    CHECK(leader.store.snapshots <= 11);
+}
+
+TEST_CASE("without a limit in bytes, the number of entries alone decides") {
+    Leader leader({.snapshot_delta = 50, .snapshot_trailing = 0, .log_bytes_max = 0});
+    for (int i = 0; i < 99; ++i) leader.write(1'000'000);
+    CHECK(leader.store.snapshots == 2);
+}
+
+TEST_CASE("a state that is larger than the limit is not saved again and again") {
+    Leader leader({.log_bytes_max = 10'000});
+    leader.store.state_bytes = 100'000;
+    for (int i = 0; i < 300; ++i) leader.write(1'000);
+    CHECK(leader.store.snapshots >= 3);
+    CHECK(leader.store.snapshots <= 4);
+}
+
+TEST_CASE("a leader keeps the log for a follower that is sent a snapshot, within a limit") {
+    Leader leader({.snapshot_trailing = 0, .log_bytes_max = 10'000});
+    for (int i = 0; i < 30; ++i) leader.write(1'000);
+    leader.send_snapshot_to_2();
+    Index needed = leader.replica.status().progress.at(1).next_index;
+    for (int i = 0; i < 25; ++i) leader.write(1'000);
+    CHECK(leader.replica.status().snapshot.index > needed);
+    CHECK(leader.replica.status().first_log_index <= needed);
+
+    SUBCASE("so it continues where the snapshot ends") {
+        leader.wire.sent.clear();
+        leader.answer(2, AppendEntriesResponse{true, needed - 1, {}, 0, leader.now});
+        CHECK(leader.replica.status().progress.at(1).state == Progress::replicate);
+        CHECK(leader.replica.status().counters.snapshots_sent == 1);
+    }
+    SUBCASE("but not more than four times the limit") {
+        for (int i = 0; i < 200; ++i) {
+            leader.write(1'000);
+            CHECK(leader.entries() <= 55);
+        }
+    }
+    SUBCASE("and not when it is silent") {
+        for (int i = 0; i < 100; ++i) {
+            leader.pass(std::chrono::milliseconds(50));
+            leader.acknowledge();
+        }
+        for (int i = 0; i < 12; ++i) leader.write(1'000);
+        CHECK(leader.replica.status().first_log_index > needed);
+        CHECK(leader.entries() <= 12);
+    }
+}

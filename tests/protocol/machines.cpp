@@ -1,0 +1,250 @@
+// Machines that keep their own state on disk, and machines that save snapshots in the background.
+#include <doctest/doctest.h>
+
+#include "../support/support.hpp"
+
+namespace {
+
+using namespace support;
+using lr::LogPosition;
+using Ids = std::vector<std::uint64_t>;
+
+/// Its syncs end only while it does not hang.
+struct HangingDisk : Disk {
+    bool hangs = false;
+    std::optional<bool> sync() { return hangs ? std::nullopt : std::optional(Disk::sync()); }
+};
+
+/// All of it outlives the process.
+struct Database : Machine {
+    using Read = std::uint64_t;
+    LogPosition next, position;
+    Ids reads, seen;  // Of each read, how many transitions it saw.
+
+    LogPosition get_durable_position() const { return position; }
+    void register_log_position(LogPosition at) { next = at; }
+    void apply_transition(const Command& command) {
+        Machine::apply_transition(command);
+        position = next;
+    }
+    void set_snapshot(const lr::Snapshot<std::string>& snapshot) {
+        Machine::set_snapshot(snapshot);
+        position = snapshot.last_included;
+    }
+    Ids get_pending_reads() { return std::exchange(reads, {}); }
+    void apply_read(Read) { seen.push_back(applied.size()); }
+    void abandon_read(Read) {}
+};
+static_assert(lr::KeepsOwnState<Database> && !lr::KeepsOwnState<Machine>);
+using Keeper = NodeOf<Database, HangingDisk>;
+
+/// Its snapshots become durable only while `ends`.
+struct Large : Machine {
+    std::optional<lr::Snapshot<std::string>> saving;
+    Ids begun_at;
+    bool ends = false;
+
+    void create_snapshot(Index index, Term term) {
+        REQUIRE_FALSE(saving);
+        saving = {{term, index}, serialize()};
+        begun_at.push_back(index.value);
+    }
+    std::optional<std::uint64_t> sync_snapshot() {
+        REQUIRE(saving);
+        if (!ends) return {};
+        saved = std::exchange(saving, {});
+        return saved->data.size();
+    }
+    void set_snapshot(const lr::Snapshot<std::string>& snapshot) {
+        saving.reset();
+        Machine::set_snapshot(snapshot);
+    }
+};
+static_assert(lr::BackgroundSnapshots<Large> && !lr::BackgroundSnapshots<Machine>);
+using Saver = NodeOf<Large>;
+
+LogPosition at(std::uint64_t index) { return {Term{index > 0 ? 1U : 0U}, Index{index}}; }
+
+Ids up_to(std::uint64_t last) {
+    Ids ids;
+    for (std::uint64_t id = 1; id <= last; ++id) ids.push_back(id);
+    return ids;
+}
+
+/// Replica 2 leads term 1, and has committed the entries up to `last`. Ids are indexes.
+void commit(auto& node, std::uint64_t last) {
+    std::uint64_t has = node.status().last_log_index.value;
+    auto entries = entries_of_terms(Ids(last - has, 1), has + 1);
+    node.poll({node.from(2, 1, AppendEntries{at(has), Index{last}, entries})});
+    node.poll();
+}
+
+void install(auto& node, std::uint64_t last) {
+    Machine leader;
+    leader.applied = up_to(last);
+    node.poll({node.from(2, 1, InstallSnapshot{at(last), 0, leader.serialize(), true})});
+}
+
+/// The power fails, and the machine's disk has this many transitions.
+void restart(Keeper& node, std::uint64_t kept) {
+    node.replica.reset();
+    node.disk.crash();
+    node.machine.applied = up_to(kept);
+    node.machine.position = at(kept);
+    node.machine.set_snapshot_calls = 0;
+}
+
+TEST_CASE("a machine that keeps its state sees each transition once, wherever its disk stopped") {
+    for (std::uint64_t kept = 0; kept <= 10; ++kept) {
+        CAPTURE(kept);
+        Keeper node;
+        commit(node, 10);
+        CHECK(node.machine.position == at(10));
+        restart(node, kept);
+        CHECK(node.status().last_applied == Index{kept});
+        CHECK(node.status().commit_index == Index{kept});
+        commit(node, 12);
+        CHECK(node.machine.applied == up_to(12));
+    }
+}
+
+TEST_CASE("it is given the snapshot only if it is behind it, and snapshots go on") {
+    for (std::uint64_t kept = 0; kept <= 10; ++kept) {
+        CAPTURE(kept);
+        Keeper node(1, {2, 3}, {.snapshot_delta = 6, .snapshot_trailing = 2});
+        commit(node, 6);
+        commit(node, 10);
+        restart(node, kept);
+        commit(node, 12);
+        CHECK(node.machine.set_snapshot_calls == (kept < 6 ? 1 : 0));
+        CHECK(node.machine.applied == up_to(12));
+        CHECK(node.machine.saved->last_included == at(12));
+    }
+}
+
+TEST_CASE("a leader's snapshot replaces its state, and counts before the log is cut") {
+    Keeper node;
+    commit(node, 3);
+    restart(node, 3);
+    node.disk.hangs = true;
+    install(node, 20);
+    CHECK(node.machine.applied == up_to(20));
+    node.disk.hangs = false;
+    restart(node, 20);
+    REQUIRE_FALSE(node.status().fault);
+    commit(node, 21);
+    CHECK(node.machine.applied == up_to(21));
+}
+
+TEST_CASE("a position that the log does not hold is a fault, and the state is left alone") {
+    for (LogPosition claimed : {at(11), at(~0ULL), LogPosition{Term{2}, Index{6}},
+                                LogPosition{Term{2}, Index{8}}, LogPosition{Term{}, Index{8}}}) {
+        Keeper node(1, {2, 3}, {.snapshot_delta = 6});
+        commit(node, 6);
+        commit(node, 10);
+        restart(node, 10);
+        node.machine.position = claimed;
+        CHECK(node.status().fault == "the stored log does not hold the machine's durable position");
+        CHECK(node.machine.applied == up_to(10));
+    }
+}
+
+TEST_CASE("a leader gives it nothing that only the followers have on disk") {
+    GroupOf<Keeper> group(3);
+    REQUIRE(group.elect(1));
+    group[1].disk.hangs = true;
+    group[1].machine.pending = {{7, 7}};
+    REQUIRE(group.advance(100ms));  // It does not poll without end meanwhile.
+    CHECK(group[2].machine.applied == Ids{7});
+    group[1].machine.reads = {1};
+    REQUIRE(group.advance(100ms));
+    CHECK(group[1].machine.applied.empty());
+    CHECK(group[1].machine.seen.empty());
+    group[1].disk.hangs = false;
+    REQUIRE(group.settle());
+    CHECK(group[1].machine.seen == Ids{1});
+}
+
+TEST_CASE("a leader's read does not wait for what is committed after it was confirmed") {
+    GroupOf<Keeper> group(3);
+    REQUIRE(group.elect(1));
+    Keeper& leader = group[1];
+    leader.disk.hangs = true;
+    leader.machine.pending = {{1, 1}};
+    leader.machine.reads = {1};
+    REQUIRE(group.advance(100ms));
+    leader.machine.pending = {{2, 2}};
+    REQUIRE(group.advance(100ms));
+    leader.disk.hangs = false;
+    leader
+        .poll();  // The first sync ends. Under steady load, the machine is always this far behind.
+    REQUIRE(leader.status().last_applied < leader.status().commit_index);
+    CHECK(leader.machine.seen == Ids{1});
+}
+
+TEST_CASE("a read after a restart waits for what the machine's disk has lost") {
+    GroupOf<Keeper> group(3);
+    REQUIRE(group.elect(1));
+    group[1].machine.pending = {{1, 1}, {2, 2}};
+    REQUIRE(group.settle());
+    restart(group[2], 0);
+    group[2].poll({group[2].from(1, 1, AppendEntries{})});
+    group[2].machine.reads = {1};
+    REQUIRE(group.advance(100ms));
+    CHECK(group[2].machine.seen == Ids{2});
+}
+
+TEST_CASE("the log is cut when a snapshot in the background is durable, where that began") {
+    Saver node(1, {2, 3}, {.snapshot_delta = 5, .snapshot_trailing = 0});
+    commit(node, 5);
+    commit(node, 12);
+    CHECK(node.machine.applied == up_to(12));
+    CHECK(node.machine.begun_at == Ids{5});
+    CHECK(node.status().first_log_index == Index{1});
+    node.machine.ends = true;
+    node.poll();
+    CHECK(node.status().snapshot == at(5));
+    CHECK(node.status().first_log_index == Index{6});
+
+    node.machine.ends = false;
+    commit(node, 13);
+    CHECK(node.machine.begun_at == Ids{5, 13});
+    node.restart();  // A crash in between leaves the last one.
+    CHECK(node.machine.applied == up_to(5));
+    commit(node, 14);
+    CHECK(node.machine.applied == up_to(14));
+}
+
+TEST_CASE("a leader's snapshot ends the one in the background") {
+    Saver node(1, {2, 3}, {.snapshot_delta = 5});
+    commit(node, 5);
+    install(node, 20);
+    node.machine.ends = true;
+    node.poll();
+    CHECK(node.status().snapshot == at(20));
+    commit(node, 25);
+    CHECK(node.status().snapshot == at(25));
+}
+
+TEST_CASE("replicas begin their snapshots in the background at different indexes, and none late") {
+    for (Saver::Options options : {Saver::Options{.snapshot_delta = 30},
+                                   Saver::Options{.log_bytes_max = 30 * sizeof(Entry) - 1}}) {
+        GroupOf<Saver> group(5, options);
+        REQUIRE(group.elect(1));
+        for (std::uint64_t id = 2; id <= 30; ++id) {
+            group[1].machine.pending = {{id, id}};
+            REQUIRE(group.settle());
+        }
+        std::set<std::uint64_t> indexes;
+        for (Saver& node : group.nodes) indexes.insert(node.machine.begun_at.at(0));
+        CHECK(indexes.size() == 5);
+        CHECK(*indexes.begin() >= 15);
+    }
+}
+
+TEST_CASE("a replica has room for a snapshot in the background only if its machine makes such") {
+    CHECK(sizeof(Saver::Replica) == sizeof(Replica) + sizeof(std::optional<Index>));
+    CHECK(sizeof(Keeper::Replica) == sizeof(Replica));
+}
+
+}  // namespace

@@ -1,0 +1,68 @@
+# What the tests of the header, the node and kv_server share.
+
+# Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
+add_library(little_raft_test_settings INTERFACE)
+target_compile_options(little_raft_test_settings INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+target_link_libraries(little_raft_test_settings INTERFACE little_raft::little_raft)
+
+add_library(little_raft_test_main OBJECT "${CMAKE_CURRENT_LIST_DIR}/main.cpp")
+target_link_libraries(little_raft_test_main PUBLIC little_raft_test_settings doctest::doctest)
+
+# Adds test files to a target as one translation unit, so that headers are parsed and templates instantiated once. Each
+# file gets a namespace within `outer`; what it includes is included before, outside of that.
+function(little_raft_add_unit target unit outer)
+    set(includes "")
+    set(bodies "")
+    foreach(source IN LISTS ARGN)
+        cmake_path(GET source PARENT_PATH folder)
+        cmake_path(GET source STEM name)
+        file(STRINGS "${source}" lines REGEX "^#include ")
+        foreach(line IN LISTS lines)
+            string(REGEX MATCH "\"(.*)\"" quoted "${line}")
+            if(quoted AND EXISTS "${folder}/${CMAKE_MATCH_1}")
+                set(line "#include \"${folder}/${CMAKE_MATCH_1}\"")
+            endif()
+            string(APPEND includes "${line}\n")
+        endforeach()
+        string(APPEND bodies "namespace ${outer}::${name}_file {\n#include \"${source}\"\n}\n")
+    endforeach()
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
+    file(CONFIGURE OUTPUT ${unit}_unit.cpp CONTENT "${includes}${bodies}" @ONLY)
+    target_sources(${target} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/${unit}_unit.cpp")
+    # g++ takes an included file for a header, in which an unnamed namespace would be a mistake.
+    target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>")
+endfunction()
+
+# The names of the test cases in C++ or Python files.
+function(little_raft_find_cases result)
+    set(pattern "^(TEST_CASE\\(\"|def test_)([^\"(]+).*")
+    set(names "")
+    foreach(source IN LISTS ARGN)
+        file(STRINGS "${source}" lines REGEX "${pattern}")
+        list(TRANSFORM lines REPLACE "${pattern}" "\\2")
+        list(APPEND names ${lines})
+    endforeach()
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
+    set(${result} ${names} PARENT_SCOPE)
+endfunction()
+
+# A CTest test with one label. The file tests.txt tells tests/run which target it needs.
+file(WRITE "${PROJECT_BINARY_DIR}/tests.txt" "")
+function(little_raft_add_test name label target)
+    add_test(NAME ${name} COMMAND ${ARGN})
+    set_tests_properties(${name} PROPERTIES
+                         LABELS ${label}
+                         TIMEOUT 900 # Against what hangs, under sanitizers on a busy machine too.
+                         FAIL_REGULAR_EXPRESSION "test cases: +0 "
+                         ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+    file(APPEND "${PROJECT_BINARY_DIR}/tests.txt" "${name} ${label} ${target}\n")
+endfunction()
+
+# A library for LD_PRELOAD. It comes before a sanitizer's runtime, so it cannot use that.
+function(little_raft_add_preload name source)
+    add_library(${name} MODULE EXCLUDE_FROM_ALL "${source}")
+    target_compile_options(${name} PRIVATE -fno-sanitize=all)
+    target_link_options(${name} PRIVATE -fno-sanitize=all)
+    target_link_libraries(${name} PRIVATE little_raft_test_settings ${CMAKE_DL_LIBS})
+endfunction()
+little_raft_add_preload(broken_disk "${CMAKE_CURRENT_LIST_DIR}/broken_disk.cpp")
