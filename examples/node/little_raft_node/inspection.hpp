@@ -39,8 +39,7 @@ class Inspection {
             found_damage() ? damage_ : "damage: none\n");
     }
 
- private:
-    /// False: it found damage. The other files may still tell something.
+    /// Reads one more file, and notes its DiskError as damage. False: there was one.
     bool attempt(const std::function<void()>& read) {
         try {
             read();
@@ -51,6 +50,7 @@ class Inspection {
         }
     }
 
+ private:
     void read_origin(const std::string& directory) {
         const CheckedFile file = Origin::file_in(directory);
         auto origin = file.read_value<Origin>();

@@ -43,6 +43,8 @@ class Loop {
         publish();
         wake();
     }
+    Loop(asio::io_context& io, NodeOptions options, Service service, std::function<void()> on_end)
+        : Loop(io, io.get_executor(), std::move(options), std::move(service), std::move(on_end)) {}
     Loop(const Loop&) = delete;
 
     /// From any thread, like status().

@@ -101,7 +101,8 @@ inline OfflineResult run_offline(const NodeOptions& given, const Service& servic
     if (o.init) return {initialize(o)};
     if (!o.restore.empty()) return {restore_backup(o, service)};
     if (o.inspect) {
-        const Inspection<Proposal> inspection(o.directory);
+        Inspection<Proposal> inspection(o.directory);
+        inspection.attempt([&] { StoredTypes::check_file(o.directory); });
         return {inspection.text(), inspection.found_damage()};
     }
     if (!o.moves.empty()) {

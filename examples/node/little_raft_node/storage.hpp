@@ -148,13 +148,12 @@ class DiskStorage {
 
     /// Whether there was a log, or at least a term, when the directory was opened.
     bool has_log() const { return has_log_; }
-    bool has_snapshot() const { return has_snapshot_; }
-    /// Whether a start would apply such a transition. Ask before load() and snapshot().
-    bool has_after_snapshot(const auto& matches) const {
-        bool found = false;
-        detail::follow_log(saved_snapshot_, stored_,
-                           [&](const T& each) { found |= matches(each); });
-        return found;
+    /// These two look at what was found there. Call them before load() and snapshot().
+    Index found_snapshot_index() const {
+        return saved_snapshot_ ? saved_snapshot_->last_included.index : Index{};
+    }
+    History follow_found_log(const auto& on_transition) const {
+        return detail::follow_log(saved_snapshot_, stored_, on_transition);
     }
 
     /// Whether this replica takes part in its cluster's first start; see FirstStart. Once it is
@@ -268,7 +267,7 @@ class DiskStorage {
     /// This replica's, in the membership that is in force. Empty: it is no member there.
     std::string find_stored_address() const {
         if constexpr (std::is_same_v<Config, Membership>) {
-            const History history = detail::follow_log(saved_snapshot_, stored_, [](const T&) {});
+            const History history = follow_found_log([](const T&) {});
             for (const Member& member : history.membership.members)
                 if (member.id == origin_.id) return member.address;
         }

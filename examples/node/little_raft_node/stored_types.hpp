@@ -19,11 +19,18 @@ class StoredTypes {
                 const std::string& shape)
         : StoredTypes(storage.directory() + "/types", shape) {
         if (options.accept_changed_types || !options.restore.empty()) return;
-        const bool has_commands = storage.has_after_snapshot(
-            [](const Proposal& proposal) { return proposal.get_size() > 0; });
-        check(has_commands, storage.has_snapshot());
+        log_ = {options.on_event};
+        bool has_commands = false;
+        auto note = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
+        last_index_ = storage.follow_found_log(note).last.index;
+        snapshot_index_ = storage.found_snapshot_index();
+        check(has_commands, snapshot_index_ > Index{});
     }
 
+    /// Throws DiskError if the directory's file is damaged.
+    static void check_file(const std::string& directory) {
+        StoredTypes(directory + "/types", {}).read();
+    }
     static void check_backup(const std::string& backup, const std::string& shape) {
         StoredTypes(backup + ".types", shape).check(false, true);
     }
@@ -37,23 +44,28 @@ class StoredTypes {
     }
 
  private:
-    /// The latest comes first. Earlier ones stay, because their data may.
+    struct Version {
+        Shape shape;
+        std::optional<Index> replaced_at = {};  // Where the log ended when the next one started.
+    };
+    /// The latest comes first. An earlier one stays until a snapshot has replaced all that it
+    /// wrote.
     struct Contents {
-        std::vector<Shape> commands, states;
+        std::vector<Version> commands, states;
     };
 
     StoredTypes(std::string path, std::string shape)
         : file_{std::move(path), "little_raft types 1\n"}, shape_(std::move(shape)) {
         const Shape unknown{{ShapePart::saved_by_user}};
         auto own = from_bytes<MachineShape>(shape_).value_or(MachineShape{unknown, unknown});
-        contents_ = {{std::move(own.command)}, {std::move(own.state)}};
+        contents_ = {{Version{std::move(own.command)}}, {Version{std::move(own.state)}}};
     }
 
     void check(bool has_commands, bool has_state) {
         const std::optional<Contents> stored = read();
         if (!stored) return;
-        if (has_commands) check_and_keep(stored->commands, contents_.commands, "the command");
-        if (has_state) check_and_keep(stored->states, contents_.states, "the state");
+        check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
+        check_and_keep(has_state, stored->states, contents_.states, "the state");
         is_recorded_ = to_bytes(*stored) == to_bytes(contents_);
     }
 
@@ -67,19 +79,29 @@ class StoredTypes {
         }
     }
 
-    void check_and_keep(const std::vector<Shape>& stored, std::vector<Shape>& kept,
-                        const std::string& root) const {
-        for (const Shape& earlier : stored) {
-            if (earlier == kept.front()) continue;
-            if (auto place = ShapeChange::find_misreading(earlier, kept.front(), root))
+    void check_and_keep(bool has_data, const std::vector<Version>& stored,
+                        std::vector<Version>& kept, const std::string& root) const {
+        for (const Version& earlier : stored) {
+            const Index replaced_at = earlier.replaced_at.value_or(last_index_);
+            if (earlier.shape == kept.front().shape || replaced_at < snapshot_index_) continue;
+            const auto place =
+                ShapeChange::find_misreading(earlier.shape, kept.front().shape, root);
+            if (place && has_data)
                 throw DiskError(fmt::format(
                     "this program would misread the data that {} describes: {}. Undo that change "
                     "or, if no stored value is affected, give --accept-changed-types once",
                     file_.path, *place));
-            kept.push_back(earlier);
+            if (place)
+                log_.warn(
+                    "{}. None is stored here, but this program would misread one from a replica "
+                    "with the earlier types",
+                    *place);
+            if (has_data) kept.push_back({earlier.shape, replaced_at});
         }
     }
 
+    Logger log_;
+    Index snapshot_index_, last_index_;
     CheckedFile file_;
     std::string shape_;
     Contents contents_;

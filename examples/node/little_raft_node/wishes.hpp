@@ -106,6 +106,7 @@ class Wishes {
         std::uint64_t first_number = random_number();
         std::uint64_t attempts = 0, attempts_without_effect = 0;
         bool accepted = false;  // A leader has made the change, or has begun the transfer.
+        bool waited_for_learner = false;
         std::optional<Time> first_sent = {}, sent = {};
         Term term = {};                     // In which the last attempt was sent,
         std::optional<Outcome> reply = {};  // ... and what the leader said to that one.
@@ -172,7 +173,14 @@ class Wishes {
         if (transfers ? status_.leader == call.member.id : own.accepted) return call.succeed();
         // A replica that removes itself may get no reply.
         if (call.kind == Call::remove && is_removed(call.member.id)) return call.succeed();
-        if (!own.reply || own.reply->kind != Outcome::refused) return;
+        if (!own.reply || own.reply->kind != Outcome::refused) {
+            own.waited_for_learner |=
+                call.kind == Call::add && own.sent && is_learner(call.member.id);
+            return;
+        }
+        if (own.waited_for_learner && !transport_.find_member(call.member.id))
+            return call.fail(NodeError::unknown,
+                             "outcome unknown: the learner was removed meanwhile");
         // A target that an earlier attempt has reached may start its election at any time.
         if (transfers && own.attempts_without_effect < own.attempts) return;
         call.fail(NodeError::refused, own.reply->why);

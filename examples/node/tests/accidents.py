@@ -84,6 +84,8 @@ def test_inspect(c):
         path.unlink()
         assert name in inspect(1, status=1)["damage"]
         path.write_bytes(before[name])
+    pathlib.Path("data1/types").write_text("damage")
+    assert "types" in inspect(1, status=1)["damage"]
 
 
 def test_restore_on_full_disk(c):

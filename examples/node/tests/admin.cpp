@@ -46,6 +46,10 @@ TEST_CASE("admin_slow_addition_blocks_nothing") {
     one.remove({4}).get();
     CHECK(error_of(std::move(absent)) == NodeError::unknown);
 
+    auto elsewhere = two.add({{6}, own_address(6)});
+    REQUIRE(eventually([&] { return !error_of(one.remove({6})); }));
+    CHECK(error_of(std::move(elsewhere)) == NodeError::unknown);
+
     auto late = one.add({{5}, own_address(5)});
     auto refused = one.remove({9}), to_the_late = one.transfer({5});
     CHECK(error_of(std::move(refused)) == NodeError::refused);

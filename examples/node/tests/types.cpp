@@ -131,6 +131,9 @@ TEST_CASE("types_are_checked_at_start") {
     CHECK_THROWS_WITH(Unsigned{usual}, doctest::Contains("types is damaged"));
     std::filesystem::remove(usual.directory + "/types");
     CHECK(Signed(usual).read(value).get() == 2);
+
+    Node<Empty>::recover(alone);  // Its snapshot lacks the member, so the position is free again.
+    CHECK(Unsigned(usual).read(value).get() == 0);
 }
 
 TEST_CASE("types_new_member_keeps_its_initial_value") {
