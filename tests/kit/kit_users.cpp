@@ -192,7 +192,8 @@ TEST_CASE("the test case that a report gives compiles, and fails as the report s
     kit::Planted planted(kit::Bug::own_calls);
     Result result = check<kit::TextTest>(some(200));
     REQUIRE(!result.passed);
-    auto root = std::filesystem::absolute(__FILE__).parent_path().parent_path();
+    auto here = std::filesystem::absolute(__FILE__).parent_path();
+    auto root = here.parent_path().parent_path();
     // Other builds may run this at the same time, so it takes the first name that is free.
     std::filesystem::path directory;
     for (int k = 0; directory.empty(); ++k) {
@@ -215,8 +216,8 @@ TEST_CASE("the test case that a report gives compiles, and fails as the report s
 #endif
     if (const char* other = std::getenv("CXX"); other && *other) compiler = other;
     std::string command = compiler + " -std=c++20 -O0 -pthread -I'" + root.string() + "' -I'" +
-                          (root / "tests").string() + "' '" + source.string() + "' -o '" +
-                          program.string() + "' >'" + output.string() + "' 2>&1";
+                          here.string() + "' '" + source.string() + "' -o '" + program.string() +
+                          "' >'" + output.string() + "' 2>&1";
     auto text_of_file = [](const std::filesystem::path& path) {
         std::ifstream in(path);
         return std::string(std::istreambuf_iterator<char>(in), {});
