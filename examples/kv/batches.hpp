@@ -66,7 +66,8 @@ class Batches {
     }
 
     Store& store_;
-    std::optional<Scripts> scripts_;
+    std::optional<Scripts>
+        scripts_;  // Made for the first one, so a server without any keeps the room.
     Words words_;
 };
 

@@ -81,7 +81,8 @@ inline void begin_cluster(Storage& storage, ReplicaId id, little_raft::LogPositi
         id.value, store.size(), news);
 }
 
-inline void restore(const node::StorageOptions& options, const std::string& file) {
+inline void restore(node::StorageOptions options, const std::string& file) {
+    options.restores = true;
     if (has_history(options))
         throw DiskError("there is data in " + options.directory +
                         ": a backup is restored to a directory without");

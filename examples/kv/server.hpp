@@ -40,7 +40,7 @@ class Server {
           timer_(io) {
         machine_.started();
         if (storage_.has_log()) log_recovery();
-        if (!machine_.prepare_scripts())
+        if (!LuaHeap::fits_easily())
             spdlog::warn(
                 "the address space is too small for scripts (ulimit -v): this replica refuses "
                 "them, and may stop at one that another leader takes");

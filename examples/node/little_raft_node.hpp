@@ -41,8 +41,8 @@ namespace little_raft {
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
 /// or a NodeError. It returns a future, or takes a callback that is given the future when that is
 /// ready. Callbacks, reads and `apply` run on the loop, and must not wait for the node. A call that
-/// never reaches the loop, because the node has stopped or is overloaded, or the command is
-/// refused, calls back at once.
+/// never reaches the loop, because the node has stopped or the command is refused, calls back at
+/// once.
 template <class M>
 class Node {
     static_assert(
@@ -66,16 +66,18 @@ class Node {
     explicit Node(NodeOptions options, M initial)
         : Node(nullptr, std::move(options), std::make_shared<M>(std::move(initial))) {}
     /// Without `initial` the state is never on a stack, however large it is.
-    explicit Node(NodeOptions options) requires std::is_default_constructible_v<M>
-        : Node(nullptr, std::move(options), std::make_shared<M>()) {}
+    template <class Blank = M>
+    explicit Node(NodeOptions options)
+        : Node(nullptr, std::move(options), std::make_shared<Blank>()) {}
 
     /// On your context, which outlives this. Any number of threads may run it; the node uses one at
     /// a time. The destructor does not wait for the context, so call stop() first for an orderly
     /// end.
     Node(asio::io_context& io, NodeOptions options, M initial)
         : Node(&io, std::move(options), std::make_shared<M>(std::move(initial))) {}
-    Node(asio::io_context& io, NodeOptions options) requires std::is_default_constructible_v<M>
-        : Node(&io, std::move(options), std::make_shared<M>()) {}
+    template <class Blank = M>
+    Node(asio::io_context& io, NodeOptions options)
+        : Node(&io, std::move(options), std::make_shared<Blank>()) {}
 
     /// The command takes effect once, and after those that were submitted here before.
     void submit(const Command& command, Callback<Answer> done, Timeout timeout = {}) {
@@ -139,9 +141,9 @@ class Node {
     static std::string recover(const NodeOptions& options, M initial) {
         return node::Engine::recover(options, node::service_of(initial));
     }
-    static std::string recover(
-        const NodeOptions& options) requires std::is_default_constructible_v<M> {
-        return node::Engine::recover(options, node::service_of(*std::make_unique<M>()));
+    template <class Blank = M>
+    static std::string recover(const NodeOptions& options) {
+        return node::Engine::recover(options, node::service_of(*std::make_unique<Blank>()));
     }
 
  private:
@@ -163,7 +165,7 @@ class Node {
         void set_result(const NodeError* error, std::string_view bytes) {
             try {
                 if (error) {
-                    receiver.promise.set_exception(std::make_exception_ptr(*error));
+                    receiver.promise.set_exception(copy_of(*error));
                 } else if constexpr (std::is_void_v<T>) {
                     make(bytes);
                     receiver.promise.set_value();
@@ -173,6 +175,12 @@ class Node {
             } catch (...) {
                 receiver.promise.set_exception(std::current_exception());
             }
+        }
+
+        /// It shares no text with the original, whose release would look like a race to
+        /// ThreadSanitizer.
+        static std::exception_ptr copy_of(const NodeError& error) {
+            return std::make_exception_ptr(NodeError(error.kind, error.what()));
         }
 
         void call_back() {
@@ -250,6 +258,7 @@ class Node {
     template <class T, class Make>
     std::future<T> prepare(Call& call, Receiver<T> receiver, Timeout timeout, Make make) {
         auto future = receiver.done ? std::future<T>() : receiver.promise.get_future();
+        call.calls_back = static_cast<bool>(receiver.done);
         const Time now = Clock::now();
         call.deadline = now + std::min(timeout.value_or(options_->timeout), never - now);
         auto pending = std::make_shared<Pending<T, Make>>(

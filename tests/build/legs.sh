@@ -109,7 +109,8 @@ leg_tsan() {
 
 leg_tsan-services() {
     compiler=clang++ sanitize=thread
-    test_sanitized_services ''
+    # These bound the server's memory, which this sanitizer multiplies.
+    test_sanitized_services 'limit_reads|limit_output|overwrites|traitor'
 }
 
 # The builds of tests, asan and tsan have the kit compiled already.

@@ -61,6 +61,8 @@ struct Call {
     Time deadline = {};
     /// Called once, and does not throw. For a read, no error means that the state may be read now.
     std::function<void(const NodeError*, std::string_view answer)> ended = [](auto, auto) {};
+    bool calls_back = false;  ///< `ended` runs the user's callback, which belongs on the loop.
+    bool is_shed = false;     ///< The mailbox was full, so the loop only ends it.
 
     void succeed(std::string_view answer = {}) {
         if (ended) std::exchange(ended, nullptr)(nullptr, answer);

@@ -31,10 +31,10 @@ template <class T>
 decltype(auto) with_blank(auto use) {
     constexpr std::size_t stack_bytes_max = 1024;
     if constexpr (sizeof(T) <= stack_bytes_max) {
-        T value{};
+        T value = T();
         return use(value);
     } else {
-        const std::unique_ptr<T> value(new T{});
+        const auto value = std::make_unique<T>();
         return use(*value);
     }
 }

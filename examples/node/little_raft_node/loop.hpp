@@ -49,10 +49,11 @@ class Loop {
 
     /// From any thread, like status().
     void ask(Call call) {
-        // The loop's own calls always pass: a callback that asked again would never let it go on.
-        if (call.kind != Call::stop && is_too_much(mailbox_bytes_) &&
-            !io_.get_executor().running_in_this_thread())
-            return call.fail(NodeError::not_done, "not done: too many calls wait");
+        if (call.kind != Call::stop && is_too_much(mailbox_bytes_)) {
+            if (!call.calls_back) return call.fail(NodeError::not_done, too_many_calls);
+            call.is_shed = true;
+            std::string().swap(call.bytes);
+        }
         const std::size_t bytes = call.size();
         mailbox_bytes_ += bytes;
         if (mailbox_.put(std::move(call))) return;
@@ -87,6 +88,8 @@ class Loop {
         const auto target =
             alive_ && status_.leader == status_.id ? wishes_.best_heir(now) : std::nullopt;
         if (target) {
+            machine_.freeze();  // This may be another thread than the loop's.
+            transport_.receive_messages();
             transport_.transfer_to(*target);
             replica_.poll(now);
             transport_.flush();
@@ -97,6 +100,7 @@ class Loop {
  private:
     /// Deadlines and repetitions are looked at this often.
     static constexpr std::chrono::milliseconds tick{20};
+    static constexpr const char* too_many_calls = "not done: too many calls wait";
 
     /// Bounds the mailbox, and the reads that wait. It leaves room for all that Commands takes.
     bool is_too_much(std::size_t bytes) const {
@@ -154,6 +158,7 @@ class Loop {
 
     void take(Call call, Time now) {
         if (stop_at_) return call.fail(NodeError::not_done, "not done: this replica stops");
+        if (call.is_shed) return call.fail(NodeError::not_done, too_many_calls);
         switch (call.kind) {
             case Call::submit:
                 return commands_.add(std::move(call));

@@ -34,6 +34,9 @@ class Machine {
     /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
     /// more.
     const std::string& error() const { return error_; }
+    /// The user's machine is not called any more. Safety: the replica must get no further message,
+    /// because a snapshot in it would not be saved.
+    void freeze() { error_ = "the state machine has stopped"; }
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { started_ = true; }
 

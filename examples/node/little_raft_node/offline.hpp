@@ -11,7 +11,7 @@ namespace little_raft::node::detail {
 inline DiskStorage<Proposal> open_offline(const NodeOptions& o) {
     if (o.restore.empty() && !has_data(o.directory))
         throw DiskError("there is no data in " + o.directory);
-    return {{o.directory, o.id, o.cluster, {o.address}, o.on_event}, [] {}};
+    return {storage_options(o), [] {}};
 }
 
 /// The user's machine on a directory, without a Replica.

@@ -10,16 +10,16 @@ namespace little_raft::node {
 
 inline StorageOptions storage_options(const NodeOptions& o) {
     bool may_be_new = o.join || !o.members.empty();
+    bool restores = !o.restore.empty();
     // Safety: an empty directory may be a disk that is not mounted.
-    require(may_be_new || has_data(o.directory),
+    require(may_be_new || restores || has_data(o.directory),
             "there is nothing in '" + o.directory +
                 "': if no disk is missing there, this is the first start, and either --members or "
                 "--join is needed");
-    return {o.directory,
-            o.id,
-            o.cluster,
-            {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
-            o.on_event};
+    return {o.directory, o.id,
+            o.cluster,   {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
+            o.on_event,  segment_bytes_default,
+            restores};
 }
 
 inline std::string interface_for(const std::string& host) {

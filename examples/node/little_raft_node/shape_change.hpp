@@ -30,11 +30,9 @@ class ShapeChange {
         const ShapePart &was = written_.at(old_place), &is = reading_.at(new_place);
         if (!reads(was, is))
             return fmt::format("{} was {} and is {}", path, describe(was), describe(is));
+        if (auto moved = find_moved_alternative(was, is)) return path + ": " + *moved;
         for (std::size_t i = 0; i < common_children(was, is); ++i) {
             const std::string below = path + ", " + name_of_child(is, i);
-            if (is.kind == variant && has_moved(was, i, reading_.at(is.children[i]).name))
-                return fmt::format("{} is {}, which had another position", below,
-                                   reading_.at(is.children[i]).name);
             if (auto found = compare(child(was, i), child(is, i), below)) return found;
         }
         return std::nullopt;
@@ -55,10 +53,39 @@ class ShapeChange {
     }
 
     /// Alternatives often have equal shapes, so only their names show that they were reordered.
-    bool has_moved(const ShapePart& was, std::size_t position, const std::string& name) const {
-        auto has_name = [&](std::uint32_t place) { return written_.at(place).name == name; };
-        return !name.empty() && !has_name(was.children[position]) &&
-               std::any_of(was.children.begin(), was.children.end(), has_name);
+    std::optional<std::string> find_moved_alternative(const ShapePart& was,
+                                                      const ShapePart& is) const {
+        if (was.kind != variant || is.kind != variant) return std::nullopt;
+        for (std::size_t from = 0; from < was.children.size(); ++from)
+            for (std::size_t to = 0; to < is.children.size(); ++to)
+                if (has_moved(was, from, is, to))
+                    return fmt::format("{} was alternative {} and is alternative {}",
+                                       reading_.at(is.children[to]).name, from + 1, to + 1);
+        return std::nullopt;
+    }
+
+    /// A name may also pass to a new type, while the old one stays in its place under another name.
+    bool has_moved(const ShapePart& was, std::size_t from, const ShapePart& is,
+                   std::size_t to) const {
+        auto have_one_name = [&](std::size_t old_place, std::size_t new_place) {
+            const std::string& name = written_.at(was.children[old_place]).name;
+            return !name.empty() && name == reading_.at(is.children[new_place]).name;
+        };
+        const std::size_t earlier = std::min(from, to);
+        if (!have_one_name(from, to) || have_one_name(earlier, earlier)) return false;
+        return look_alike(was.children[from], is.children[to]) ||
+               !look_alike(was.children[earlier], is.children[earlier]);
+    }
+
+    /// Whatever their names. The depth ends recursive types.
+    bool look_alike(std::uint32_t old_place, std::uint32_t new_place, int depth = 4) const {
+        const ShapePart &was = written_.at(old_place), &is = reading_.at(new_place);
+        auto alike = [&](std::uint32_t a, std::uint32_t b) {
+            return depth == 0 || look_alike(a, b, depth - 1);
+        };
+        return was.kind == is.kind && was.unit == is.unit &&
+               std::equal(was.children.begin(), was.children.end(), is.children.begin(),
+                          is.children.end(), alike);
     }
 
     static bool agree(const std::string& a, const std::string& b) {

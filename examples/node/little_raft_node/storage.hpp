@@ -29,6 +29,7 @@ struct StorageOptions {
     Start start = {};
     EventHook on_event = print_event;  ///< Called in the constructor only.
     std::uint64_t segment_bytes = segment_bytes_default;
+    bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
 };
 
 /// Satisfies Storage. What it is told is collected, and sync() gives it to a thread that writes it
@@ -63,6 +64,7 @@ class DiskStorage {
         if (!found && has_log_) throw DiskError::of_damage(origin_file_.path + " is missing");
         if (found) take_origin(*found, options);
         take_start(options);
+        if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
         if (!found || to_bytes(*found) != to_bytes(origin_)) origin_file_.write(to_bytes(origin_));
         sync_parents(directory_);
         thread_ = std::thread([this] { work(); });
@@ -251,12 +253,14 @@ class DiskStorage {
                  of_log / 1e6, of_snapshot / 1e6);
     }
 
-    /// Another replica may take a directory whose owner has promised nothing.
+    /// Another replica may take a directory whose owner has promised nothing, if it says where it
+    /// is.
     void take_origin(const Origin& found, const StorageOptions& options) {
         if (found.log_marker != log_->marker())
             throw DiskError::of_damage("the log in " + directory_ + " is that of another replica");
         bool own = found.cluster == options.cluster && found.id == options.id;
-        if (!own && (has_log_ || found.marked))
+        bool loses_start = !found.address.empty() && options.start.address.empty();
+        if (!own && (has_log_ || found.marked || loses_start))
             throw DiskError(fmt::format("{} belongs to replica {} of cluster '{}'", directory_,
                                         found.id.value, printable(found.cluster)));
         if (own) origin_ = found;

@@ -54,6 +54,7 @@ def test_init(c):
     ends(c.start(1, ["--init"]), 2, "needs --members or --join")
     for i in 1, 2, 3:
         assert "is initialized" in offline(i, "--init", *c.members())
+    ends(c.start(2, [], directory="data1"), 1, "belongs to replica 1")
     c.start_all([])
     c.stop_all()
     assert "--init" not in c[1].log
@@ -136,6 +137,8 @@ def test_interrupted_recoveries(c):
     restore = ["--restore", "kept", "--address", c.address(1)]
     for _ in interrupted("empty", *restore):
         if not os.path.exists("data1/snapshot"):
+            if os.path.exists("data1/replica"):
+                ends(c.start(1, c.members([1])), 1, "did not finish")
             offline(1, *restore)
         serves_all()
 
@@ -147,6 +150,9 @@ def test_first_command_line_after_move(c):
         offline(i, "--move", *(f"{j}={c.address(10 + j)}" for j in c))
     c.start_all()
     c[1].says("is at " + c.address(11))
+    c.stop_all()
+    offline(1, "--alone", *c.members())
+    assert inspect(1)["members"] == f"1={c.address(11)}"
 
 
 def test_deleted_directory(c):

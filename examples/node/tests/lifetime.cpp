@@ -156,13 +156,26 @@ TEST_CASE("node_bounds_waiting_calls") {
         NodeOptions small = options(scratch, 1, 3);
         small.waiting_bytes_max = 1000;
         small.timeout = 1h;
-        bool has_refused = false;
         Node<Length> alone(io, small);
-        for (int calls = 1; calls < 200'000 && !has_refused; ++calls) {
-            alone.read(&Length::sum, [&](auto) { has_refused = true; });
-            if (loop_runs && calls % 50'000 == 0) io.run_for(100ms);
+        auto take_turn = [&] {
+            bool has_passed = false;
+            alone.submit(
+                "x", [&](auto) { has_passed = true; }, 0s);
+            while (!has_passed) io.run_one();
+        };
+        std::future<std::size_t> last;
+        for (int calls = 1; calls <= 150'000; ++calls) {
+            last = alone.read(&Length::sum);
+            if (loop_runs && calls % 50'000 == 0) take_turn();
         }
-        CHECK(has_refused);
+        REQUIRE((last.wait_for(0s) == std::future_status::ready));
+        CHECK_THROWS_WITH(last.get(),
+                          doctest::Contains(loop_runs ? "too many reads" : "too many calls"));
+        bool on_the_loop = false;
+        alone.read(&Length::sum,
+                   [&](auto) { on_the_loop = io.get_executor().running_in_this_thread(); });
+        take_turn();
+        CHECK(on_the_loop);
     }
 }
 

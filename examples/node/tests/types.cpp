@@ -61,7 +61,7 @@ TEST_CASE("types_safe_changes") {
     CHECK(is_read_as(std::map<int, int>{{1, 2}}, boost::container::flat_map<int, int>{{1, 2}}));
     CHECK(is_read_as(node::SharedBytes("own"s), "own"s));
     CHECK(is_read_as(Nested<int>{{{{}, 1}}, 2}, Nested<long>{{{{}, 1}}, 2}));
-    CHECK(misreading<std::variant<Deposit>, std::variant<Renamed, Deposit>>().empty());
+    CHECK(misreading<std::variant<Deposit>, std::variant<Renamed, Withdrawal>>().empty());
     CHECK(misreading<Plain, Plain>().empty());
     Plain tree;
     tree.emplace_back().resize(2);
@@ -87,6 +87,32 @@ TEST_CASE("types_unsafe_changes") {
     CHECK(!misreading<std::variant<Deposit, Withdrawal>, std::variant<Withdrawal, Deposit>>()
                .empty());
     CHECK(!misreading<std::variant<Deposit, Withdrawal>, std::variant<Withdrawal>>().empty());
+}
+
+TEST_CASE("types_name_at_another_position") {
+    using node::detail::ShapeBuilder, node::detail::ShapeChange;
+    CHECK(
+        misreading<std::variant<int, Deposit>, std::variant<int, Withdrawal, Deposit>>().ends_with(
+            "was alternative 2 and is alternative 3"));
+    // Deposit was renamed, and a new type has its name.
+    const auto before = ShapeBuilder::shape_of<std::variant<Deposit>>();
+    auto after = ShapeBuilder::shape_of<std::variant<Renamed, Nested<int>>>();
+    after[after[0].children[1]].name = before[1].name;
+    CHECK(!ShapeChange::find_misreading(before, after, ""));
+    CHECK(!ShapeChange::find_misreading(after, before, ""));
+}
+
+TEST_CASE("types_machine_nested_beside_its_node") {
+    struct Program {
+        struct Machine {
+            using Command = int;
+            int apply(int more) { return sum += more; }
+            int sum = 1;
+        };
+        std::optional<Node<Machine>> replica;
+    };
+    Scratch scratch;
+    CHECK(Program().replica.emplace(options(scratch, 1, 1)).submit(2).get() == 3);
 }
 
 template <class C, class State>
