@@ -220,6 +220,10 @@ class Cluster {
     void settle() {
         while (deliver()) {
         }
+        // One poll applies a bounded number of entries.
+        for (auto& replica : replicas_)
+            while (replica->status().last_applied < replica->status().commit_index)
+                replica->poll(now_);
     }
 
     bool all_applied(std::uint64_t count) const {
@@ -252,10 +256,6 @@ class Cluster {
             deadlines_[i] = replicas_[i]->poll(now_);
         }
     }
-    /// A poll applies a bounded number of entries, and asks for the next one at once if more wait.
-    void poll_while_due(std::size_t i) {
-        while (replicas_[i]->poll(now_) <= now_) continue;
-    }
     void poll_idle() { replicas_[leader_]->poll(now_); }
     /// The leader's heartbeat is due.
     void beat() {
@@ -280,7 +280,6 @@ void catch_up(Cluster<T>& cluster, std::size_t late) {
     cluster.cut_off(late, false);
     cluster.beat();
     cluster.settle();
-    cluster.poll_while_due(late);
     require(cluster.agrees(), "it has not caught up");
 }
 
