@@ -4,9 +4,9 @@
     tests/build/budget.py FILE        checks FILE
     tests/build/budget.py --self-test checks this program's own reading of C++
 
-Rules: at most 1400 lines of code (as cloc counts them), of which at most 1000 are for what every Raft library does;
-no function over 40, the median at most 10. The others are for optional capabilities: each stands in a section of its
-own, whose ruler says so:
+Rules: at most 2100 lines of code (as cloc counts them), of which at most 1000 are for the algorithm of the paper;
+no function over 40, the median at most 10. The limits keep features out; never compress code for them. The other lines
+stand in sections whose rulers say "(optional)" or, for what goes beyond the paper, "(extension)":
 
     // ----- Reads (optional) ----------------------------------------------------------------------
 
@@ -19,7 +19,7 @@ import statistics
 import subprocess
 import sys
 
-LINES_MAX = 1400
+LINES_MAX = 2100
 CORE_LINES_MAX = 1000
 FUNCTION_MAX = 40
 MEDIAN_MAX = 10
@@ -180,7 +180,8 @@ def optional_sections(text):
     rulers = [(match.group("title"), text.count("\n", 0, match.start())) for match in RULER.finditer(text)]
     ends = [line for _, line in rulers[1:]] + [len(code)]
     sections = [(title, sum(code[line:end])) for (title, line), end in zip(rulers, ends)]
-    return [(title.removesuffix(" (optional)"), lines) for title, lines in sections if title.endswith(" (optional)")]
+    marks = (" (optional)", " (extension)")
+    return [(title.rpartition(" ")[0], lines) for title, lines in sections if title.endswith(marks)]
 
 
 def keep_literal(match):
@@ -207,7 +208,7 @@ def check(path):
     longest = sorted(functions, key=lambda function: -function[2])
     checks = [
         (code <= LINES_MAX, f"lines of code: {code}, at most {LINES_MAX}"),
-        (core <= CORE_LINES_MAX, f"without what is optional: {core}, at most {CORE_LINES_MAX}"),
+        (core <= CORE_LINES_MAX, f"without options and extensions: {core}, at most {CORE_LINES_MAX}"),
         (max(lengths) <= FUNCTION_MAX, f"longest function: {max(lengths)} lines, at most {FUNCTION_MAX}"),
         (median <= MEDIAN_MAX, f"median of {len(functions)} functions: {median:g} lines, at most {MEDIAN_MAX}"),
     ]

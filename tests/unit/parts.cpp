@@ -1,0 +1,161 @@
+// The small parts of a Replica, each by itself.
+#include <doctest/doctest.h>
+
+#include <set>
+
+#include "../support/support.hpp"
+
+namespace {
+
+using namespace support;
+namespace parts = lr::detail;
+using Response = lr::AppendEntriesResponse;
+
+const lr::Time now = lr::Time{} + 1h;
+
+lr::Log<Entry> log_of_length(int length) {
+    lr::Log<Entry> log;
+    for (int i = 0; i < length; ++i) log.append({{1}, Command{}});
+    return log;
+}
+
+struct BackgroundDisk : Disk {
+    std::optional<bool> sync() { return result; }
+    std::optional<bool> result;
+};
+
+}  // namespace
+
+TEST_CASE("ElectionTimer: timeouts vary within their range, and only a losing candidate's grow") {
+    parts::ElectionTimer timer{{100ms, 200ms}};
+    std::set<lr::Duration> drawn;
+    for (int i = 0; i < 100; ++i) {
+        timer.draw();
+        drawn.insert(timer.timeout);
+    }
+    CHECK((drawn.size() > 90 && *drawn.begin() >= 100ms && *drawn.rbegin() <= 200ms));
+    for (int factor : {1, 2, 4, 4}) {
+        timer.restart(now, lr::Role::candidate);
+        CHECK((timer.deadline == now + factor * timer.timeout));
+        timer.on_election_lost();
+    }
+    timer.restart(now, lr::Role::follower);
+    CHECK((timer.deadline == now + timer.timeout));
+    timer.add_sync_time(now);
+    CHECK((timer.deadline == now + timer.timeout + 800ms));
+}
+
+TEST_CASE("OnDisk: a running sync counts only for entries that are still in the log") {
+    auto log = log_of_length(5);
+    BackgroundDisk storage;
+    parts::OnDisk disk;
+    REQUIRE(disk.write(storage, {}, log));
+    CHECK(disk.sync(storage) == parts::OnDisk::running);
+    std::uint64_t expected = 5;
+    SUBCASE("compacted") { disk.on_compaction(log, {{1}, {3}}); }
+    SUBCASE("truncated") {
+        disk.truncate({2});
+        expected = 2;
+    }
+    SUBCASE("replaced by a snapshot") {
+        disk.on_compaction(log, {{2}, {3}});
+        expected = 0;
+    }
+    storage.result = true;
+    CHECK(disk.sync(storage) == parts::OnDisk::done);
+    CHECK(disk.synced.value == expected);
+}
+
+TEST_CASE("Deferred: one acknowledgement waits for the running sync, and one for the next") {
+    parts::OnDisk disk;
+    disk.syncing = true;
+    disk.begun = {3};
+    parts::Deferred<Message> deferred;
+    for (std::uint64_t i = 1; i <= 9; ++i)
+        deferred.add({{1}, {2}, {1}, Response{true, {i}, {}}}, disk);
+    auto released_at = [&](std::uint64_t synced) {
+        std::vector<std::uint64_t> indexes;
+        disk.synced = {synced};
+        deferred.release(disk, [&](const Message& message) {
+            indexes.push_back(std::get<Response>(message.body).match_index.value);
+        });
+        return indexes;
+    };
+    CHECK(released_at(2).empty());
+    CHECK((released_at(8) == std::vector<std::uint64_t>{3}));
+    CHECK((released_at(9) == std::vector<std::uint64_t>{9}));
+}
+
+TEST_CASE(
+    "SnapshotPolicy: the log stays for a follower that gets a snapshot, unless it is silent") {
+    const auto log = log_of_length(100);
+    const lr::Options<Machine> options{.snapshot_trailing = 10};
+    lr::Status status;
+    status.snapshot = log.last;
+    status.progress.push_back(
+        {.id = {2}, .match_index = {20}, .responded = now, .chunk_sent = now});
+    auto base_at = [&](lr::Time time) {
+        parts::SnapshotPolicy policy{.behind = 100 * sizeof(Entry)};
+        return policy.cut(log, status, time, options).index.value;
+    };
+    CHECK(base_at(now + 4s) == 20);
+    CHECK(base_at(now + 5s) == 90);
+}
+
+TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in order") {
+    const parts::OutgoingSnapshot<std::string, lr::Noop> outgoing{{{{1}, {9}}, "abcde"}};
+    parts::IncomingSnapshot<std::string, lr::Noop> incoming;
+    lr::Progress peer{};
+    for (bool is_last : {false, false, true}) {
+        const InstallSnapshot chunk = outgoing.next_chunk(peer, 2, now);
+        CHECK(chunk.done == is_last);
+        CHECK(incoming.add(chunk));
+        CHECK(!incoming.add(chunk));
+        peer.offset = incoming.size();
+    }
+    CHECK(incoming.snapshot.data == "abcde");
+    CHECK(!incoming.add({{{1}, {10}}, 5, "of another one"}));
+}
+
+TEST_CASE("Pace: a poll that wrote teaches nothing, and a quick one doubles the limit") {
+    parts::Pace pace;
+    const std::uint64_t at_first = pace.entries_max();
+    pace.on_applied(true);
+    pace.on_write();
+    CHECK(pace.begin_poll(1s, 50ms));
+    CHECK(!pace.begin_poll(1ms, 50ms));
+    CHECK(pace.entries_max() == 2 * at_first);
+    pace.on_applied(false);
+    pace.begin_poll(1ms, 50ms);
+    CHECK(pace.entries_max() == at_first);
+}
+
+TEST_CASE("Lease and LeaderContact: each errs on its safe side") {
+    parts::Lease lease;
+    lease.on_send(now + 10ms, now);
+    CHECK(lease.covers(now + 399ms, now + 10ms, 400ms));
+    CHECK(!lease.covers(now + 400ms, now + 10ms, 400ms));
+    lease.revoked = true;
+    CHECK(!lease.covers(now, now, 400ms));
+
+    parts::LeaderContact contact{now, true};
+    contact.on_clock(now + 1s);
+    CHECK(contact.is_within(500ms, now + 1499ms));
+    CHECK(!contact.is_within(500ms, now + 1500ms));
+}
+
+TEST_CASE("Members: the last membership in the log is in force, until it is cut off") {
+    lr::Status status;
+    status.id = {1};
+    status.progress.push_back({.id = {1}});
+    parts::Members<lr::Membership> members;
+    members.applied = {{{{1}}, {{2}}}};
+    lr::Log<lr::Entry<Command, lr::Membership>> log;
+    log.append({{1}, lr::Membership{{{{3}}}, members.applied.members}});
+    log.append({{1}, lr::Membership{{{{3}}}}});
+    members.adopt(log, status);
+    CHECK((members.vote_lost_at == Index{2} && !parts::find_peer(status.progress, {2})));
+    log.truncate_from({2});
+    members.adopt(log, status);
+    CHECK((!members.vote_lost_at && parts::find_peer(status.progress, {2})->votes_outgoing));
+}
