@@ -15,6 +15,8 @@ import sys
 import tempfile
 import time
 
+from harness import Process
+
 PROGRAM = sys.argv[1]
 DRAW = random.Random(os.environ.get("LITTLE_RAFT_SEED", "1"))
 
@@ -26,7 +28,7 @@ def run(data, *lines, encoding="utf-8"):
 
 def run_until_killed(data, numbers, off):
     """The numbers that were acknowledged."""
-    with subprocess.Popen([PROGRAM, data, *off], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    with Process([PROGRAM, data, *off], bufsize=-1, text=True) as process:
         process.stdin.writelines(f"INSERT INTO t VALUES(?)\t{number}\n" for number in numbers)
         process.stdin.close()
         # Either while it starts and catches up, or while it works.

@@ -6,7 +6,6 @@ compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 
 header_groups=(unit protocol simulation kit addons)
 service_groups=(node kv)
-excluded='' # A pattern of tests that are not run.
 
 # Runs a command; its output is shown only if it fails.
 quietly() {
@@ -26,7 +25,7 @@ need_for_build() {
         asio boost cli11 hiredis msgpack-cxx openssl redis-cli robin-map spdlog deb:libfmt-dev deb:liblua5.1-0-dev)
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
-    [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt)
+    [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
     tests/build/need "${tools[@]}" || return 1
     command -v "$compiler" >/dev/null || mistake "there is no $compiler on this machine"
 }
@@ -86,9 +85,11 @@ look_up() { # COLUMN NAME...
 build_targets() { with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"; }
 
 build() { # TEST_OR_GROUP...
-    local targets start=$SECONDS
+    local name targets start=$SECONDS
     mapfile -t targets < <(look_up 3 "$@")
-    ((${#targets[@]} > 0)) || { echo "$build_dir has no tests '$*'" && return 1; }
+    for name; do
+        [[ -n $(look_up 1 "$name") ]] || { echo "There are no tests '$name'; 'cmake $build_dir' says why" && return 1; }
+    done
     echo "Building $* in $build_dir; the first time takes minutes"
     build_targets "${targets[@]}" || return 1
     echo "Built $* in $((SECONDS - start)) s"
@@ -134,16 +135,31 @@ with_sanitizer_reports() { # COMMAND...
     return "$status"
 }
 
+# The pattern of kv's tests that cannot hold with a sanitizer. All sanitizers need terabytes of address space, and
+# ThreadSanitizer multiplies the memory that some tests bound. The control brings its own server.
+unfit_for_sanitizer() {
+    case $sanitize in
+        *thread*) echo '^kv.(control|script_address_limit|limit_reads|limit_output|overwrites|traitor)$' ;;
+        ?*) echo '^kv.(control|script_address_limit)$' ;;
+    esac
+}
+
 run_tests() { # TEST_OR_GROUP...
-    local groups jobs
+    local groups jobs excluded status=0
+    local -x ASAN_OPTIONS=${ASAN_OPTIONS:-}
+    excluded=$(unfit_for_sanitizer)
     mapfile -t groups < <(look_up 2 "$@")
     need_for_groups "${groups[@]}" || return 1
+    # Freed memory is kept briefly, so that the server's limits on memory can be seen.
+    ! is_one_of kv "${groups[@]}" || ASAN_OPTIONS+=:quarantine_size_mb=16
     jobs=$(nproc)
     # Tests of running services mostly wait.
     [[ ! "${groups[*]} " =~ ^((node|kv|clients|upgrade)\ )+$ ]] || jobs=$((2 * jobs))
     with_sanitizer_reports ctest --test-dir "$build_dir" --output-on-failure --no-tests=error -j "$jobs" \
         -R "^($(look_up 1 "$@" | paste -sd '|'))\$" ${excluded:+-E "$excluded"} </dev/null |
-        grep --line-buffered -vE '^ +Start +[0-9]+:'
+        grep --line-buffered -vE '^ +Start +[0-9]+:' || status=1
+    grep -aho 'skipped: .*' "$build_dir/Testing/Temporary/LastTest.log" | sort -u || true
+    return "$status"
 }
 
 build_and_test() { configure && build "$@" && run_tests "$@"; }
@@ -151,6 +167,7 @@ build_and_test() { configure && build "$@" && run_tests "$@"; }
 # The header's tests compile while those of the services wait.
 test_product() {
     local builder status=0
+    [[ $stdlib != libc++ ]] || service_groups=(node) # The server's packages are built against libstdc++.
     configure && build "${service_groups[@]}" || return 1
     niceness=10 build "${header_groups[@]}" &
     builder=$!

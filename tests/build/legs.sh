@@ -52,6 +52,7 @@ leg_extended() {
 }
 
 leg_examples() {
+    need_for_build
     echo "$ echo +3 | examples/run"
     echo +3 | timeout 120 examples/run | tail -n 3
     tests/addons/counter_files.py examples/run
@@ -72,7 +73,7 @@ leg_workloads() {
 }
 
 # The node, and the present build's kv_server under the ordinary build's tests.
-test_sanitized_services() { # PATTERN of kv tests that cannot hold with this sanitizer
+test_sanitized_services() {
     local status=0
     configure
     build_targets little_raft_kv_server node_tests node_service
@@ -80,8 +81,7 @@ test_sanitized_services() { # PATTERN of kv tests that cannot hold with this san
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
     compiler=g++ sanitize='' configure
     build_targets kv_tests
-    # Sanitizers need terabytes of address space. Freed memory is kept briefly, so that limits on memory can be seen.
-    ASAN_OPTIONS=quarantine_size_mb=16 excluded="^kv.(control|script_address_limit${1:+|$1})\$" run_tests kv || status=1
+    run_tests kv || status=1
     return "$status"
 }
 
@@ -98,7 +98,7 @@ leg_asan() {
 leg_asan-services() {
     compiler=clang++ sanitize=address,undefined
     build_and_test fuzz
-    test_sanitized_services ''
+    test_sanitized_services
 }
 
 leg_tsan() {
@@ -109,8 +109,7 @@ leg_tsan() {
 
 leg_tsan-services() {
     compiler=clang++ sanitize=thread
-    # These bound the server's memory, which this sanitizer multiplies.
-    test_sanitized_services 'limit_reads|limit_output|overwrites|traitor'
+    test_sanitized_services
 }
 
 # The builds of tests, asan and tsan have the kit compiled already.
@@ -180,17 +179,19 @@ run_leg() { # LEG
 }
 
 summarize() { # LEG...
-    local leg status elapsed processor good all passed=0 failed=0
+    local leg status elapsed processor good all not_run passed=0 failed=0 skipped=0
     printf '%-18s %8s %12s\n' leg seconds 'processor s'
     for leg; do
         read -r status elapsed processor <".build/logs/$leg.result"
         read -r good all <<<"$(count_checks ".build/logs/$leg")"
         ((status == 0 || good < all)) || all=$((good + 1))
         ((status != 0 || all > 0)) || good=1 all=1
-        passed=$((passed + good)) failed=$((failed + all - good))
+        not_run=$(grep -ac '[*]Skipped ' ".build/logs/$leg" || true) # CTest counts these as passed.
+        passed=$((passed + good - not_run)) failed=$((failed + all - good)) skipped=$((skipped + not_run))
         printf '%-18s %8s %12s %s\n' "$leg" "$elapsed" "$processor" "$( ((good == all)) || echo FAILED)"
     done
     echo "$SECONDS s in all"
+    ((skipped == 0)) || echo "$skipped skipped"
     echo "$passed passed, $failed failed"
     ((failed == 0))
 }
@@ -205,6 +206,7 @@ run_legs() { # LEG_OR_all_OR_nightly...
         esac
     done
     mkdir -p .build/logs
+    for leg in "${legs[@]}"; do echo 1 0 0 >".build/logs/$leg.result" && : >".build/logs/$leg"; done # Until it ends.
     # An installation at low priority would hold up the others.
     if ((${#beside[@]} > 0)); then
         need_for_build

@@ -18,6 +18,14 @@ def talks_to_kv(block: str) -> bool:
     return re.search(r"^redis-cli ", block, re.MULTILINE) is not None
 
 
+def check_manual() -> None:
+    """A renamed section must not lose its situation, nor any of these its commands."""
+    text = "".join(page.read_text() for page in MANUAL.parent.glob("*.md"))
+    sections = {section.partition("\n")[0]: section for section in text.split("\n## ")}
+    for heading in *SITUATIONS, "First start", "Backup", "New addresses", "A lock", "A transaction", "TLS for clients":
+        assert talks_to_kv(sections.get(heading, "")), f"the manual has no commands for '{heading}'"
+
+
 def run_in_cluster(block: str, heading: str, server: pathlib.Path) -> None:
     first_start = re.findall(r"^## First start\n.*?^```sh\n(.*?)^```", MANUAL.read_text(), re.MULTILINE | re.DOTALL)[0]
     members = re.findall(r"--bootstrap (.*)", first_start)[0]

@@ -16,7 +16,7 @@ int usage() {
     std::cerr << "Usage: kv_tests --server PROGRAM [--released PROGRAM] [--broken-disk LIBRARY] "
                  "[--seconds N] [--seed "
                  "S] [--verbose]\n"
-                 "                (--list | TEST)\n"
+                 "                TEST\n"
                  "KV_SERVER, KV_SECONDS and LITTLE_RAFT_SEED in the environment override these.\n"
                  "Exit code: 0 passed, 1 failed, 77 cannot be run on this machine.\n";
     return 2;
@@ -58,10 +58,7 @@ int main(int argc, char** argv) {
     std::vector<std::string> words(argv + 1, argv + argc);
     std::string test;
     for (std::size_t i = 0; i < words.size(); ++i) {
-        if (words[i] == "--list") {
-            context.setOption("list-test-cases", true);
-            return context.run();
-        } else if (words[i] == "--verbose") {
+        if (words[i] == "--verbose") {
             kv_tests::settings.verbose = true;
         } else if (!words[i].starts_with("--") && test.empty()) {
             test = words[i];

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 from cluster import SERVICE, Cluster, Replica
-from harness import PORT, TIMEOUT, scratch_directory, wait_until
+from harness import PORT, TIMEOUT, Process, scratch_directory, wait_until
 from history import Operation, Workload, check
 
 
@@ -284,8 +284,7 @@ def test_events_without_a_reader(c):
     reader, writer = os.pipe()
     os.close(reader)
     for count, how in enumerate([{"stderr": writer}, {"preexec_fn": lambda: os.close(2)}], 1):
-        with subprocess.Popen([SERVICE, "--id=1", "--dir=data1", *c.members([1])], bufsize=0, stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, **how) as process:
+        with Process([SERVICE, "--id=1", "--dir=data1", *c.members([1])], **how) as process:
             try:
                 process.stdin.write(b"tag append word\n")
                 assert process.stdout.readline() == b"tag %d\n" % count
