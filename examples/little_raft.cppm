@@ -47,6 +47,7 @@ using v0::StateMachine;
 using v0::Status;
 using v0::Storage;
 using v0::StoredState;
+using v0::TellsRaftTime;
 using v0::Term;
 using v0::Time;
 using v0::TimeoutNow;

@@ -2,6 +2,7 @@
 //
 // The parts are one program, so that the Replica is compiled once for all of them.
 #include "membership/one_replica.hpp"
+#include "membership/staged.hpp"
 
 // These take longer, so they come later.
 #include "membership/groups.hpp"

@@ -271,3 +271,24 @@ TEST_CASE("a cluster of three hands over within no time, to each in turn") {
         CHECK(next.status().counters.elections_started == before + 1);
     }
 }
+
+TEST_CASE("a leader that makes way says so before it takes the transitions that waited") {
+    struct Redirecting : Wire {
+        void register_leader(std::optional<ReplicaId> leader) {
+            Wire::register_leader(leader);
+            if (pending) redirected = std::exchange(*pending, {});
+        }
+        std::vector<Command>* pending = nullptr;
+        std::vector<Command> redirected;
+    };
+    NodeOf<Machine, Disk, Redirecting> node;
+    node.elect();
+    node.wire.transfer_to = ReplicaId{3};
+    node.poll({node.from(3, 1, AppendEntriesResponse{true, Index{1}, {}})});
+    node.machine.pending.push_back({7, 7});
+    node.wire.pending = &node.machine.pending;
+    node.poll({node.from(3, 2, RequestVote{false, {Term{1}, Index{1}}, true})});
+    CHECK(node.wire.redirected.size() == 1);
+    CHECK(node.machine.states_of(7).empty());
+    CHECK(node.wire.leaders.size() == 2);
+}

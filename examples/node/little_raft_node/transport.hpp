@@ -181,6 +181,7 @@ class Transport {
         channel.send([&](std::string& out) { encode_message(beat, out); });
     }
     std::vector<Message> receive_messages() { return std::exchange(received_, {}); }
+    Time get_raft_time() const { return Clock::now(); }
     bool halt() const { return *stopped_; }
     void register_leader(std::optional<ReplicaId> leader) {
         leader_ = leader;

@@ -94,6 +94,7 @@ struct MemberWire {
     std::optional<ReplicaId> transfer_to;
     std::optional<Membership> wanted;
     std::vector<Told> told;
+    std::set<std::uint64_t> awaited;
 
     void send_message(ReplicaId, Message message) { sent.push_back(std::move(message)); }
     std::vector<Message> receive_messages() { return std::exchange(inbox, {}); }
@@ -103,6 +104,9 @@ struct MemberWire {
     std::optional<Membership> get_pending_membership() { return std::exchange(wanted, {}); }
     void register_membership(const Membership& membership, MembershipState state) {
         told.push_back({membership, state});
+    }
+    void register_raft_event(const lr::RaftEvent& event) {
+        if (event.name == "change_waits") awaited.insert(event.peer->value);
     }
 };
 

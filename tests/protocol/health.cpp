@@ -1,0 +1,147 @@
+// Progress beside a sick replica: a disk that hangs or is slow, and a machine that applies slowly.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+
+#include "../support/support.hpp"
+
+namespace {
+
+using namespace support;
+using lr::Role;
+
+struct TimedDisk : Disk {
+    std::optional<bool> sync() {
+        if (!began) began = *clock;
+        if (*clock - *began < takes) return std::nullopt;
+        began.reset();
+        return Disk::sync();
+    }
+    const lr::Time* clock = nullptr;
+    lr::Duration takes = {};
+    std::optional<lr::Time> began;
+};
+
+/// Its clock jumps with each reading if it is slow, so that a poll applies one entry.
+struct TimedWire : Wire {
+    lr::Time get_raft_time() const { return is_slow ? time += 1s : time; }
+    bool is_slow = false;
+    mutable lr::Time time;
+};
+
+using Timed = NodeOf<Machine, TimedDisk, TimedWire>;
+
+/// Replica 1 leads.
+struct Three : GroupOf<Timed> {
+    explicit Three(Options options = {}) : GroupOf(3, options) {
+        for (Timed& node : nodes) node.disk.clock = &node.now;
+        REQUIRE(elect(1));
+    }
+
+    /// Polls each replica once in 10 ms, and gives the leader so many transitions each time.
+    void run(lr::Duration length, int transitions) {
+        for (; length > 0ms; length -= 10ms) {
+            if (const std::uint64_t id = leader())
+                for (int i = 0; i < transitions; ++i)
+                    (*this)[id].machine.pending.push_back({++proposed, 0});
+            for (Timed& node : nodes) node.now += 10ms;
+            step();
+        }
+    }
+
+    std::uint64_t proposed = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a leader whose disk hangs gives way, and can lead again when the disk is back") {
+    Three group;
+    group[1].disk.takes = 1000h;
+    SUBCASE("it reaches both followers") {}
+    SUBCASE("it reaches one") { group.cut = {{1, 3}, {3, 1}}; }
+    group.run(10ms, 1);
+    group.run(7s, 0);
+    REQUIRE(group.leader() > 1);
+    group.run(1s, 1);
+    CHECK(group[2].machine.applied.size() > 90);
+    group.cut.clear();
+    group[1].disk.takes = {};
+    group.run(1s, 0);
+    group[group.leader()].wire.transfer_to = ReplicaId{1};
+    group.run(7s, 1);
+    CHECK(group.leader() == 1);
+}
+
+TEST_CASE("a leader that gave way asks for no votes until its sync returns") {
+    Three group;
+    group.down = {3};
+    group[1].disk.takes = 1000h;
+    for (int i = 0; i < 700 && group.leader() == 1; ++i) group.run(10ms, 1);
+    group.down = {2, 3};
+    group.run(10s, 0);
+    CHECK(group[1].status().role == Role::follower);
+    group[1].disk.takes = {};
+    group.run(2s, 0);
+    CHECK(group[1].status().role == Role::pre_candidate);
+}
+
+TEST_CASE("a leader stays when all disks are about equally slow, or all hang") {
+    for (lr::Duration takes : {1s, 5s, 9s, 1000s}) {
+        Three group;
+        for (Timed& node : group.nodes) node.disk.takes = takes;
+        group[1].disk.takes += takes / 10;
+        group.run(120s, 1);
+        CHECK(group.leader() == 1);
+        CHECK(group[1].status().term == Term{1});
+    }
+}
+
+TEST_CASE("an election ends although a needed voter has a very slow disk") {
+    for (lr::Duration takes : {5s, 12s}) {
+        Three group;
+        group.down = {3};
+        group.run(100ms, 1);  // Its log is behind, so it cannot win itself.
+        group.down = {1};
+        group[3].disk.takes = takes;
+        group.run(5 * takes, 0);
+        CHECK(group.leader() == 2);
+    }
+}
+
+TEST_CASE("a follower that applies slowly is sent less, and nothing twice") {
+    Options options{.snapshot_delta = 0, .append_bytes_max = 10 * sizeof(Entry)};
+    options.inflight_messages_max = 4;
+    SUBCASE("a limit in entries") { options.uncommitted_entries_max = 100; }
+    SUBCASE("a limit in bytes") { options.uncommitted_bytes_max = 100 * sizeof(Entry); }
+    Three group(options);
+    group[3].wire.is_slow = true;
+    std::uint64_t sent = 0, longest = 0;
+    group.on_sent = [&](Timed&, const Message& message) {
+        const auto* append = std::get_if<AppendEntries>(&message.body);
+        if (append && message.to == ReplicaId{3}) sent += append->entries.size();
+        const lr::Status status = group[3].status();
+        longest = std::max(longest, status.last_log_index - status.last_applied);
+    };
+    group.run(3s, 5);
+    group.run(100ms, 0);
+    CHECK(group[2].machine.applied.size() == group.proposed);
+    group.run(15s, 0);
+    CHECK(longest <= 100 + 2 * 40);  // The limit and two windows.
+    CHECK(sent == group.proposed);
+    CHECK(group[3].machine.applied.size() == group.proposed);
+}
+
+TEST_CASE("a follower with a backlog lets the other one lead, unless only it can win") {
+    for (std::uint64_t slow : {2u, 3u})
+        for (bool only_it_can_win : {false, true}) {
+            const std::uint64_t fast = 5 - slow;
+            Three group;
+            group[slow].wire.is_slow = true;
+            group.run(1s, 30);
+            if (only_it_can_win) group.down = {fast};
+            group.run(100ms, 1);
+            group.down = {1};
+            group.run(5s, 0);
+            CHECK(group.leader() == (only_it_can_win ? slow : fast));
+        }
+}
