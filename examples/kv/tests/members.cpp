@@ -30,6 +30,18 @@ void check_members(Cluster& cluster, const std::vector<std::size_t>& members) {
                       i + 1, ": ", info(cluster, i, "raft"), cluster.logs());
 }
 
+/// A change begins only if its voters have the log, which they cannot say once they are killed.
+void wait_until_level(Cluster& cluster, std::size_t leader) {
+    REQUIRE(wait_until([&] {
+        const std::string last = raft_field(cluster, leader, "last_log_index");
+        for (std::size_t i = 0; i < cluster.size(); ++i) {
+            const std::string member = raft_field(cluster, leader, "member_" + id_of(i)) + ",";
+            if (member.find(",match_index=" + last + ",") == std::string::npos) return false;
+        }
+        return true;
+    }));
+}
+
 /// Asks whoever leads, whose answer has to be this.
 void change(Cluster& cluster, const std::vector<std::string>& command, const std::string& answer) {
     Client client(cluster.client_address(cluster.wait_for_leader()), patience);
@@ -392,9 +404,11 @@ TEST_CASE("overruled") {
     Cluster cluster({});
     std::size_t leader = cluster.wait_for_leader(), one = (leader + 1) % 3,
                 other = (leader + 2) % 3;
-    cluster.process(one).kill_now();
-    cluster.process(other).kill_now();
+    wait_until_level(cluster, leader);
     RawConnection asks(cluster.client_address(leader));
+    // The one that stays goes last, so that the leader has heard it just now.
+    cluster.process(other).kill_now();
+    cluster.process(one).kill_now();
     asks.send(encode({"RAFT", "REMOVE", id_of(other)}));
     REQUIRE(wait_until([&] { return raft_field(cluster, leader, "members_change") == "yes"; }));
     Reply second = Client(cluster.client_address(leader), 1s).call({"RAFT", "REMOVE", id_of(one)});
@@ -440,6 +454,7 @@ TEST_CASE("unreachable") {
     check_members(cluster, {0, 1, 2, added});
     // Without a majority nobody knows what will become of a change.
     leader = cluster.wait_for_leader();
+    wait_until_level(cluster, leader);
     for (std::size_t i : {0u, 1u, 2u, 3u})
         if (i != leader) cluster.process(i).kill_now();
     Client client(cluster.client_address(leader), patience);
