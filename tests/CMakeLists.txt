@@ -23,7 +23,7 @@ target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_setting
 # Files that instantiate the same templates share a program. Any other file is a program of its own.
 set(shared_programs replica storage simulator)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions start transfer transitions)
-set(files_of_storage async_storage durability log_size lost_disk machines snapshots)
+set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps)
 set(files_of_simulator kit kit_costs kit_laws kit_members metamorphic swarm swarm_members)
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)

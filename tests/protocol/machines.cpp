@@ -63,6 +63,11 @@ struct Large : Machine {
 static_assert(lr::BackgroundSnapshots<Large> && !lr::BackgroundSnapshots<Machine>);
 using Saver = NodeOf<Large>;
 
+/// Its snapshots fail unless they end at once.
+struct Failing : Large {
+    bool has_raft_snapshot_failed() { return std::exchange(saving, {}).has_value(); }
+};
+
 LogPosition at(std::uint64_t index) { return {Term{index > 0 ? 1U : 0U}, Index{index}}; }
 
 Ids up_to(std::uint64_t last) {
@@ -224,6 +229,33 @@ TEST_CASE("a leader's snapshot ends the one in the background") {
     CHECK(node.status().snapshot == at(20));
     commit(node, 25);
     CHECK(node.status().snapshot == at(25));
+}
+
+TEST_CASE("a snapshot that fails leaves the log, and is tried again less and less often") {
+    NodeOf<Failing> node;
+    Index first_at_the_end{31};
+    SUBCASE("due by entries") { node.options = {.snapshot_delta = 30, .snapshot_trailing = 0}; }
+    SUBCASE("due by bytes") {
+        node.options = {.log_bytes_max = 20 * sizeof(Entry)};
+        first_at_the_end = {11};
+    }
+    auto run = [&](lr::Duration length) {
+        for (; length > 0s; length -= 50ms) node.advance(50ms);
+    };
+    commit(node, 30);
+    run(100s);
+    CHECK(node.machine.begun_at.size() == 8);  // At 0, 1, 3, 7, 15, 31, 63 and 95 s.
+    CHECK(node.status().snapshot == at(0));
+    CHECK(node.status().first_log_index == Index{1});
+    node.machine.ends = true;
+    run(32s);
+    CHECK(node.status().snapshot == at(30));
+    CHECK(node.status().first_log_index == first_at_the_end);
+
+    node.machine.ends = false;
+    commit(node, 60);
+    run(2s);
+    CHECK(node.machine.begun_at.size() == 11);  // The pauses are short again.
 }
 
 TEST_CASE("replicas begin their snapshots in the background at different indexes, and none late") {

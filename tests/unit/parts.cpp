@@ -107,7 +107,9 @@ TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in 
     parts::IncomingSnapshot<std::string, lr::Noop> incoming;
     lr::Progress peer{};
     for (bool is_last : {false, false, true}) {
-        const InstallSnapshot chunk = outgoing.next_chunk(peer, 2, now);
+        InstallSnapshot chunk;
+        outgoing.send_chunks(peer, Options{.snapshot_chunk_bytes = 2}, now,
+                             [&](InstallSnapshot next) { chunk = std::move(next); });
         CHECK(chunk.done == is_last);
         CHECK(incoming.add(chunk));
         CHECK(!incoming.add(chunk));
@@ -115,6 +117,28 @@ TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in 
     }
     CHECK(incoming.snapshot.data == "abcde");
     CHECK(!incoming.add({{{1}, {10}}, 5, "of another one"}));
+}
+
+TEST_CASE("Change: a snapshot counts as progress while the first one grows, and a minute more") {
+    auto seconds_until_it_stalls = [](auto each_second) {
+        auto change = parts::Change<lr::Membership>::begin({{{{2}}}}, Index{100}, now);
+        lr::Status status;
+        status.commit_index = {100};
+        status.progress.push_back({.id = {2}, .next_index = {50}, .state = lr::Progress::snapshot});
+        int seconds = 0;
+        for (; seconds < 1000 && !change.has_stalled(now + seconds * 1s, 1s); ++seconds) {
+            status.progress[0].responded = now + seconds * 1s;
+            each_second(status.progress[0]);
+            REQUIRE_FALSE(change.check_ready(status, now + seconds * 1s, 50ms, 1s));
+        }
+        return seconds;
+    };
+    CHECK(seconds_until_it_stalls([](lr::Progress& peer) { ++peer.offset; }) == 1000);
+    CHECK(seconds_until_it_stalls([](lr::Progress&) {}) == 70);
+    CHECK(seconds_until_it_stalls([](lr::Progress& peer) {
+              ++peer.offset;
+              ++peer.next_index;
+          }) == 70);
 }
 
 TEST_CASE("Pace: a poll that wrote teaches nothing, and a quick one doubles the limit") {
