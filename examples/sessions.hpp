@@ -290,6 +290,8 @@ constexpr bool check() {
                                  (requires { &M::register_log_position; });
     static_assert(!keeps_state && !BackgroundSnapshots<M>,
                   "little_raft: the machine below Sessions must not save its state by itself");
+    static_assert(!std::is_same_v<A, RaftApplyStep>,
+                  "little_raft: the machine below Sessions must apply a transition in one call");
     if constexpr (has_part_of_reads<M>) static_assert(LinearizableReads<M>, "a part is missing");
     if constexpr (requires { &M::register_answer; })
         static_assert(RegistersAnswers<M, A>, "little_raft: register_answer is amiss");

@@ -95,6 +95,7 @@ TEST_CASE("a cluster shows the mistakes of such machines") {
     };
     CHECK(broken_by(Mistake::skips_after_snapshot) == Law::state_machine_safety);
     CHECK(broken_by(Mistake::late_state) == Law::state_machine_safety);
+    CHECK(broken_by(Mistake::step_survives) == Law::state_machine_safety);
     CHECK(broken_by(Mistake::not_given_up) == Law::snapshots_come_back);
 }
 

@@ -24,9 +24,10 @@ enum class Mistake {
     state_first,           // set_snapshot replaces the state before it saves the snapshot.
     skips_after_snapshot,  // Takes the first transition after set_snapshot for one that it has.
     not_synced,            // Calls a snapshot durable that is not.
-    late_state,    // Saves the state at which the snapshot ends, not that at which it began.
-    not_given_up,  // Goes on with a snapshot that set_snapshot has overtaken.
-    last_removed,  // Removes the last snapshot when it begins the next.
+    late_state,     // Saves the state at which the snapshot ends, not that at which it began.
+    not_given_up,   // Goes on with a snapshot that set_snapshot has overtaken.
+    last_removed,   // Removes the last snapshot when it begins the next.
+    step_survives,  // set_snapshot does not give up a transition that is applied in part.
 };
 inline Mistake mistake = Mistake::none;
 
@@ -36,7 +37,7 @@ struct Files {
     std::function<void(const std::string& name, const std::string& text, bool syncs)> replace;
 };
 
-/// Its state is a digest of all that it applied.
+/// Its state is a digest of all that it applied. With both abilities, it also applies in two steps.
 template <bool keeps_state, bool background>
 class Machine {
  public:
@@ -54,7 +55,19 @@ class Machine {
 
     void register_transition_state(std::uint64_t, lr::TransitionState) {}
     std::vector<lrt::Command> get_pending_transitions() { return std::exchange(pending, {}); }
-    void apply_transition(const lrt::Command& command) {
+    auto apply_transition(const lrt::Command& command) {
+        if constexpr (keeps_state && background) {
+            if (!prepared_) {
+                prepared_ = command;
+                return lr::RaftApplyStep::partly;
+            }
+            apply(*std::exchange(prepared_, {}));
+            return lr::RaftApplyStep::done;
+        } else {
+            apply(command);
+        }
+    }
+    void apply(const lrt::Command& command) {
         // This way a kit that tells no position, or one that does not rise, is found out.
         if (keeps_state && next_.index <= position_.index) return;
         position_ = next_;
@@ -89,6 +102,7 @@ class Machine {
     }
     void set_snapshot(const Snapshot& snapshot) {
         if (mistake != Mistake::not_given_up) steps_left_ = 0;
+        if (mistake != Mistake::step_survives) prepared_.reset();
         take(snapshot);
         if (mistake == Mistake::state_first) store_state();
         save(snapshot);
@@ -131,6 +145,7 @@ class Machine {
     Files files_;
     std::optional<Snapshot> saved_;
     Snapshot begun_;
+    std::optional<lrt::Command> prepared_;
     int steps_left_ = 0;
     lr::LogPosition position_, next_;
 };

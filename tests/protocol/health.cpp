@@ -96,6 +96,69 @@ TEST_CASE("a leader stays when all disks are about equally slow, or all hang") {
     }
 }
 
+TEST_CASE("a leader stays when all disks stall, though a follower was a little ahead") {
+    for (lr::Duration before = 10ms; before <= 1s; before += 30ms) {
+        Three group;
+        group.run(before, 1);
+        group[1].disk.takes = 5s;
+        group.run(30ms, 1);
+        for (Timed& node : group.nodes) node.disk.takes = 5s;
+        group.run(12s, 1);
+        CHECK(group.leader() == 1);
+    }
+}
+
+TEST_CASE("a leader gives way also when its disk gets slower step by step") {
+    Three group;
+    for (lr::Duration takes : {1s, 2s, 4s, 8s}) {
+        group[1].disk.takes = takes;
+        group.run(takes, 1);
+    }
+    CHECK(group.leader() > 1);
+}
+
+TEST_CASE("a leader whose disk hangs stays if no majority exists without it") {
+    GroupOf<Timed> group(2);
+    for (Timed& node : group.nodes) node.disk.clock = &node.now;
+    REQUIRE(group.elect(1));
+    group[1].disk.takes = 1000h;
+    group[1].machine.pending = {{1, 1}};
+    REQUIRE(group.advance(20s));
+    CHECK(group.leader() == 1);
+}
+
+TEST_CASE("a transfer under load waits while the successor syncs its vote") {
+    Three group;
+    for (Timed& node : group.nodes) node.disk.takes = 200ms;
+    group.run(1s, 1);
+    group[1].wire.transfer_to = ReplicaId{2};
+    group.run(3s, 1);
+    CHECK(group.leader() == 2);
+    CHECK(group[2].status().term == Term{2});
+}
+
+TEST_CASE("a follower with a long backlog does not take over") {
+    Three group;
+    group[2].wire.is_slow = true;
+    group.run(1s, 30);
+    group[1].wire.transfer_to = ReplicaId{2};
+    group.run(3s, 1);
+    CHECK(group.leader() == 1);
+}
+
+TEST_CASE("where slow followers are needed, commits go on steadily at their speed") {
+    Options options{.snapshot_delta = 0};
+    SUBCASE("a limit in entries") { options.uncommitted_entries_max = 200; }
+    SUBCASE("a limit in bytes") { options.uncommitted_bytes_max = 200 * sizeof(Entry); }
+    Three group(options);
+    group[2].wire.is_slow = group[3].wire.is_slow = true;
+    for (int round = 0; round < 100; ++round) {
+        const Index before = group[1].status().commit_index;
+        group.run(100ms, 5);
+        REQUIRE(group[1].status().commit_index > before);
+    }
+}
+
 TEST_CASE("an election ends although a needed voter has a very slow disk") {
     for (lr::Duration takes : {5s, 12s}) {
         Three group;

@@ -19,7 +19,8 @@ struct HangingDisk : Disk {
 struct Database : Machine {
     using Read = std::uint64_t;
     LogPosition next, position;
-    Ids reads, seen;  // Of each read, how many transitions it saw.
+    Ids reads, abandoned;
+    Ids seen;  // Of each read, how many transitions it saw.
 
     LogPosition get_durable_position() const { return position; }
     void register_log_position(LogPosition at) { next = at; }
@@ -33,7 +34,7 @@ struct Database : Machine {
     }
     Ids get_pending_reads() { return std::exchange(reads, {}); }
     void apply_read(Read) { seen.push_back(applied.size()); }
-    void abandon_read(Read) {}
+    void abandon_read(Read read) { abandoned.push_back(read); }
 };
 static_assert(lr::KeepsOwnState<Database> && !lr::KeepsOwnState<Machine>);
 using Keeper = NodeOf<Database, HangingDisk>;
@@ -139,6 +140,30 @@ TEST_CASE("a leader's snapshot replaces its state, and counts before the log is 
     REQUIRE_FALSE(node.status().fault);
     commit(node, 21);
     CHECK(node.machine.applied == up_to(21));
+}
+
+TEST_CASE("a sync that began before a snapshot replaced the log counts for nothing behind it") {
+    Keeper node;
+    commit(node, 1);
+    node.disk.hangs = true;
+    node.poll({node.from(2, 1, AppendEntries{at(1), Index{1}, entries_of_terms(Ids(20, 1), 2)})});
+    const LogPosition other{Term{2}, Index{10}};
+    node.poll({node.from(3, 2, InstallSnapshot{other, 0, "", true}),
+               node.from(3, 2, AppendEntries{other, Index{11}, entries_of_terms({2}, 11)})});
+    node.disk.hangs = false;
+    node.poll();  // The old sync ends.
+    CHECK(node.machine.applied.empty());
+    node.poll();
+    CHECK(node.machine.applied == Ids{11});
+}
+
+TEST_CASE("reads are abandoned while a hung disk keeps a follower from asking its new leader") {
+    Keeper node;
+    node.disk.hangs = true;
+    node.machine.reads = {1};
+    for (; node.now < lr::Time(1100ms); node.now += 50ms)
+        node.poll({node.from(2, 1, AppendEntries{})});
+    CHECK(node.machine.abandoned == Ids{1});
 }
 
 TEST_CASE("a position that the log does not hold is a fault, and the state is left alone") {

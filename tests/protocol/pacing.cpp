@@ -87,6 +87,34 @@ TEST_CASE("a caller with a fixed tick recovers from a stall, whenever that comes
     }
 }
 
+TEST_CASE("extra polls between the ticks do no harm") {
+    for (int each : {2, 5, 10}) {
+        Alone<Wire> node;
+        for (int turn = 0; turn < 200; ++turn) {
+            node.propose(100, 0);
+            node.advance(50ms);
+            if (turn % each == 0) node.advance(1ms);
+        }
+        CAPTURE(each);
+        CHECK(node.machine.applied.size() >= node.proposed * 9 / 10);
+    }
+}
+
+TEST_CASE("with a clock, a batch is reported as committed before it is applied, and is finished") {
+    Alone<WireWithClock> node;
+    node.propose(3, 30);
+    node.poll();
+    using enum lr::TransitionState;
+    CHECK(node.machine.states_of(3) == std::vector{queued, committed});
+    SUBCASE("a fault follows") {
+        node.disk.sync_fails = true;
+        node.propose(1, 0);
+    }
+    SUBCASE("nothing fails") {}
+    node.work_off();
+    CHECK(node.machine.states_of(3) == std::vector{queued, committed, applied});
+}
+
 TEST_CASE("without a clock, no poll of an even burst takes longer than its first") {
     for (std::uint64_t cost : {2u, 10u, 40u}) {
         Alone<Wire> node;

@@ -35,9 +35,7 @@ struct Watched {
     }
     void apply_transition(const Transition& transition) {
         applied.push_back(transition.get_id());
-        if constexpr (KeepsOwnState<M>)
-            machine->register_log_position({Term{1}, Index{applied.size()}});
-        machine->apply_transition(transition);
+        SubjectTraits<Subject<M>>::apply(*machine, transition, {Term{1}, Index{applied.size()}});
     }
     std::vector<Transition> get_pending_transitions() {
         std::vector<Transition> pending = machine->get_pending_transitions();

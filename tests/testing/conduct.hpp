@@ -29,6 +29,9 @@ struct Witnessed {
     struct Poll {
         Time heartbeat_deadline;       ///< When the poll began.
         bool reads_confirmed = false;  ///< The same.
+        Index first_log_index = {};    ///< The same.
+        bool only_applies = true;      ///< It took in no messages, and so fired no timer.
+        bool installs = false;         ///< A part of a snapshot came.
         Term leader_term = {};         ///< The highest in which a leader's message came.
         ReplicaSet heartbeats = 0;     ///< Who was sent one.
     } poll;
@@ -47,7 +50,7 @@ class Conduct {
     void will_poll(std::size_t i) {
         Node& node = s_.nodes_[i];
         node.witnessed.poll = {Inspect::heartbeat_deadline(*node.replica),
-                               !Inspect::asks(*node.replica)};
+                               !Inspect::asks(*node.replica), s_.status(i).first_log_index};
     }
 
     /// After a poll that began at `now`.
@@ -56,8 +59,11 @@ class Conduct {
         check_contact(i, now + s_.nodes_[i].origin);
         check_heartbeat(i, now + s_.nodes_[i].origin);
         check_snapshot(i);
-        check_transfer(i, now);
-        check_removed(i, now);
+        check_trailing(i);
+        if (!s_.nodes_[i].witnessed.poll.only_applies) {
+            check_transfer(i, now);
+            check_removed(i, now);
+        }
         if (s_.has_leases()) check_leases(i);
     }
 
@@ -67,6 +73,7 @@ class Conduct {
         if (const auto* append = std::get_if<AppendEntries>(&message.body)) sent = append->sent;
         if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) sent = chunk->sent;
         if (sent == never) return;
+        if (std::holds_alternative<InstallSnapshot>(message.body)) seen.poll.installs = true;
         seen.poll.leader_term = (std::max)(seen.poll.leader_term, message.term);
         seen.latest_sent = (std::max)(seen.latest_sent, std::pair(message.term, sent));
     }
@@ -90,6 +97,17 @@ class Conduct {
         check_news(i, message);
     }
 
+    /// Those in the background take turns, from half the limit on.
+    void begins_snapshot(std::size_t i) {
+        check_whole(i, "a snapshot is begun while a transition is applied in part");
+        if (Simulator<S>::measures) return;  // It may be due by bytes.
+        std::uint64_t entries = s_.status(i).last_applied - s_.status(i).snapshot.index;
+        std::uint64_t delta = s_.configuration_.snapshot_delta;
+        bool is_due =
+            delta > 0 && (Simulator<S>::Traits::background ? 2 * entries : entries) >= delta;
+        s_.ghost_.require(Law::calls_as_promised, is_due, "a snapshot is made before it is due", i);
+    }
+
     void takes_reads(std::size_t i) {
         Node& node = s_.nodes_[i];
         bool may_lease = s_.has_leases() && node.witnessed.handed_over_in != s_.status(i).term;
@@ -99,6 +117,7 @@ class Conduct {
     /// A leader needs a majority that heard something which was sent in a later poll than the one
     /// that took the read. Or it needs a lease that had not ended by then.
     void answers_read(std::size_t i) {
+        check_whole(i, "a read sees a transition that is applied in part");
         const Status& now = s_.status(i);
         const Witnessed& seen = s_.nodes_[i].witnessed;
         if (now.role != Role::leader) return void(++s_.coverage()[Event::read_on_follower]);
@@ -113,6 +132,22 @@ class Conduct {
     }
 
  private:
+    void check_whole(std::size_t i, const char* otherwise) {
+        s_.ghost_.require(Law::calls_as_promised, !s_.nodes_[i].machine.inside, otherwise, i);
+    }
+
+    /// A log that is cut too far costs followers a snapshot.
+    void check_trailing(std::size_t i) {
+        const Status& now = s_.status(i);
+        const Witnessed::Poll& poll = s_.nodes_[i].witnessed.poll;
+        if (now.first_log_index == poll.first_log_index || poll.installs || Simulator<S>::measures)
+            return;
+        s_.ghost_.require(
+            Law::calls_as_promised,
+            now.snapshot.index + 1 - now.first_log_index >= s_.configuration_.snapshot_trailing,
+            "fewer entries stay behind a snapshot than snapshot_trailing", i);
+    }
+
     /// Whatever comes from its leader keeps a follower from elections, its own and those of others.
     void check_contact(std::size_t i, Time clock) {
         const Node& node = s_.nodes_[i];

@@ -1,20 +1,12 @@
-// Work under costs: links have a bandwidth and a delay, disks take time to sync and machines to
-// apply, and a poll that takes long makes the next one late. Some schedules end with such work:
-// then nothing fails any more, and a cluster must do what its costs allow.
+// What links, disks and machines cost at the end of some schedules, and how long work may take
+// then.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <initializer_list>
-#include <map>
-#include <optional>
-#include <string>
-#include <utility>
-#include <variant>
 #include <vector>
 
 #include "invariants.hpp"
@@ -24,11 +16,6 @@
 #include "subject.hpp"
 
 namespace little_raft::testing {
-
-template <class S>
-class Simulator;
-
-// ----- What things take --------------------------------------------------------------------------
 
 /// The costs of a Configuration, by replica; and how long work may take where they are all that it
 /// waits for.
@@ -231,350 +218,47 @@ inline void draw_costs(Random& random, std::uint64_t kind, Configuration& is) {
     if (kind % 12 != 3) is.uncommitted_entries = 64 * 1024 * 1024 / is.entry_bytes;
 }
 
-// ----- A cluster at work -------------------------------------------------------------------------
+namespace timed {
 
-/// Moves the replicas of a Simulator as long as there is work, and judges how they do.
-template <class S>
-class Work {
- public:
-    using Message = typename Simulator<S>::Message;
-
-    Work(Simulator<S>& simulator, std::size_t leader)
-        : s_(simulator),
-          is_(simulator.configuration_),
-          costs_(is_, leader, !s_.syncs_meanwhile()),
-          first_(leader),
-          leader_(leader),
-          term_(s_.status(leader).term),
-          places_(s_.replicas()),
-          begin_(s_.time_),
-          next_ask_(begin_),
-          next_read_(begin_),
-          next_wish_(is_.heir == 0 ? never : begin_) {
-        if (is_.dead != 0 && is_.back_ms != 0)
-            next_return_ = begin_ + std::chrono::milliseconds(is_.back_ms);
-    }
-
-    void run() {
-        if (!costs_.are_bearable()) return;
-        if (is_.dead != 0) s_.bury(costs_.dead(), 0);
-        if (costs_.dead() == first_) elect();
-        while (!s_.failure() && !is_over()) {
-            go_on((std::min)({next_ask_, next_read_, next_wish_, next_return_}));
-            if (s_.time_ >= next_return_) come_back();
-            if (s_.time_ >= next_wish_) wish();
-            if (s_.time_ >= next_ask_) ask();
-            if (s_.time_ >= next_read_) read();
-            poll_all();
-            if (!s_.failure()) judge();
-        }
-        s_.end_step();
-        if (!s_.failure()) count();
-    }
-
-    // ----- What the simulator asks and tells
-
-    void send(std::size_t from, std::size_t to, Message message) {
-        std::uint64_t entries = 0;
-        Duration chunk = {};
-        if (auto* append = std::get_if<typename Simulator<S>::AppendEntries>(&message.body))
-            entries = append->entries.size();
-        if (auto* part = std::get_if<typename Simulator<S>::InstallSnapshot>(&message.body)) {
-            chunk = costs_.chunk(chunks(from), travels_whole);
-            if (part->offset == 0) ++snapshots_sent_;
-        }
-        Time begin = s_.time_ + places_[from].spent;
-        if (travels_whole && chunk > Duration{})
-            return void(wire_.emplace(begin + chunk + costs_.delay(), std::move(message)));
-        Time& free_at = places_[from].links[to];
-        free_at = (std::max)(free_at, begin) + costs_.transit(from, to, entries) + chunk;
-        longest_queue_ = (std::max)(longest_queue_, free_at - s_.time_);
-        wire_.emplace(free_at + costs_.delay(), std::move(message));
-    }
-    void applies(std::size_t i) { places_[i].spent += costs_.apply(i); }
-    /// A snapshot is made or loaded.
-    void saves(std::size_t i) { places_[i].saved += costs_.save(); }
-    /// How long a sync takes, which its replica waits for or not.
-    Duration sync(std::size_t i) const { return costs_.sync(i); }
-    void waits(std::size_t i) { places_[i].spent += costs_.sync(i); }
-
- private:
-    /// Of a replica.
-    struct Place {
-        Time busy_until = {};
-        Duration spent = {};  // In the poll that is on,
-        Duration saved = {};  // ... and with snapshots.
-        bool called = false;  // There is something for it to take in.
-        std::array<Time, Configuration::replicas_max> links = {};  // Until when each is busy.
-        Time until = {};  // By then it must have applied all.
-    };
-    struct Asked {
-        std::uint64_t number;
-        Time until;
-    };
-
-    /// The next thing happens, or it is `end`.
-    void go_on(Time end) {
-        Time next = (std::min)(end, first_arrival());
-        for (std::size_t i = 0; i < places_.size(); ++i) next = (std::min)(next, due(i));
-        s_.pass((std::max)(next - s_.time_, Duration{}));
-        tell();
-        for (; first_arrival() <= s_.time_; wire_.erase(wire_.begin())) arrive();
-    }
-    void poll_all() {
-        for (std::size_t i = 0; i < places_.size() && !s_.failure(); ++i)
-            if (due(i) <= s_.time_) poll(i);
-    }
-
-    /// The leader is dead. The work begins when the others have another.
-    void elect() {
-        Time until = s_.time_ + costs_.elect();
-        while (!s_.failure() && !(leader_ != first_ && is_settled(leader_))) {
-            go_on(never);
-            poll_all();
-            for (std::size_t i = 0; i < places_.size(); ++i)
-                if (s_.is_alive(i) && s_.status(i).role == Role::leader) leader_ = i;
-            require(s_.time_ <= until, "nobody is elected though a majority lives", leader_);
-        }
-        if (s_.failure()) return;
-        term_ = s_.status(leader_).term;
-        begin_ = next_ask_ = next_read_ = s_.time_;
-    }
-    bool is_settled(std::size_t i) const {
-        const Status& now = s_.status(i);
-        return now.role == Role::leader && now.commit_index == now.last_log_index;
-    }
-
-    Time first_arrival() const { return wire_.empty() ? never : wire_.begin()->first; }
-
-    /// When a replica is polled next.
-    Time due(std::size_t i) const {
-        const auto& node = s_.nodes_[i];
-        if (!node.replica) return never;
-        Time at = places_[i].called ? s_.time_ : never;
-        if (node.disk.begun) at = (std::min)(at, node.disk.begun->due);
-        if (node.deadline != never) at = (std::min)(at, s_.time_ + (node.deadline - node.now));
-        return (std::max)(at, places_[i].busy_until);
-    }
-
-    void arrive() {
-        Message& message = wire_.begin()->second;
-        std::size_t to = replica_of(message.to);
-        if (!s_.is_alive(to)) return;
-        ++s_.coverage()[Event::delivery];
-        if (std::holds_alternative<RequestVote>(message.body)) s_.ghost_.vote_asked(to);
-        s_.nodes_[to].cluster.inbox.push_back(std::move(message));
-        places_[to].called = true;
-    }
-
-    void poll(std::size_t i) {
-        Place& place = places_[i];
-        place.called = false;
-        place.spent = place.saved = {};
-        auto& disk = s_.nodes_[i].disk;
-        if (disk.begun && disk.begun->due <= s_.time_) disk.end_sync();
-        s_.poll(i);
-        place.busy_until = s_.time_ + std::chrono::microseconds(1) + place.spent + place.saved;
-        require(place.spent <= costs_.heartbeat, "a poll takes longer than a heartbeat", i);
-        if (i == leader_) look_at_taken();
-    }
-
-    // ----- What there is to do
-
-    bool asks() const { return next_ask_ != never; }
-
-    void ask() {
-        if (!is_led()) return void(next_ask_ += std::chrono::milliseconds(1));
-        for (std::uint64_t k = 0; k < is_.burst; ++k) {
-            std::uint64_t number = s_.new_transition(leader_);
-            s_.nodes_[leader_].machine.pending.push_back(number);
-            ++s_.coverage()[Event::proposed];
-            asked_.push_back({number, (std::max)(s_.time_, paused_until_) + slack});
-        }
-        given_ += is_.burst;
-        // They may get ahead of a read that is under way.
-        for (Asked& read : reads_) read.until += 2 * costs_.read(leader_, is_.burst);
-        places_[leader_].called = true;
-        next_ask_ += std::chrono::milliseconds(is_.every_ms);
-        if (is_.every_ms == 0 || next_ask_ >= begin_ + std::chrono::milliseconds(is_.lasts_ms))
-            next_ask_ = never;
-    }
-
-    /// Those of the last ones that it took are on their way now, or refused.
-    void look_at_taken() {
-        for (; given_ > 0; --given_) {
-            auto it = asked_.end() - static_cast<std::ptrdiff_t>(given_);
-            if (!s_.ghost_.fate_of(it->number).taken) return;
-            auto before = static_cast<std::uint64_t>(it - asked_.begin());
-            if (s_.ghost_.fate_of(it->number).last == TransitionState::abandoned_overloaded) {
-                require(before >= is_.uncommitted_entries,
-                        "a transition is refused as too much, though there is little to do",
-                        leader_);
-                asked_.erase(it);
-                refused_ = true;
-            } else {
-                it->until = s_.time_ + 2 * costs_.apply(leader_, leader_, before + 1) + slack;
-            }
-        }
-    }
-
-    void read() {
-        Duration allowed = 2 * costs_.read(leader_, asked_.size());
-        // Such a machine gets what is committed only after a sync, and one may have begun before.
-        // The reads before this one may wait as long.
-        if (SubjectTraits<S>::keeps_own_state) allowed += 4 * costs_.sync(leader_);
-        reads_.push_back({s_.ask(leader_), s_.time_ + allowed + slack});
-        places_[leader_].called = true;
-        next_read_ = asks() ? next_read_ + std::chrono::milliseconds(70) : never;
-    }
-
-    /// The dead one starts again. The log of the others begins later by now.
-    void come_back() {
-        next_return_ = never;
-        std::size_t i = costs_.dead();
-        places_[i] = {};
-        s_.boot(i);
-        returned_at_ = s_.time_;
-        snapshots_sent_ = 0;
-    }
-    static constexpr bool travels_whole =
-        !little_raft::detail::ByteString<typename SubjectTraits<S>::D>;
-    /// In how many parts a replica's snapshot travels.
-    std::uint64_t chunks(std::size_t i) const {
-        if constexpr (SubjectTraits<S>::snapshotting && !travels_whole) {
-            const auto& saved = s_.nodes_[i].machine.saved;
-            if (saved) return saved->data.size() / is_.chunk_bytes + 1;
-        }
-        return 1;
-    }
-
-    /// A dead one is asked for again and again.
-    void wish() {
-        std::size_t heir = costs_.replica(is_.heir);
-        bool is_dead = heir == costs_.dead();
-        next_wish_ = asks() && is_dead ? next_wish_ + std::chrono::milliseconds(200) : never;
-        if (heir == leader_ || (!is_dead && !costs_.allow_elections())) return;
-        if (!is_dead) heir_ = heir;
-        s_.nodes_[leader_].cluster.transfer_to = id_of(heir);
-        places_[leader_].called = true;
-        if (paused_until_ == Time{}) paused_until_ = s_.time_ + ElectionTimeoutRange{}.max;
-    }
-
-    // ----- What must hold
-
-    static constexpr Duration slack = std::chrono::milliseconds(100);
-
-    bool is_over() const {
-        if (asks() || !asked_.empty() || !reads_.empty() || next_return_ != never) return false;
-        for (std::size_t i = 0; i < places_.size(); ++i)
-            if (s_.is_alive(i) && s_.status(i).last_applied < s_.status(leader_).last_log_index)
-                return false;
-        return true;
-    }
-
-    /// Whether one leads; that is another when the leader has handed over.
-    bool is_led() {
-        if (heir_ && s_.status(*heir_).role == Role::leader && s_.status(*heir_).term > term_) {
-            leader_ = *std::exchange(heir_, {});
-            term_ = s_.status(leader_).term;
-            given_ = 0;
-            has_handed_over_ = true;
-        }
-        const Status& now = s_.status(leader_);
-        return now.role == Role::leader && now.term == term_;
-    }
-
-    void judge() {
-        bool hands_over = heir_ && s_.time_ < paused_until_ + ElectionTimeoutRange{}.min;
-        require(is_led() || hands_over, "a leader is lost though a majority answers it", leader_);
-        while (!asked_.empty() && s_.ghost_.fate_of(asked_.front().number).is_final())
-            asked_.pop_front();
-        require(asked_.empty() || s_.time_ <= asked_.front().until,
-                "a transition takes longer than its costs", leader_);
-        while (!reads_.empty() && s_.ghost_.read_fate(reads_.front().number).ended)
-            reads_.pop_front();
-        require(reads_.empty() || s_.time_ <= reads_.front().until,
-                "a read takes longer than its costs", leader_);
-        require(returned_at_ == Time{} || snapshots_sent_ <= 1,
-                "a replica that came back needs more than one snapshot", costs_.dead());
-        if (!asks() && asked_.empty()) judge_rest();
-    }
-
-    /// The others have as much time for what they lack when the leader is done.
-    void judge_rest() {
-        for (std::size_t i = 0; i < places_.size(); ++i) {
-            if (!s_.is_alive(i)) continue;
-            std::uint64_t lacks = s_.status(leader_).last_log_index - s_.status(i).last_applied;
-            Time& until = places_[i].until;
-            if (until == Time{}) until = s_.time_ + 2 * costs_.apply(leader_, i, lacks) + slack;
-            if (i == costs_.dead()) until = (std::max)(until, catches_up_until());
-            require(lacks == 0 || s_.time_ <= until, "a replica stays behind", i);
-        }
-    }
-
-    /// One that came back has as much time for a snapshot and for all that it was away for.
-    Time catches_up_until() const {
-        std::uint64_t all = s_.status(leader_).last_log_index.value;
-        std::size_t i = costs_.dead();
-        return returned_at_ + slack +
-               2 * (costs_.snapshot(i, chunks(leader_), travels_whole) +
-                    costs_.apply(leader_, i, all));
-    }
-
-    void require(bool holds, const char* what, std::size_t i) {
-        if (s_.failure() || s_.ghost_.require(Law::progress, holds, what, i)) return;
-        s_.ghost_.explain("It was " + in_ms(s_.time_ - begin_) + " after the work began, with " +
-                          std::to_string(asked_.size()) + " transitions under way.\n");
-    }
-
-    /// What the cluster has borne.
-    void count() {
-        Coverage& coverage = s_.coverage();
-        Duration long_time = ElectionTimeoutRange{}.min;
-        Duration burst = static_cast<std::int64_t>(is_.burst) * costs_.apply(leader_);
-        ++coverage[Event::worked];
-        if (costs_.commit(leader_, 0) > long_time) ++coverage[Event::long_syncs_borne];
-        if (longest_queue_ > long_time) ++coverage[Event::busy_links_borne];
-        if (burst > costs_.heartbeat) ++coverage[Event::bursts_borne];
-        if (refused_) ++coverage[Event::overload_borne];
-        if (is_.heir != 0 && is_.heir == is_.dead) ++coverage[Event::dead_heir_borne];
-        if (has_handed_over_) ++coverage[Event::handed_over_at_work];
-        if (costs_.dead() == first_) ++coverage[Event::elected_at_work];
-        if (returned_at_ != Time{} && snapshots_sent_ > 0) ++coverage[Event::caught_up_at_work];
-    }
-
-    static std::string in_ms(Duration time) {
-        using std::chrono::milliseconds;
-        return std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + " ms";
-    }
-
-    /// A step in the record is a while.
-    void tell() {
-        if (!s_.record_ || s_.time_ < next_step_) return;
-        if (next_step_ != Time{}) s_.end_step();
-        s_.begin_step("The cluster has worked for " + in_ms(s_.time_ - begin_) + '.');
-        next_step_ = s_.time_ + std::chrono::milliseconds(100);
-    }
-
-    Simulator<S>& s_;
-    const Configuration& is_;
-    Costs costs_;
-    const std::size_t first_;  // It led before the work.
-    std::size_t leader_;
-    Term term_;
-    std::vector<Place> places_;
-    std::multimap<Time, Message> wire_;  // By when they arrive.
-    std::deque<Asked> asked_, reads_;    // Oldest first.
-    std::uint64_t given_ = 0;            // So many of those asked for the leader has yet to take.
-    Time paused_until_ = {};             // A hand-over may keep it from that until then.
-    std::optional<std::size_t> heir_;    // That one may lead soon.
-    Duration longest_queue_ = {};        // For a link.
-    bool refused_ = false;               // Something was, as too much.
-    bool has_handed_over_ = false;
-    std::uint64_t snapshots_sent_ = 0;  // Since a replica came back.
-    Time begin_, next_ask_, next_read_, next_wish_;
-    Time next_return_ = never, returned_at_ = {};  // Of the one that is dead at first.
-    Time next_step_ = {};
+/// What happens instead of the work; see timed_health.hpp and timed_changes.hpp.
+enum class Scenario : std::uint8_t {
+    none,
+    hung_leader,
+    hung_follower,
+    slow_disks,
+    slow_machine,
+    fixed_tick,
+    costly_burst,
+    // These need members that change.
+    returning_member,
+    mistyped_address,
+    dead_member,
+    slow_newcomer,
 };
 
+/// The same cluster with the costs and limits that the deadlines of its scenario assume.
+inline Configuration prepared(Configuration is) {
+    const std::uint64_t number = is.scenario;
+    const auto scenario = static_cast<Scenario>(number);
+    for (const Configuration::Field& field : Configuration::fields())
+        if (field.is_cost) is.*field.value = Configuration{}.*field.value;
+    is.scenario = number;
+    is.finale = static_cast<std::uint64_t>(Finale::costs);
+    is.replicas = std::clamp<std::uint64_t>(is.replicas, 3, 5);
+    is.newcomers = 0;
+    is.async_disk = 1;
+    is.sync_us = 500;
+    is.delay_us = 500;
+    is.chunk_bytes = 1'000'000;
+    is.entries_per_message = scenario == Scenario::slow_newcomer ? 2 : 10;
+    is.inflight_entries = 1'000'000;
+    // A snapshot, or a wide window, would spare a slow replica its work.
+    bool lags = scenario == Scenario::slow_machine || scenario == Scenario::slow_newcomer;
+    if (lags) is.snapshot_delta = 0;
+    is.inflight_messages = lags ? 3 : 256;
+    is.uncommitted_entries = lags ? 40 : 1'000;
+    return is;
+}
+
+}  // namespace timed
 }  // namespace little_raft::testing

@@ -100,8 +100,12 @@ enum class Event : std::uint8_t {
     snapshot_outlasted_term,
     snapshot_overtaken,
     snapshot_crashed,
+    hung_disk_borne,
+    slow_machine_borne,
+    fixed_tick_borne,
+    change_ended_well,
 };
-inline constexpr std::size_t event_kinds = 86;
+inline constexpr std::size_t event_kinds = 90;
 
 inline const char* name_of(Event event) {
     static constexpr std::array<const char*, event_kinds> names = {
@@ -190,7 +194,11 @@ inline const char* name_of(Event event) {
         "snapshots in the background while transitions were applied",
         "snapshots in the background while another term began",
         "snapshots in the background that a leader's snapshot overtook",
-        "snapshots in the background that a crash ended"};
+        "snapshots in the background that a crash ended",
+        "clusters at work beside a disk that hung",
+        "clusters at work beside a slow machine",
+        "clusters at work that were polled at a fixed tick",
+        "clusters at work whose members changed as asked for"};
     return names[static_cast<std::size_t>(event)];
 }
 

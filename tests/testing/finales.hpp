@@ -9,13 +9,15 @@
 #include <utility>
 #include <variant>
 
-#include "costs.hpp"
 #include "healing.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
 #include "schedule.hpp"
 #include "simulated_steps.hpp"
+#include "timed_changes.hpp"
+#include "timed_health.hpp"
+#include "timed_work.hpp"
 
 namespace little_raft::testing {
 
@@ -71,7 +73,7 @@ class Finales {
             case Finale::slow:
                 return slow_down(random);
             case Finale::costs:
-                return work();
+                return work(random);
             case Finale::lease_end:
                 return end_lease(random, core, leader);
             case Finale::lost_disk:
@@ -193,14 +195,22 @@ class Finales {
     }
 
     /// Links, disks and machines take their time. A subject's own disk takes it anyway.
-    void work() {
+    void work(Random& random) {
         if (Traits::stores) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        Work<S> work(s_, leader);
-        s_.work_ = &work;
-        work.run();
-        s_.work_ = nullptr;
+        const auto scenario = static_cast<timed::Scenario>(s_.configuration_.scenario);
+        timed::World<S> world(s_, leader);
+        if (scenario == timed::Scenario::none) {
+            Work<S>(world, leader).run();
+        } else if (s_.configuration_ != timed::prepared(s_.configuration_)) {
+            return;  // Its deadlines would not hold, so shrinking must not go there.
+        } else if (scenario < timed::Scenario::returning_member) {
+            timed::Health<S>(world, leader, random).run(scenario);
+        } else if constexpr (Traits::members_change) {
+            timed::Changes<S>(world, leader, random).run(scenario);
+        }
+        s_.end_step();
     }
 
     void break_links(std::size_t a, std::size_t b) {

@@ -51,7 +51,8 @@ class MachineOracle {
                 model_.digests.push_back(S::digest(*model_.machine));
             }
             s.ghost_.require(Law::state_machine_safety,
-                             S::digest(*machine.machine) == model_.digests[as_size(index.value)],
+                             machine.inside || S::digest(*machine.machine) ==
+                                                   model_.digests[as_size(index.value)],
                              "a machine's state is not what its transitions make", i);
         } else {
             Shadow& shadow = shadows_[i];
@@ -61,13 +62,14 @@ class MachineOracle {
             }
             while (shadow.index < index) apply_to(s, *shadow.machine, ++shadow.index);
             s.ghost_.require(Law::state_machine_safety,
-                             Traits::equal(*machine.machine, *shadow.machine),
+                             machine.inside || Traits::equal(*machine.machine, *shadow.machine),
                              "a machine's state is not what its transitions make", i);
         }
         if (s.record_ && s.failure()) show_states(s, i, index);
         if constexpr (Traits::observes) check_answers(s, i);
         if constexpr (Traits::has_invariant) {
-            std::string broken = S::invariant(*machine.machine);
+            std::string broken;
+            if (!machine.inside) broken = S::invariant(*machine.machine);
             ++s.coverage()[Law::own_invariant];
             if (!broken.empty()) {
                 s.ghost_.fail(Law::own_invariant, std::move(broken), i);

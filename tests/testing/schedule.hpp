@@ -139,6 +139,7 @@ std::optional<T> read_fields(const std::string& text) {
 /// limits of bytes are given in entries of the subject's transition.
 struct Configuration {
     static constexpr std::uint64_t replicas_max = 7;
+    static constexpr std::uint64_t scenarios = 10;
 
     std::uint64_t replicas = 3;
     std::uint64_t newcomers = 0;       ///< So many, the last ones, begin as no members.
@@ -183,6 +184,7 @@ struct Configuration {
     std::uint64_t origins = 0;  ///< 1: the clocks began at different times, up to years apart.
     /// 1: a poll often takes in several messages, and entries arrive together with a snapshot.
     std::uint64_t batches = 0;
+    std::uint64_t scenario = 0;  ///< Of the finale with costs; see timed::Scenario.
 
     struct Field {
         const char* name;
@@ -190,7 +192,7 @@ struct Configuration {
         std::uint64_t max;
         bool is_cost = false;
     };
-    static constexpr std::array<Field, 36> fields() {
+    static constexpr std::array<Field, 37> fields() {
         constexpr std::uint64_t many = 1'000'000;
         return {{{"replicas", &Configuration::replicas, replicas_max},
                  {"newcomers", &Configuration::newcomers, replicas_max - 1},
@@ -227,7 +229,8 @@ struct Configuration {
                  {"slow_times", &Configuration::slow_times, 1000, true},
                  {"dead", &Configuration::dead, replicas_max, true},
                  {"back_ms", &Configuration::back_ms, many, true},
-                 {"heir", &Configuration::heir, replicas_max, true}}};
+                 {"heir", &Configuration::heir, replicas_max, true},
+                 {"scenario", &Configuration::scenario, scenarios, true}}};
     }
     friend bool operator==(const Configuration&, const Configuration&) = default;
 

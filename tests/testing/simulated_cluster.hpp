@@ -41,6 +41,11 @@ struct SimulatedClusterBase {
         wished = transfer_to.has_value();
         return std::exchange(transfer_to, {});
     }
+    /// Within a poll, time passes only where things have costs.
+    Time get_raft_time() const requires Traits::tells_time {
+        const auto* world = simulator->work_;
+        return simulator->nodes_[node].clock() + (world ? world->spent(node) : Duration{});
+    }
     bool wished = false;  // In the latest poll.
     std::optional<ReplicaId> transfer_to;
 
@@ -67,6 +72,7 @@ struct SimulatedCluster<S, true> : SimulatedClusterBase<S> {
 template <class S>
 auto SimulatedClusterBase<S>::receive_messages() -> std::vector<Message> {
     request.reset();
+    simulator->nodes_[node].witnessed.poll.only_applies = false;
     if (inbox.size() == 1 && simulator->is_quiet(node)) {
         if (auto* asked = std::get_if<RequestVote>(&inbox.front().body)) request = *asked;
         asks = inbox.front().from;

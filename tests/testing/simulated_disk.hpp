@@ -420,7 +420,7 @@ void SimulatedDisk<S>::begin_sync() {
     auto takes = slow > 0 ? Duration(std::chrono::milliseconds(slow))
                           : std::chrono::microseconds(100 + simulator->random_.below(15'000));
     if (simulator->work_) {
-        takes = simulator->work_->sync(node);
+        takes = simulator->work_->speed(node).sync;
         quick = takes == Duration{};
     }
     bool is_slow = std::exchange(slow, 0) > 0;

@@ -39,6 +39,7 @@ struct SimulatedMachineBase {
     using Saved = typename Traits::Saved;
     using Transition = typename Traits::T;
     using Read = SimulatedRead;
+    using Applied = std::conditional_t<AppliesInSteps<typename Traits::M>, RaftApplyStep, void>;
 
     Simulator<S>* simulator = nullptr;
     std::size_t node = 0;
@@ -47,8 +48,11 @@ struct SimulatedMachineBase {
     std::vector<Read> reads;                      // Not taken yet.
     std::uint64_t applied_hash = 0;               // Of the numbers of all that it applied.
     bool touched = false;                         // Its state changed since it was last compared.
-    std::optional<Saved> saved;                   // On disk.
-    LogPosition position;                         // Of a state that it keeps on disk.
+    bool inside = false;                          // It has applied a part of a transition.
+    bool held = false;           // It said not_now in this poll, and is ready for the next.
+    LogPosition next;            // Of the transition that it is given.
+    std::optional<Saved> saved;  // On disk.
+    LogPosition position;        // Of a state that it keeps on disk.
 
     /// A snapshot in the background. However quick the user's machine is, the replica hears of its
     /// end only after a number of polls that follows from the seed.
@@ -73,12 +77,13 @@ struct SimulatedMachineBase {
     }
 
     LogPosition get_durable_position() const requires Traits::keeps_own_state { return position; }
-    void register_log_position(LogPosition at) requires Traits::keeps_own_state {
-        if (!simulator->nodes_[node].dead) position = at;
-    }
+    void register_log_position(LogPosition at) requires Traits::keeps_own_state { next = at; }
 
     void register_transition_state(const typename Traits::Id& id, TransitionState state);
-    void apply_transition(const Transition& transition);
+    Applied apply_transition(const Transition& transition) {
+        return static_cast<Applied>(step(transition));
+    }
+    RaftApplyStep step(const Transition& transition);
     std::vector<Transition> get_pending_transitions();
     std::vector<Read> get_pending_reads();
     void apply_read(const Read& read);
@@ -117,6 +122,7 @@ void SimulatedMachineBase<S>::start() {
     machine.reset(new typename Traits::M(Traits::machine()));
     pending.clear();
     reads.clear();
+    inside = false;
     touched = true;
     const Ghost& ghost = simulator->ghost_;
     applied_hash = ghost.applied_hash(position.index);
@@ -201,10 +207,19 @@ void SimulatedMachineBase<S>::register_transition_state(const typename Traits::I
 }
 
 template <class S>
-void SimulatedMachineBase<S>::apply_transition(const Transition& transition) {
+RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     Simulator<S>& s = *simulator;
-    if (s.nodes_[node].dead) return;
-    Traits::apply(*machine, transition, position);
+    if (s.nodes_[node].dead) return RaftApplyStep::done;
+    // While there are faults, a poll may end before any step. Later, transitions have deadlines.
+    bool may_pause =
+        AppliesInSteps<typename Traits::M> && !s.healing_ && s.configuration_.untimed == 0;
+    held = may_pause && s.random_.one_in(8);
+    if (held) return RaftApplyStep::not_now;
+    RaftApplyStep made = Traits::step(*machine, transition, next);
+    inside = made == RaftApplyStep::partly && may_pause;
+    if (inside) return made;
+    if (made != RaftApplyStep::done) Traits::apply(*machine, transition, next);
+    if constexpr (Traits::keeps_own_state) position = next;
     if (s.work_) s.work_->applies(node);
     std::uint64_t number = s.number_of(transition.get_id());
     if constexpr (Traits::keeps_own_state) s.ghost_.keeps(node, position, number);
@@ -218,6 +233,7 @@ void SimulatedMachineBase<S>::apply_transition(const Transition& transition) {
     s.trace(number);
     ++s.coverage()[Event::apply];
     if (s.record_) s.note(Record::What::apply, node, Traits::show(transition));
+    return RaftApplyStep::done;
 }
 
 template <class S>
@@ -244,6 +260,7 @@ template <class S>
 void SimulatedMachineBase<S>::apply_read(const Read& read) {
     Simulator<S>& s = *simulator;
     if (s.nodes_[node].dead) return;
+    if (s.work_) s.work_->serves_read(node);
     Conduct<S>(s).answers_read(node);
     s.ghost_.read_ended(node, read.number, s.status(node).last_applied);
     s.trace(read.number * 16 + 8);
@@ -270,6 +287,7 @@ auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term 
     Simulator<S>& s = *this->simulator;
     if (s.nodes_[this->node].dead) return Created();
     Saved snapshot{{last_included_term, last_included_index}, {}, membership...};
+    Conduct<S>(s).begins_snapshot(this->node);
     (s.ghost_.snapshot_taken(last_included_index, membership), ...);
     if constexpr (SubjectTraits<S>::background) {
         begin_saving(std::move(snapshot));
@@ -356,6 +374,7 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
         this->position = snapshot.last_included;
     }
     this->restore(snapshot);
+    this->inside = false;
     this->touched = true;
     if (snapshot.last_included.index.value > s.ghost_.committed().size()) {
         return s.ghost_.fail(Law::state_machine_safety,

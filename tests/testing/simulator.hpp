@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "conduct.hpp"
-#include "costs.hpp"
 #include "finales.hpp"
 #include "fingerprint.hpp"
 #include "history.hpp"
@@ -33,6 +32,7 @@
 #include "simulated_machine.hpp"
 #include "simulated_steps.hpp"
 #include "subject.hpp"
+#include "timed_world.hpp"
 
 namespace little_raft::testing {
 
@@ -200,7 +200,7 @@ class Simulator {
     friend Cluster;
     friend Disk;
     friend Explorer<S>;
-    friend Work<S>;
+    friend timed::World<S>;
     friend Conduct<S>;
     friend Finales<S>;
     friend Healing<S>;
@@ -246,6 +246,7 @@ class Simulator {
 
             machine.applied_hash = other.machine.applied_hash;
             machine.touched = other.machine.touched;
+            machine.inside = other.machine.inside;
             machine.saved = other.machine.saved;
             machine.position = other.machine.position;
             machine.saving = other.machine.saving;
@@ -470,6 +471,8 @@ class Simulator {
         if (configuration_.untimed != 0) set_timers(node);
         Conduct<S>(*this).will_poll(i);
         Time deadline = node.replica->poll(now + node.origin);
+        if (std::exchange(node.machine.held, false) && deadline != never)
+            deadline = now + node.origin;
         node.deadline = deadline == never ? never : deadline - node.origin;
         if (record_) {
             Narration<S>::tell_changes(before, status(i), [&](Record::What what, std::string text) {
@@ -484,6 +487,7 @@ class Simulator {
         bool asks_later = node.disk.syncing && node.deadline <= now;
         bool fails = node.disk.failed && !asks_later;
         if (syncs_meanwhile() && !fails) node.disk.keep_up(*node.replica);
+        if (node.machine.inside) ghost_.saves(i);  // A snapshot that is due has to wait.
         ghost_.polled(i, status(i), now + node.origin, deadline, fails, node.disk.syncing);
         if (fails) return ghost_.read_out(i);
         // What its own snapshot covers may wait for the next poll, whenever that is.
@@ -863,7 +867,7 @@ class Simulator {
     std::uint64_t trace_ = 0;
     Record* record_ = nullptr;
     bool healing_ = false;
-    Work<S>* work_ = nullptr;  // Where things have costs.
+    timed::World<S>* work_ = nullptr;  // Where things have costs.
 };
 
 }  // namespace little_raft::testing

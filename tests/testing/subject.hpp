@@ -27,6 +27,7 @@
 // - `static constexpr bool members_change = true`: its replicas are those of a Cluster that is
 //   Reconfigurable, and their members change. Messages, entries and a Storage of your own have a
 //   Membership then; the machine's snapshots may have one.
+// - `static constexpr bool raft_clock = true`: its replicas have a Cluster that TellsRaftTime.
 #pragma once
 
 #include <concepts>
@@ -95,6 +96,7 @@ struct SubjectTraits {
     /// Whether the machine keeps the membership with its snapshots; otherwise the kit does.
     static constexpr bool keeps_membership = members_change && Snapshotting<M, Membership>;
     static constexpr bool snapshotting = Snapshotting<M> || keeps_membership;
+    static constexpr bool tells_time = requires { requires S::raft_clock; };
     static constexpr bool keeps_own_state = KeepsOwnState<M>;
     static constexpr bool background =
         snapshotting && (BackgroundSnapshots<M> || BackgroundSnapshots<M, Membership>);
@@ -234,10 +236,23 @@ struct SubjectTraits {
         }
     }
 
-    /// As a replica does it: a machine that keeps its own state is told the position first.
-    static void apply(M& machine, const T& transition, [[maybe_unused]] LogPosition at) {
+    /// One call, as a replica makes it: a machine that keeps its own state is told the position.
+    static RaftApplyStep step(M& machine, const T& transition, [[maybe_unused]] LogPosition at) {
         if constexpr (keeps_own_state) machine.register_log_position(at);
-        machine.apply_transition(transition);
+        if constexpr (AppliesInSteps<M>) {
+            return machine.apply_transition(transition);
+        } else {
+            machine.apply_transition(transition);
+            return RaftApplyStep::done;
+        }
+    }
+
+    /// All steps of a transition.
+    static void apply(M& machine, const T& transition, LogPosition at) {
+        if (step(machine, transition, at) == RaftApplyStep::done) return;
+        Watch::call("the machine's apply_transition()", [&] {
+            while (step(machine, transition, at) != RaftApplyStep::done) threading::yield();
+        });
     }
 
     /// Calls create_snapshot, with the membership if the machine keeps it.
@@ -357,8 +372,9 @@ struct DigestTest : Subject<DigestMachine> {
     static std::uint64_t digest(const DigestMachine& machine) { return machine.digest; }
 };
 
-/// The same, of clusters whose members change.
+/// The same, of clusters whose members change, and that have a clock.
 struct MembersTest : DigestTest {
+    static constexpr bool raft_clock = true;
     static constexpr bool members_change = true;
 };
 

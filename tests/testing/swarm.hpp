@@ -170,7 +170,7 @@ struct Case {
     Schedule schedule;
 };
 
-/// One in so many schedules ends with work that has costs.
+/// One in so many schedules ends with work that has costs, and another one with a scenario.
 inline constexpr std::uint64_t work_each = 80;
 
 /// Some bugs need a thousand steps and more.
@@ -182,6 +182,11 @@ inline Case draw_case(std::uint64_t seed, std::uint64_t index, bool members_chan
     drawn.schedule = draw_schedule(random, length, drawn.configuration, members_change);
     if (index % work_each == work_each - 1) {
         draw_costs(random, index / work_each, drawn.configuration);
+    } else if (index % work_each == work_each / 2) {
+        drawn.configuration.scenario = 1 + index / work_each % Configuration::scenarios;
+        drawn.configuration = timed::prepared(drawn.configuration);
+    }
+    if (drawn.configuration.finale == static_cast<std::uint64_t>(Finale::costs)) {
         // Whose costs are meant is known only where the members stay.
         std::erase_if(drawn.schedule, [](const Op& op) { return op.step == Step::change; });
     }
@@ -288,13 +293,15 @@ Coverage impossible_for() {
     for (Law law :
          {Law::last_membership_in_force, Law::members_change_in_order, Law::changes_end_once})
         coverage[law] = Traits::members_change ? 0 : 1;
-    for (Event event : {Event::sync_ended, Event::sync_overtaken, Event::long_syncs_borne})
+    for (Event event : {Event::sync_ended, Event::sync_overtaken, Event::long_syncs_borne,
+                        Event::hung_disk_borne})
         coverage[event] = Traits::async_disk ? 0 : 1;
-    for (Event event :
-         {Event::worked, Event::busy_links_borne, Event::bursts_borne, Event::overload_borne,
-          Event::dead_heir_borne, Event::handed_over_at_work, Event::elected_at_work})
+    for (Event event : {Event::worked, Event::busy_links_borne, Event::bursts_borne,
+                        Event::overload_borne, Event::dead_heir_borne, Event::handed_over_at_work,
+                        Event::elected_at_work, Event::slow_machine_borne, Event::fixed_tick_borne})
         coverage[event] = Traits::stores ? 1 : 0;
     if (Traits::stores || !Traits::snapshotting) coverage[Event::caught_up_at_work] = 1;
+    if (Traits::stores || !Traits::members_change) coverage[Event::change_ended_well] = 1;
     if (Traits::stores) coverage[Law::progress] = 1;
     if (Traits::stores) coverage[Event::unsynced_write_lost] = coverage[Event::append_torn] = 1;
     return coverage;

@@ -68,3 +68,14 @@ TEST_CASE("a change that waits for a learner corrects its address") {
     CHECK(text(node.wire.told.back().membership) == "1 2 l4");
     CHECK(node.wire.told.back().membership.members.back().address == "corrected");
 }
+
+TEST_CASE("a removed replica that responds with a later term does not depose the leader") {
+    MemberNode node = leading();
+    ask(node, of({1, 2}));
+    for (int round = 0; round < 3; ++round) acknowledge(node, {2});
+    REQUIRE(told(node).back() == "1 2: applied");
+    node.poll({node.from(3, 2, AppendEntriesResponse{})});
+    CHECK(node.status().role == Role::leader);
+    node.poll({node.from(2, 2, AppendEntriesResponse{})});
+    CHECK(node.status().role == Role::follower);
+}

@@ -1,0 +1,243 @@
+// Work under costs: nothing fails any more, and a cluster must do what its costs allow.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "timed_world.hpp"
+
+namespace little_raft::testing {
+
+/// Gives a cluster the work of its Configuration, and judges how it does.
+template <class S>
+class Work {
+ public:
+    Work(timed::World<S>& world, std::size_t leader)
+        : world_(world),
+          s_(world.simulator()),
+          is_(s_.configuration()),
+          costs_(world.costs()),
+          first_(leader),
+          leader_(leader),
+          term_(s_.status(leader).term),
+          until_(s_.replicas()),
+          begin_(world_.now()),
+          next_ask_(begin_),
+          next_read_(begin_),
+          next_transfer_(is_.heir == 0 ? never : begin_) {
+        if (is_.dead != 0 && is_.back_ms != 0)
+            next_return_ = begin_ + std::chrono::milliseconds(is_.back_ms);
+    }
+
+    void run() {
+        if (!costs_.are_bearable()) return;
+        if (is_.dead != 0) world_.kill(costs_.dead());
+        if (costs_.dead() == first_) elect();
+        while (!s_.failure() && !is_over()) {
+            world_.go_on((std::min)({next_ask_, next_read_, next_transfer_, next_return_}));
+            if (world_.now() >= next_return_) come_back();
+            if (world_.now() >= next_transfer_) request_transfer();
+            if (world_.now() >= next_ask_) ask();
+            if (world_.now() >= next_read_) read();
+            world_.poll_all();
+            look_at_taken();
+            if (!s_.failure()) judge();
+        }
+        if (!s_.failure()) count();
+    }
+
+ private:
+    struct Asked {
+        std::uint64_t number;
+        Time until;
+    };
+
+    /// The leader is dead. The work begins when the others have another.
+    void elect() {
+        Time until = world_.now() + costs_.elect();
+        while (!s_.failure() && !(leader_ != first_ && is_settled(leader_))) {
+            world_.go_on(never);
+            world_.poll_all();
+            for (std::size_t i = 0; i < s_.replicas(); ++i)
+                if (s_.is_alive(i) && s_.status(i).role == Role::leader) leader_ = i;
+            world_.require(world_.now() <= until, "nobody is elected though a majority lives",
+                           leader_);
+        }
+        if (s_.failure()) return;
+        term_ = s_.status(leader_).term;
+        begin_ = next_ask_ = next_read_ = world_.now();
+    }
+    bool is_settled(std::size_t i) const {
+        const Status& now = s_.status(i);
+        return now.role == Role::leader && now.commit_index == now.last_log_index;
+    }
+
+    // ----- What there is to do
+
+    bool asks() const { return next_ask_ != never; }
+
+    void ask() {
+        if (!is_led()) return void(next_ask_ += std::chrono::milliseconds(1));
+        for (std::uint64_t k = 0; k < is_.burst; ++k) {
+            std::uint64_t number = world_.propose(leader_);
+            asked_.push_back({number, (std::max)(world_.now(), paused_until_) + slack});
+        }
+        given_ += is_.burst;
+        // They may get ahead of a read that is under way.
+        for (Asked& read : reads_) read.until += 2 * costs_.read(leader_, is_.burst);
+        next_ask_ += std::chrono::milliseconds(is_.every_ms);
+        if (is_.every_ms == 0 || next_ask_ >= begin_ + std::chrono::milliseconds(is_.lasts_ms))
+            next_ask_ = never;
+    }
+
+    /// Those of the last ones that it took are on their way now, or refused.
+    void look_at_taken() {
+        for (; given_ > 0; --given_) {
+            auto it = asked_.end() - static_cast<std::ptrdiff_t>(given_);
+            if (!s_.ghost().fate_of(it->number).taken) return;
+            auto before = static_cast<std::uint64_t>(it - asked_.begin());
+            if (s_.ghost().fate_of(it->number).last == TransitionState::abandoned_overloaded) {
+                world_.require(before >= is_.uncommitted_entries,
+                               "a transition is refused as too much, though there is little to do",
+                               leader_);
+                asked_.erase(it);
+                refused_ = true;
+            } else {
+                it->until = world_.now() + 2 * costs_.apply(leader_, leader_, before + 1) + slack;
+            }
+        }
+    }
+
+    void read() {
+        Duration allowed = 2 * costs_.read(leader_, asked_.size());
+        // Such a machine gets what is committed only after a sync, and one may have begun before.
+        // The reads before this one may wait as long.
+        if (SubjectTraits<S>::keeps_own_state) allowed += 4 * costs_.sync(leader_);
+        reads_.push_back({world_.read(leader_), world_.now() + allowed + slack});
+        next_read_ = asks() ? next_read_ + std::chrono::milliseconds(70) : never;
+    }
+
+    /// The dead one starts again. The log of the others begins later by now.
+    void come_back() {
+        next_return_ = never;
+        world_.restart(costs_.dead());
+        returned_at_ = world_.now();
+        world_.snapshots_sent = 0;
+    }
+
+    /// A dead one is asked for again and again.
+    void request_transfer() {
+        std::size_t heir = costs_.replica(is_.heir);
+        bool is_dead = heir == costs_.dead();
+        next_transfer_ =
+            asks() && is_dead ? next_transfer_ + std::chrono::milliseconds(200) : never;
+        if (heir == leader_ || (!is_dead && !costs_.allow_elections())) return;
+        if (!is_dead) heir_ = heir;
+        world_.transfer(leader_, heir);
+        if (paused_until_ == Time{}) paused_until_ = world_.now() + ElectionTimeoutRange{}.max;
+    }
+
+    // ----- What must hold
+
+    static constexpr Duration slack = std::chrono::milliseconds(100);
+
+    bool is_over() const {
+        if (asks() || !asked_.empty() || !reads_.empty() || next_return_ != never) return false;
+        for (std::size_t i = 0; i < s_.replicas(); ++i)
+            if (s_.is_alive(i) && s_.status(i).last_applied < s_.status(leader_).last_log_index)
+                return false;
+        return true;
+    }
+
+    /// Whether one leads; that is another when the leader has handed over.
+    bool is_led() {
+        if (heir_ && s_.status(*heir_).role == Role::leader && s_.status(*heir_).term > term_) {
+            leader_ = *std::exchange(heir_, {});
+            term_ = s_.status(leader_).term;
+            given_ = 0;
+            has_handed_over_ = true;
+        }
+        const Status& now = s_.status(leader_);
+        return now.role == Role::leader && now.term == term_;
+    }
+
+    void judge() {
+        bool hands_over = heir_ && world_.now() < paused_until_ + ElectionTimeoutRange{}.min;
+        world_.require(is_led() || hands_over, "a leader is lost though a majority answers it",
+                       leader_);
+        while (!asked_.empty() && s_.ghost().fate_of(asked_.front().number).is_final())
+            asked_.pop_front();
+        world_.require(asked_.empty() || world_.now() <= asked_.front().until,
+                       "a transition takes longer than its costs", leader_);
+        while (!reads_.empty() && s_.ghost().read_fate(reads_.front().number).ended)
+            reads_.pop_front();
+        world_.require(reads_.empty() || world_.now() <= reads_.front().until,
+                       "a read takes longer than its costs", leader_);
+        world_.require(returned_at_ == Time{} || world_.snapshots_sent <= 1,
+                       "a replica that came back needs more than one snapshot", costs_.dead());
+        if (!asks() && asked_.empty()) judge_rest();
+    }
+
+    /// The others have as much time for what they lack when the leader is done.
+    void judge_rest() {
+        for (std::size_t i = 0; i < s_.replicas(); ++i) {
+            if (!s_.is_alive(i)) continue;
+            std::uint64_t lacks = s_.status(leader_).last_log_index - s_.status(i).last_applied;
+            Time& until = until_[i];
+            if (until == Time{}) until = world_.now() + 2 * costs_.apply(leader_, i, lacks) + slack;
+            if (i == costs_.dead()) until = (std::max)(until, catches_up_until());
+            world_.require(lacks == 0 || world_.now() <= until, "a replica stays behind", i);
+        }
+    }
+
+    /// One that came back has as much time for a snapshot and for all that it was away for.
+    Time catches_up_until() const {
+        std::uint64_t all = s_.status(leader_).last_log_index.value;
+        std::size_t i = costs_.dead();
+        return returned_at_ + slack +
+               2 * (costs_.snapshot(i, world_.chunks(leader_), timed::World<S>::travels_whole) +
+                    costs_.apply(leader_, i, all));
+    }
+
+    /// What the cluster has borne.
+    void count() {
+        Coverage& coverage = s_.coverage();
+        Duration long_time = ElectionTimeoutRange{}.min;
+        Duration burst = static_cast<std::int64_t>(is_.burst) * costs_.apply(leader_);
+        ++coverage[Event::worked];
+        if (costs_.commit(leader_, 0) > long_time) ++coverage[Event::long_syncs_borne];
+        if (world_.longest_queue > long_time) ++coverage[Event::busy_links_borne];
+        if (burst > costs_.heartbeat) ++coverage[Event::bursts_borne];
+        if (refused_) ++coverage[Event::overload_borne];
+        if (is_.heir != 0 && is_.heir == is_.dead) ++coverage[Event::dead_heir_borne];
+        if (has_handed_over_) ++coverage[Event::handed_over_at_work];
+        if (costs_.dead() == first_) ++coverage[Event::elected_at_work];
+        if (returned_at_ != Time{} && world_.snapshots_sent > 0)
+            ++coverage[Event::caught_up_at_work];
+    }
+
+    timed::World<S>& world_;
+    Simulator<S>& s_;
+    const Configuration& is_;
+    const Costs& costs_;
+    const std::size_t first_;  // It led before the work.
+    std::size_t leader_;
+    Term term_;
+    std::vector<Time> until_;          // By then each replica must have applied all.
+    std::deque<Asked> asked_, reads_;  // Oldest first.
+    std::uint64_t given_ = 0;          // So many of those asked for the leader has yet to take.
+    Time paused_until_ = {};           // A hand-over may keep it from that until then.
+    std::optional<std::size_t> heir_;  // That one may lead soon.
+    bool refused_ = false;             // Something was, as too much.
+    bool has_handed_over_ = false;
+    Time begin_, next_ask_, next_read_, next_transfer_;
+    Time next_return_ = never, returned_at_ = {};  // Of the one that is dead at first.
+};
+
+}  // namespace little_raft::testing

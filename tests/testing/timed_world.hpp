@@ -1,0 +1,251 @@
+// Moves the replicas of a Simulator through time in which everything has a cost: links have a
+// bandwidth and a delay, disks take time to sync and machines to apply, and a poll that takes long
+// makes the next one late. It checks what must hold under any load.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "costs.hpp"
+#include "inspect.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+namespace timed {
+
+/// What one replica's work takes. It may be changed at any time.
+struct Speed {
+    Duration sync = {};
+    Duration apply = {};
+    Duration read = {};
+    Duration delay = {};  ///< Of messages to it.
+    Duration tick = {};   ///< If not zero, it is polled this often, whatever it asks for.
+    Duration poll_max = Costs::heartbeat;  ///< How long a poll may work.
+};
+
+/// Nothing arrives at this address.
+inline constexpr const char* wrong_address = "nowhere";
+
+template <class S>
+class World {
+ public:
+    using Message = typename Simulator<S>::Message;
+    static constexpr bool travels_whole =
+        !little_raft::detail::ByteString<typename SubjectTraits<S>::D>;
+
+    World(Simulator<S>& simulator, std::size_t leader)
+        : s_(simulator),
+          costs_(s_.configuration_, leader, !s_.syncs_meanwhile()),
+          places_(s_.replicas()),
+          begin_(s_.time_) {
+        for (std::size_t i = 0; i < places_.size(); ++i)
+            speed(i) = {.sync = costs_.sync(i), .apply = costs_.apply(i), .delay = costs_.delay()};
+        s_.work_ = this;
+    }
+    World(const World&) = delete;
+    World& operator=(const World&) = delete;
+    ~World() { s_.work_ = nullptr; }
+
+    Simulator<S>& simulator() { return s_; }
+    const Costs& costs() const { return costs_; }
+    Speed& speed(std::size_t i) { return places_[i].speed; }
+    Time now() const { return s_.time_; }
+    const Membership& membership(std::size_t i) const {
+        return std::get<0>(Inspect::memberships(*s_.nodes_[i].replica));
+    }
+
+    /// In how many parts a replica's snapshot travels.
+    std::uint64_t chunks(std::size_t i) const {
+        if constexpr (SubjectTraits<S>::snapshotting && !travels_whole) {
+            const auto& saved = s_.nodes_[i].machine.saved;
+            if (saved) return saved->data.size() / s_.configuration_.chunk_bytes + 1;
+        }
+        return 1;
+    }
+
+    /// The next thing happens, or it is `end`.
+    void go_on(Time end) {
+        Time next = (std::min)(end, first_arrival());
+        for (std::size_t i = 0; i < places_.size(); ++i) next = (std::min)(next, due(i));
+        s_.pass((std::max)(next - now(), Duration{}));
+        tell();
+        for (; first_arrival() <= now(); wire_.erase(wire_.begin())) arrive();
+    }
+    void poll_all() {
+        for (std::size_t i = 0; i < places_.size() && !s_.failure(); ++i)
+            if (due(i) <= now()) poll(i);
+    }
+
+    void require(bool holds, const char* what, std::size_t i) {
+        if (s_.failure() || s_.ghost_.require(Law::progress, holds, what, i)) return;
+        s_.ghost_.explain("It was " + elapsed() + " after the work began.\n");
+    }
+
+    // ----- What users and operators do
+
+    /// These two return the number by which the Ghost knows it.
+    std::uint64_t propose(std::size_t i) {
+        std::uint64_t number = s_.new_transition(i);
+        s_.nodes_[i].machine.pending.push_back(number);
+        ++s_.coverage()[Event::proposed];
+        places_[i].called = true;
+        return number;
+    }
+    std::uint64_t read(std::size_t i) {
+        places_[i].called = true;
+        return s_.ask(i);
+    }
+    void transfer(std::size_t from, std::size_t to) {
+        s_.nodes_[from].cluster.transfer_to = id_of(to);
+        places_[from].called = true;
+    }
+    void change(std::size_t i, const Membership& wanted) {
+        s_.ghost_.change_asked(i, wanted);
+        s_.nodes_[i].cluster.wanted = wanted;
+        places_[i].called = true;
+    }
+    /// Whether the change that this replica was asked for has neither begun nor been abandoned.
+    bool change_waits(std::size_t i) const {
+        return s_.nodes_[i].cluster.wanted || Inspect::wanted(*s_.nodes_[i].replica);
+    }
+    void kill(std::size_t i) { s_.bury(i, 0); }
+    void restart(std::size_t i) {
+        places_[i] = {speed(i)};
+        s_.boot(i);
+    }
+
+    // ----- What the simulator asks and tells
+
+    void send(std::size_t from, std::size_t to, Message message) {
+        if (has_wrong_address(from, to)) return;
+        std::uint64_t entries = 0;
+        Duration chunk = {};
+        if (auto* append = std::get_if<typename Simulator<S>::AppendEntries>(&message.body))
+            entries = append->entries.size();
+        if (auto* part = std::get_if<typename Simulator<S>::InstallSnapshot>(&message.body)) {
+            chunk = costs_.chunk(chunks(from), travels_whole);
+            if (part->offset == 0) ++snapshots_sent;
+            std::pair latest(part->last_included.index, part->offset);
+            require(std::exchange(places_[to].chunk, latest) < latest,
+                    "a part of a snapshot is sent again, though none was lost", from);
+        }
+        Time begin = now() + spent(from);
+        if (travels_whole && chunk > Duration{})
+            return void(wire_.emplace(begin + chunk + speed(to).delay, std::move(message)));
+        Time& free_at = places_[from].links[to];
+        free_at = (std::max)(free_at, begin) + costs_.transit(from, to, entries) + chunk;
+        longest_queue = (std::max)(longest_queue, free_at - now());
+        wire_.emplace(free_at + speed(to).delay, std::move(message));
+    }
+    void applies(std::size_t i) { places_[i].spent += speed(i).apply; }
+    void serves_read(std::size_t i) { places_[i].spent += speed(i).read; }
+    /// A snapshot is made or loaded.
+    void saves(std::size_t i) { places_[i].saved += costs_.save(); }
+    /// The replica waits for a sync.
+    void waits(std::size_t i) { places_[i].spent += speed(i).sync; }
+    /// In the poll that is on.
+    Duration spent(std::size_t i) const { return places_[i].spent; }
+
+    std::uint64_t snapshots_sent = 0;
+    Duration longest_queue = {};  ///< For a link.
+
+ private:
+    /// Of a replica.
+    struct Place {
+        Speed speed = {};
+        Time busy_until = {};
+        Duration spent = {};  // In the poll that is on,
+        Duration saved = {};  // ... and with snapshots.
+        bool called = false;  // There is something for it to take in.
+        std::array<Time, Configuration::replicas_max> links = {};  // Until when each is busy.
+        std::pair<Index, std::uint64_t> chunk = {};  // The latest one that it was sent.
+    };
+
+    Time first_arrival() const { return wire_.empty() ? never : wire_.begin()->first; }
+
+    bool has_wrong_address([[maybe_unused]] std::size_t from,
+                           [[maybe_unused]] std::size_t to) const {
+        if constexpr (SubjectTraits<S>::members_change)
+            for (const Member& member : membership(from).members)
+                if (member.id == id_of(to)) return member.address == wrong_address;
+        return false;
+    }
+
+    /// When a replica is polled next.
+    Time due(std::size_t i) const {
+        const auto& node = s_.nodes_[i];
+        if (!node.replica) return never;
+        if (places_[i].speed.tick > Duration{})
+            return places_[i].busy_until + places_[i].speed.tick;
+        Time at = places_[i].called ? now() : never;
+        if (node.disk.begun) at = (std::min)(at, node.disk.begun->due);
+        if (node.deadline != never) at = (std::min)(at, now() + (node.deadline - node.now));
+        return (std::max)(at, places_[i].busy_until);
+    }
+
+    void arrive() {
+        Message& message = wire_.begin()->second;
+        std::size_t to = replica_of(message.to);
+        if (!s_.is_alive(to)) return;
+        ++s_.coverage()[Event::delivery];
+        if (std::holds_alternative<RequestVote>(message.body)) s_.ghost_.vote_asked(to);
+        s_.nodes_[to].cluster.inbox.push_back(std::move(message));
+        places_[to].called = true;
+    }
+
+    void poll(std::size_t i) {
+        Place& place = places_[i];
+        place.called = false;
+        place.spent = place.saved = {};
+        auto& disk = s_.nodes_[i].disk;
+        if (disk.begun && disk.begun->due <= now()) disk.end_sync();
+        s_.poll(i);
+        place.busy_until = now() + std::chrono::microseconds(1) + place.spent + place.saved;
+        require(place.spent <= place.speed.poll_max, "a poll works for too long", i);
+        if (place.speed.tick == Duration{} && s_.random_.one_in(8)) check_wake_up(i);
+    }
+
+    /// If a replica does not ask for another poll at once, such a poll finds nothing to do.
+    void check_wake_up(std::size_t i) {
+        if (s_.failure() || s_.nodes_[i].deadline <= s_.nodes_[i].now) return;
+        if (Inspect::compacted(*s_.nodes_[i].replica)) return;  // Nobody waits for that write.
+        std::uint64_t before = s_.trace();
+        s_.poll(i);
+        require(s_.trace() == before, "a poll leaves work, and does not ask for the next one", i);
+    }
+
+    std::string elapsed() const {
+        return std::to_string((now() - begin_) / std::chrono::milliseconds(1)) + " ms";
+    }
+
+    /// A step in the record is a while.
+    void tell() {
+        if (!s_.record_ || now() < next_step_) return;
+        if (next_step_ != Time{}) s_.end_step();
+        s_.begin_step("The cluster has worked for " + elapsed() + '.');
+        next_step_ = now() + std::chrono::milliseconds(100);
+    }
+
+    Simulator<S>& s_;
+    Costs costs_;
+    std::vector<Place> places_;
+    std::multimap<Time, Message> wire_;  // By when they arrive.
+    Time begin_;
+    Time next_step_ = {};
+};
+
+}  // namespace timed
+}  // namespace little_raft::testing
