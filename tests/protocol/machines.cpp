@@ -283,6 +283,28 @@ TEST_CASE("a snapshot that fails leaves the log, and is tried again less and les
     CHECK(node.machine.begun_at.size() == 11);  // The pauses are short again.
 }
 
+TEST_CASE("while snapshots fail, the log has a bound in every role") {
+    for (std::uint64_t sick : {1U, 2U}) {
+        GroupOf<NodeOf<Failing>> group(
+            3, {.inflight_messages_max = 4, .log_bytes_max = 10 * sizeof(Entry)});
+        REQUIRE(group.elect(1));
+        for (auto& node : group.nodes) node.machine.ends = node.id.value != sick;
+        for (std::uint64_t id = 1; id <= 200; ++id) {
+            group[1].machine.pending = {{id, id}};
+            REQUIRE(group.advance(10ms));
+            const lr::Status status = group[sick].status();
+            // A follower has also acknowledged the entry after those it applied, and gets a window.
+            REQUIRE(status.last_log_index - status.snapshot.index <= (sick == 1 ? 41 : 81 + 1 + 4));
+        }
+        CHECK(group[3].machine.applied.size() == (sick == 1 ? 40 : 200));
+        group[sick].machine.ends = true;
+        REQUIRE(group.advance(5s));
+        group[1].machine.pending = {{201, 201}};
+        REQUIRE(group.advance(100ms));
+        CHECK(group[sick].machine.applied.back() == 201);
+    }
+}
+
 TEST_CASE("replicas begin their snapshots in the background at different indexes, and none late") {
     for (Saver::Options options : {Saver::Options{.snapshot_delta = 30},
                                    Saver::Options{.log_bytes_max = 30 * sizeof(Entry) - 1}}) {

@@ -117,7 +117,8 @@ inline const LawText& text_of(Law law) {
         {"Calls as Promised",
          "A poll writes term, snapshot place and entries at most once each and then syncs; entries "
          "follow each other; the log is cut only where a saved snapshot covers it. "
-         "One snapshot is under way at a time. A machine that keeps its own state is given only "
+         "One snapshot is under way at a time, none begins before it is due, and the trailing "
+         "entries stay. A machine that keeps its own state is given only "
          "what is synced, with its position.",
          "the Storage and Snapshotting concepts"},
         {"Faults Have Causes", "A replica stops itself only after its disk failed.",
@@ -174,7 +175,9 @@ inline const LawText& text_of(Law law) {
          "delays the work once. If the leader dies, the others elect another, however slow their "
          "disks are. A replica that was away is sent one snapshot at most, and catches up within "
          "twice what that and the rest cost. "
-         "Reads of a machine that keeps its own state may wait for its replica's disk.",
+         "Reads of a machine that keeps its own state may wait for its replica's disk. "
+         "Nobody waits for a sick replica that is not needed, and a feasible change of the "
+         "members is made.",
          "[PhD 3.10, 6.2, 6.4, 10.2]"},
         {"Own Invariant", "The subject's own invariant of its machine.", "the subject's invariant"},
     }};

@@ -107,9 +107,9 @@ TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in 
     parts::IncomingSnapshot<std::string, lr::Noop> incoming;
     lr::Progress peer{};
     for (bool is_last : {false, false, true}) {
-        InstallSnapshot chunk;
-        outgoing.send_chunks(peer, Options{.snapshot_chunk_bytes = 2}, now,
-                             [&](InstallSnapshot next) { chunk = std::move(next); });
+        auto sent =
+            outgoing.next_chunks<Message>({}, peer, Options{.snapshot_chunk_bytes = 2}, now);
+        const InstallSnapshot& chunk = std::get<InstallSnapshot>(sent.at(0).body);
         CHECK(chunk.done == is_last);
         CHECK(incoming.add(chunk));
         CHECK(!incoming.add(chunk));
