@@ -111,7 +111,7 @@ TEST_CASE("a machine that cannot apply costs no polls, and its log stays bounded
         group[blocked].machine.blocked = true;
         for (std::uint64_t id = 1; id <= 100; ++id) {
             group[1].machine.pending = {{id, 1}};
-            REQUIRE(group.advance(50ms));
+            REQUIRE(group.advance(20ms));
         }
         CHECK(group.leader() == 1);
         CHECK(group[3].machine.applied.size() == (blocked == 1 ? 20 : 100));
@@ -141,4 +141,29 @@ TEST_CASE("a transition that is given up half way ends as outcome_unknown") {
         node.poll();
     }
     CHECK(node.machine.states_of(7) == std::vector{queued, outcome_unknown});
+}
+
+TEST_CASE("without a clock, a poll that only finishes a transition does not raise the pace") {
+    for (std::uint64_t steps : {3U, 5U, 7U}) {
+        Stepper node(1, {}, {.heartbeat_timeout = 10ms});
+        node.elect();
+        for (std::uint64_t id = 1; id <= 500; ++id) node.machine.pending.push_back({id, steps});
+        for (int polls = 0; polls < 5000; ++polls) {
+            const lr::Time began = node.now;
+            node.poll();
+            REQUIRE(node.now - began <= 32ms);
+        }
+        CHECK(node.machine.applied.size() == 500);
+    }
+}
+
+TEST_CASE("a leader whose machine stays blocked hands over, if another one's is not") {
+    for (std::uint64_t healthy : {0U, 2U, 3U}) {
+        GroupOf<Stepper<>> group(3);
+        REQUIRE(group.elect(1));
+        for (auto& node : group.nodes) node.machine.blocked = node.id.value != healthy;
+        group[1].machine.pending = {{1, 1}};
+        REQUIRE(group.advance(20s));
+        CHECK(group.leader() == (healthy == 0 ? 1 : healthy));
+    }
 }

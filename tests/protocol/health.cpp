@@ -208,3 +208,25 @@ TEST_CASE("a follower with a backlog lets the other one lead, unless only it can
             CHECK(group.leader() == (only_it_can_win ? slow : fast));
         }
 }
+
+TEST_CASE("a replica that had to win with a long backlog hands over") {
+    Three group;
+    group[2].wire.is_slow = true;
+    group.run(2s, 30);
+    group.down = {3};
+    group.run(100ms, 1);
+    group.down = {1};
+    group.run(5s, 0);
+    REQUIRE(group.leader() == 2);
+    group.run(10s, 0);
+    CHECK(group.leader() == 3);
+}
+
+TEST_CASE("a leader gives way soon if only its own disk stays hung after a stall of all") {
+    Three group;
+    for (Timed& node : group.nodes) node.disk.takes = 1000h;
+    group.run(20s, 1);
+    group[2].disk.takes = group[3].disk.takes = {};
+    group.run(7s, 1);
+    CHECK(group.leader() > 1);
+}

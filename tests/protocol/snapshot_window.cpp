@@ -17,7 +17,8 @@ struct Sending {
     lr::Duration delay;
     lr::Duration per_chunk;
     int loses_each = 0;
-    int delays_each = 0;  ///< Such a chunk is overtaken by those behind it.
+    int delays_each = 0;   ///< Such a chunk is overtaken by those behind it.
+    int quick_chunks = 0;  ///< The first so many take no time, as under a limit with a burst.
     Options options = {.snapshot_chunk_bytes = 8};
 
     int sent = 0;
@@ -46,6 +47,7 @@ struct Sending {
                 wire.emplace(leader.now + delay, message);
         }
         CHECK(follower.machine.applied == leader.machine.applied);
+        CHECK(leader.status().term == Term{2});
         CHECK(leader.status().counters.snapshots_sent == 1);
         return leader.now - began;
     }
@@ -57,7 +59,7 @@ struct Sending {
         if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
             const std::uint64_t ahead = chunk->offset - leader.status().progress.at(1).offset;
             most_in_flight = std::max(most_in_flight, ahead / 8 + 1);
-            link_free += per_chunk;
+            if (sent >= quick_chunks) link_free += per_chunk;
             ++sent;
             if (loses_each > 0 && sent % loses_each == 0) return;
             if (delays_each > 0 && sent % delays_each == 0) detour = 2 * per_chunk;
@@ -80,6 +82,10 @@ TEST_CASE("a snapshot fills its link after some round trips, and nothing is sent
             // Heartbeats wait in that queue.
             CHECK(sending.longest_queue <= 2 * round_trip + 100ms);
         }
+}
+
+TEST_CASE("a leader stays while a full window drains over a link that became slow") {
+    Sending{.delay = 1ms, .per_chunk = 50ms, .quick_chunks = 600}.run();
 }
 
 TEST_CASE("the limits of what is in flight hold for chunks") {

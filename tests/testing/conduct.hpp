@@ -207,9 +207,11 @@ class Conduct {
         if (!Inspect::transfer(*node.replica)) return node.transfer_since.reset();
         if (!node.transfer_since) node.transfer_since = now;
         Time end = *node.transfer_since + ElectionTimeoutRange{}.max;
-        // It is another: one that it was asked for, or that of a leader which was removed.
+        // It is another: one that it was asked for, or that of a leader which was removed or whose
+        // machine stalls.
         bool removed = !contains(s_.ghost_.in_force(i).all_voters(), i);
-        if ((node.cluster.wished || removed) && now >= end) node.transfer_since = now;
+        bool is_another = node.cluster.wished || removed || Inspect::machine_stalls(*node.replica);
+        if (is_another && now >= end) node.transfer_since = now;
         s_.ghost_.require(Law::liveness, now < end || node.transfer_since == now,
                           "a leader hands over for longer than an election timeout", i);
     }

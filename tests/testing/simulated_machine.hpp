@@ -49,10 +49,11 @@ struct SimulatedMachineBase {
     std::uint64_t applied_hash = 0;               // Of the numbers of all that it applied.
     bool touched = false;                         // Its state changed since it was last compared.
     bool inside = false;                          // It has applied a part of a transition.
-    bool held = false;           // It said not_now in this poll, and is ready for the next.
-    LogPosition next;            // Of the transition that it is given.
-    std::optional<Saved> saved;  // On disk.
-    LogPosition position;        // Of a state that it keeps on disk.
+    bool held = false;  // It said not_now in this poll, and has the replica polled again.
+    std::uint64_t pause_calls = 0;  // Until it goes on.
+    LogPosition next;               // Of the transition that it is given.
+    std::optional<Saved> saved;     // On disk.
+    LogPosition position;           // Of a state that it keeps on disk.
 
     /// A snapshot in the background. However quick the user's machine is, the replica hears of its
     /// end only after a number of polls that follows from the seed.
@@ -213,7 +214,9 @@ RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     // While there are faults, a poll may end before any step. Later, transitions have deadlines.
     bool may_pause =
         AppliesInSteps<typename Traits::M> && !s.healing_ && s.configuration_.untimed == 0;
-    held = may_pause && s.random_.one_in(8);
+    if (may_pause && pause_calls == 0 && s.random_.one_in(16))
+        pause_calls = 1 + s.random_.below(40);
+    held = may_pause && pause_calls > 0 && --pause_calls > 0;
     if (held) return RaftApplyStep::not_now;
     RaftApplyStep made = Traits::step(*machine, transition, next);
     inside = made == RaftApplyStep::partly && may_pause;

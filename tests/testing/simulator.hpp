@@ -285,7 +285,7 @@ class Simulator {
     using HighestId = std::conditional_t<std::is_integral_v<typename Traits::Id>,
                                          typename Traits::Id, std::monostate>;
 
-    static constexpr bool measures = requires(const T& transition) { transition.get_size(); };
+    static constexpr bool measures = Traits::has_sizes;
 
     static constexpr Duration slowness = 3 * Options<SimulatedMachine<S>>{}.heartbeat_timeout;
 
@@ -426,6 +426,9 @@ class Simulator {
         options.inflight_messages_max = configuration_.inflight_messages;
         options.inflight_bytes_max = configuration_.inflight_entries * sizeof(Entry);
         options.uncommitted_entries_max = configuration_.uncommitted_entries;
+        // Work with costs is planned in entries.
+        if (configuration_.finale == static_cast<std::uint64_t>(Finale::costs))
+            options.uncommitted_bytes_max = UINT64_MAX / 2;
         options.seed = configuration_.seed + boots_++;
         options.incarnation = boots_;
         if (has_leases()) options.lease_reads = drift_max;

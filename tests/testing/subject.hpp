@@ -96,6 +96,7 @@ struct SubjectTraits {
     /// Whether the machine keeps the membership with its snapshots; otherwise the kit does.
     static constexpr bool keeps_membership = members_change && Snapshotting<M, Membership>;
     static constexpr bool snapshotting = Snapshotting<M> || keeps_membership;
+    static constexpr bool has_sizes = requires(const T& transition) { transition.get_size(); };
     static constexpr bool tells_time = requires { requires S::raft_clock; };
     static constexpr bool keeps_own_state = KeepsOwnState<M>;
     static constexpr bool background =
@@ -251,7 +252,8 @@ struct SubjectTraits {
     static void apply(M& machine, const T& transition, LogPosition at) {
         if (step(machine, transition, at) == RaftApplyStep::done) return;
         Watch::call("the machine's apply_transition()", [&] {
-            while (step(machine, transition, at) != RaftApplyStep::done) threading::yield();
+            for (RaftApplyStep made; (made = step(machine, transition, at)) != RaftApplyStep::done;)
+                if (made == RaftApplyStep::not_now) threading::yield();
         });
     }
 

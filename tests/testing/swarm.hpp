@@ -302,6 +302,7 @@ Coverage impossible_for() {
         coverage[event] = Traits::stores ? 1 : 0;
     if (Traits::stores || !Traits::snapshotting) coverage[Event::caught_up_at_work] = 1;
     if (Traits::stores || !Traits::members_change) coverage[Event::change_ended_well] = 1;
+    if (Traits::has_sizes) coverage[Event::busy_links_borne] = 1;  // The window may be too narrow.
     if (Traits::stores) coverage[Law::progress] = 1;
     if (Traits::stores) coverage[Event::unsynced_write_lost] = coverage[Event::append_torn] = 1;
     return coverage;

@@ -48,7 +48,7 @@ class World {
 
     World(Simulator<S>& simulator, std::size_t leader)
         : s_(simulator),
-          costs_(s_.configuration_, leader, !s_.syncs_meanwhile()),
+          costs_(narrowed(s_.configuration_), leader, !s_.syncs_meanwhile()),
           places_(s_.replicas()),
           begin_(s_.time_) {
         for (std::size_t i = 0; i < places_.size(); ++i)
@@ -173,6 +173,12 @@ class World {
         std::array<Time, Configuration::replicas_max> links = {};  // Until when each is busy.
         std::pair<Index, std::uint64_t> chunk = {};  // The latest one that it was sent.
     };
+
+    /// The replicas' limits are in bytes, so a transition with a get_size may fill one by itself.
+    static Configuration narrowed(Configuration is) {
+        if (SubjectTraits<S>::has_sizes) is.inflight_messages = is.entries_per_message = 1;
+        return is;
+    }
 
     Time first_arrival() const { return wire_.empty() ? never : wire_.begin()->first; }
 
