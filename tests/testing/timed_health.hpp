@@ -41,6 +41,9 @@ class Health {
 
     /// A leader gives way, and then nobody waits for the disk. Its replica catches up afterwards.
     void hang_disk(std::size_t sick) {
+        // A leader remembers how slow its followers were during the faults, and allows itself as
+        // much.
+        if (sick == client_.leader) client_.pause(2 * timeout);
         const Duration hangs_for = (sick == client_.leader ? 12 : 5) * timeout;
         const Duration healthy = std::exchange(world_.speed(sick).sync, hangs_for);
         world_.propose(client_.leader);
