@@ -66,7 +66,8 @@ using Saver = NodeOf<Large>;
 
 /// Its snapshots fail unless they end at once.
 struct Failing : Large {
-    bool has_raft_snapshot_failed() { return std::exchange(saving, {}).has_value(); }
+    bool has_raft_snapshot_failed() { return !hangs && std::exchange(saving, {}).has_value(); }
+    bool hangs = false;
 };
 
 LogPosition at(std::uint64_t index) { return {Term{index > 0 ? 1U : 0U}, Index{index}}; }
@@ -304,6 +305,17 @@ TEST_CASE("while snapshots fail, the log has a bound in every role") {
         REQUIRE(group.advance(100ms));
         CHECK(group[sick].machine.applied.back() == 201);
     }
+}
+
+TEST_CASE("while a snapshot hangs, the log has a bound, too") {
+    NodeOf<Failing> node(1, {}, {.log_bytes_max = 10 * sizeof(Entry)});
+    node.machine.hangs = true;
+    node.elect();
+    for (std::uint64_t id = 1; id <= 200; ++id) {
+        node.machine.pending = {{id, id}};
+        node.poll();
+    }
+    CHECK(node.status().last_log_index == Index{161});
 }
 
 TEST_CASE("replicas begin their snapshots in the background at different indexes, and none late") {

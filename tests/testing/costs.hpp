@@ -250,7 +250,7 @@ inline Configuration prepared(Configuration is) {
     is.sync_us = 500;
     is.delay_us = 500;
     is.chunk_bytes = 1'000'000;
-    is.entries_per_message = scenario == Scenario::slow_newcomer ? 2 : 10;
+    is.entries_per_message = scenario == Scenario::slow_newcomer ? 2 : 20;
     is.inflight_entries = 1'000'000;
     // A snapshot, or a wide window, would spare a slow replica its work.
     bool lags = scenario == Scenario::slow_machine || scenario == Scenario::slow_newcomer;

@@ -80,7 +80,7 @@ class Health {
         const Duration apply = draw_ms(5, 10);
         set_cost(sick, apply);
         const std::uint64_t window = is.inflight_messages * is.entries_per_message;
-        for (int round = 0; round < 30; ++round) {
+        for (int round = 0; round < 20; ++round) {
             client_.write(is.entries_per_message, promptly);
             client_.pause(apply);
         }
@@ -88,9 +88,11 @@ class Health {
             const Status& now = s_.status(sick);
             return now.last_log_index - now.last_applied <= is.uncommitted_entries + 2 * window;
         };
-        client_.run_until(timeout, [&] { return !is_bounded(); });
+        const Index end = s_.status(client_.leader).last_log_index;
+        client_.run_until(5 * timeout,
+                          [&] { return !is_bounded() || s_.status(sick).last_log_index == end; });
         world_.require(is_bounded(), "the backlog of a slow machine has no bound", sick);
-        client_.await_catch_up(sick, 4 * timeout);
+        client_.await_catch_up(sick, 5 * timeout);
         ++s_.coverage()[Event::slow_machine_borne];
     }
 
