@@ -46,6 +46,7 @@ target_compile_options(little_raft_kv_server PRIVATE -Wall -Wextra -Wpedantic -W
 target_include_directories(little_raft_kv_server SYSTEM PRIVATE
                            "${little_raft_asio_dir}" "${little_raft_boost_dir}"
                            "${little_raft_msgpack_dir}" "${little_raft_robin_map_dir}" "${LUA_INCLUDE_DIR}")
+target_include_directories(little_raft_kv_server PRIVATE ../node) # With LITTLE_RAFT_NODE off, there is no such target.
 target_link_libraries(little_raft_kv_server PRIVATE little_raft::little_raft OpenSSL::SSL OpenSSL::Crypto
                       SQLite::SQLite3 spdlog::spdlog CLI11::CLI11 Threads::Threads ${LUA_LIBRARIES})
 

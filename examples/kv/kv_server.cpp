@@ -7,9 +7,10 @@
 
 #include <asio/executor_work_guard.hpp>
 
-#include "../node/little_raft_node/process.hpp"
-#include "offline.hpp"
-#include "settings.hpp"
+#include "config/settings.hpp"
+#include "little_raft/node/util/process.hpp"
+#include "server/offline.hpp"
+#include "server/server.hpp"
 
 namespace {
 

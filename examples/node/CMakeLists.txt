@@ -35,7 +35,7 @@ Requires: little_raft = @PROJECT_VERSION@, openssl >= 3, fmt >= 8
 ]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
 install(FILES little_raft_node.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-install(DIRECTORY little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
+install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
 install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")
 install(FILES little_raft-node.cmake DESTINATION "${package_dir}")

@@ -19,13 +19,13 @@
 #include <filesystem>
 #include <future>
 
-#include "little_raft_node/administer.hpp"
-#include "little_raft_node/callbacks.hpp"
-#include "little_raft_node/command_line.hpp"
-#include "little_raft_node/engine.hpp"
-#include "little_raft_node/service.hpp"
+#include "little_raft/node/api/administer.hpp"
+#include "little_raft/node/api/callbacks.hpp"
+#include "little_raft/node/api/command_line.hpp"
+#include "little_raft/node/api/erased_machine.hpp"
+#include "little_raft/node/engine/engine.hpp"
 #ifndef LITTLE_RAFT_NODE_COMPILED
-#include "little_raft_node/engine_impl.hpp"
+#include "little_raft/node/engine/engine_impl.hpp"
 #endif
 
 namespace little_raft {

@@ -39,6 +39,7 @@ meson.override_dependency('little_raft_node_compiled', little_raft_node_compiled
 
 install_headers('little_raft_node.hpp')
 install_headers('../sessions.hpp', subdir: 'little_raft_node')
+install_subdir('little_raft', install_dir: get_option('includedir'))
 install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')
 import('pkgconfig').generate(
     name: 'little_raft_node',

@@ -10,6 +10,7 @@ if(NOT hiredis_FOUND OR NOT fmt_FOUND)
     return()
 endif()
 
+include_directories(../../node)
 little_raft_add_preload(silent_names silent_names.cpp)
 little_raft_add_preload(wrong_clock wrong_clock.cpp)
 add_executable(hiredis_client clients/hiredis.cpp)

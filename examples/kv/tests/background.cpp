@@ -1,8 +1,8 @@
 // Snapshots that are made while the replica goes on, and the events in its log.
 #include <doctest/doctest.h>
 
-#include "../../node/little_raft_node/snapshot_file.hpp"
 #include "cluster.hpp"
+#include "little_raft/node/storage/snapshot_file.hpp"
 
 namespace kv_tests {
 

@@ -2,7 +2,7 @@
 // as they write it and as their editors save it: it counts whole, or it stops the start.
 #include <doctest/doctest.h>
 
-#include "../config_file.hpp"
+#include "../config/config_file.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {

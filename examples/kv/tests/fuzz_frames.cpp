@@ -6,7 +6,7 @@
 // is refused as such; and no membership is larger than the limits say.
 #include <map>
 
-#include "../commands.hpp"
+#include "../store/commands.hpp"
 #include "fuzz.hpp"
 
 namespace {

@@ -6,7 +6,7 @@
 // snapshot of the state brings the same state back.
 #include <algorithm>
 
-#include "../commands.hpp"
+#include "../store/commands.hpp"
 #include "fuzz.hpp"
 
 namespace {

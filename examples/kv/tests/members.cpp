@@ -2,9 +2,9 @@
 // refused or come to nothing.
 #include <doctest/doctest.h>
 
-#include "../../node/little_raft_node/storage.hpp"
 #include "certificates.hpp"
 #include "faults.hpp"
+#include "little_raft/node/storage/storage.hpp"
 
 namespace kv_tests {
 

@@ -3,7 +3,7 @@
 
 #include <random>
 
-#include "../lua_patterns.hpp"
+#include "../lua/lua_patterns.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {

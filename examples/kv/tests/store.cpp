@@ -1,5 +1,5 @@
 // The store by itself: it can give back an earlier state, whatever has happened since.
-#include "../store.hpp"
+#include "../store/store.hpp"
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "../entry.hpp"
+#include "../base/entry.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {

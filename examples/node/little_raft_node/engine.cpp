@@ -1,2 +1,2 @@
 // The node's engine, for programs that define LITTLE_RAFT_NODE_COMPILED in all their files.
-#include "engine_impl.hpp"
+#include "../little_raft/node/engine/engine_impl.hpp"

@@ -2,8 +2,8 @@
 #include <atomic>
 #include <deque>
 
-#include "little_raft_node/members.hpp"
-#include "little_raft_node/transport.hpp"
+#include "little_raft/node/cluster/membership_change.hpp"
+#include "little_raft/node/transport/transport.hpp"
 #include "nodes.hpp"
 
 namespace {

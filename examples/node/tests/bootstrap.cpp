@@ -1,8 +1,9 @@
 // A bootstrap mark counts only for the cluster that began with it. The test is clock, disk and
 // network.
-#include "little_raft_node/first_start.hpp"
-#include "little_raft_node/identity.hpp"
-#include "little_raft_node/transport.hpp"
+#include "little_raft/node/cluster/bootstrap.hpp"
+
+#include "little_raft/node/cluster/cluster_id.hpp"
+#include "little_raft/node/transport/transport.hpp"
 #include "support.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
 // Values as bytes.
-#include "little_raft_node/codec.hpp"
+#include "little_raft/node/codec/codec.hpp"
 
 #include <doctest/doctest.h>
 
@@ -9,7 +9,7 @@
 #include <set>
 #include <unordered_map>
 
-#include "little_raft_node/printable.hpp"
+#include "little_raft/node/util/printable.hpp"
 
 namespace {
 

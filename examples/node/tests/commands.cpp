@@ -1,5 +1,5 @@
 // What becomes of commands when proposals are lost, repeated or late, and when sessions expire.
-#include "little_raft_node/machine.hpp"
+#include "little_raft/node/engine/machine.hpp"
 #include "support.hpp"
 
 namespace {

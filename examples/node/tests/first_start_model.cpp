@@ -10,8 +10,8 @@
 #include <optional>
 #include <random>
 
-#include "little_raft_node/address.hpp"
-#include "little_raft_node/first_start.hpp"
+#include "little_raft/node/cluster/bootstrap.hpp"
+#include "little_raft/node/util/address.hpp"
 
 namespace {
 

@@ -2,8 +2,8 @@
 #include <asio/io_context.hpp>
 #include <thread>
 
+#include "little_raft/node/util/mailbox.hpp"
 #include "little_raft_node.hpp"
-#include "little_raft_node/mailbox.hpp"
 #include "nodes.hpp"
 
 namespace {

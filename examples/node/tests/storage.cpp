@@ -1,5 +1,5 @@
 // The log on disk: crashes, damage to each byte, files that are missing or another replica's.
-#include "little_raft_node/recovery.hpp"
+#include "little_raft/node/cluster/recovery.hpp"
 #include "subject.hpp"
 #include "support.hpp"
 

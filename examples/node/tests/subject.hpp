@@ -1,7 +1,7 @@
 // A transition that is a plain struct, for the kit's checks of the parts.
 #pragma once
 
-#include "little_raft_node/wire.hpp"
+#include "little_raft/node/codec/messages.hpp"
 #include "little_raft_testing/contracts.hpp"
 
 struct Put {

@@ -1,7 +1,7 @@
 // Messages as bytes, and the connections that carry them.
-#include "little_raft_node/transport.hpp"
+#include "little_raft/node/transport/transport.hpp"
 
-#include "little_raft_node/setup.hpp"
+#include "little_raft/node/engine/setup.hpp"
 #include "subject.hpp"
 #include "support.hpp"
 

@@ -4,7 +4,7 @@
 #include <boost/container/small_vector.hpp>
 #include <fstream>
 
-#include "little_raft_node/shape_change.hpp"
+#include "little_raft/node/codec/shape_change.hpp"
 #include "nodes.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
 // expect: little_raft: this type adds members
-#include "examples/node/little_raft_node/codec.hpp"
+#include "examples/node/little_raft/node/codec/codec.hpp"
 
 struct Tickets : std::deque<int> {
 #ifndef FIXED

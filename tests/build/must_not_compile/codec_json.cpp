@@ -1,7 +1,7 @@
 // expect: little_raft: this type is its own value_type
 #include <nlohmann/json.hpp>
 
-#include "examples/node/little_raft_node/codec.hpp"
+#include "examples/node/little_raft/node/codec/codec.hpp"
 
 struct Settings {
 #ifdef FIXED

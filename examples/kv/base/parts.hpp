@@ -1,0 +1,34 @@
+// The node's log on disk and its connections, with this server's types.
+#ifndef KV_PARTS_HPP
+#define KV_PARTS_HPP
+
+#include <spdlog/spdlog.h>
+
+#include "address.hpp"
+#include "entry.hpp"
+#include "little_raft/node/storage/storage.hpp"
+#include "little_raft/node/transport/transport.hpp"
+
+namespace kv {
+
+using asio::ip::tcp;
+using node::DiskError;
+using Storage = node::DiskStorage<Command>;
+using Snapshot = Storage::Snapshot;
+using Transport = node::Transport<Command, SharedBytes, Membership, Address>;
+using TransportOptions = node::TransportOptions<Address>;
+
+inline void log_event(const node::Event& event) {
+    using namespace spdlog::level;
+    static constexpr level_enum levels[] = {debug, info, warn, err, critical};
+    spdlog::log(levels[event.level], "{}", event.text);
+}
+
+/// Those of version 0.1.0, so that a cluster is upgraded one replica at a time.
+inline TransportOptions default_transport_options() {
+    return {.on_event = log_event, .protocol = "little_raft kv 3", .unencrypted = true};
+}
+
+}  // namespace kv
+
+#endif  // KV_PARTS_HPP

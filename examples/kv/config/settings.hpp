@@ -1,0 +1,449 @@
+// What the command line and the configuration file say, and whether that makes sense.
+#ifndef KV_SETTINGS_HPP
+#define KV_SETTINGS_HPP
+
+#include <CLI/CLI.hpp>
+
+#include "../legacy/raft_db.hpp"
+#include "../net/options.hpp"
+#include "config_file.hpp"
+
+namespace kv {
+
+/// What the command line or the configuration file says; the one on the command line counts.
+struct Settings {
+    std::uint64_t id = 0;
+    std::string directory = "kv_data", cluster = "kv", bind = "127.0.0.1", secret_file;
+    std::vector<std::string> bootstrap;
+    bool join = false;
+    std::string address;
+    std::uint64_t election_ms = 500, heartbeat_ms = 50, write_timeout_ms = 5000,
+                  change_timeout_ms = 60'000;
+    std::optional<std::uint64_t> lease_drift_ms;
+    std::string log_level = "info", log_file;
+    std::string restore;
+    bool init = false, inspect = false, alone = false, downgrade = false;
+    std::vector<std::string> moves;
+    node::Start start;
+    ServerOptions server;
+    TransportOptions transport = default_transport_options();
+
+    /// How many of the options are given that work on the data and end.
+    int offline_count() const {
+        return init + inspect + !restore.empty() + alone + !moves.empty() + downgrade;
+    }
+    bool recovers() const { return offline_count() > 0; }
+    node::StorageOptions storage() const { return {directory, {id}, cluster, start, log_event}; }
+};
+
+inline constexpr const char* description =
+    "A replica of a key-value store that speaks Redis' protocol (RESP2 and RESP3).\n"
+    "An address is written host:port@peer_port: clients use the first port, the other replicas "
+    "the\n"
+    "second, which is port + 10000 if it is left out.\n"
+    "Exit status: 0 stopped as told, 1 a fault or a failed disk ended it, 2 the settings are "
+    "wrong.";
+
+// ===== Options ===================================================================================
+
+/// An option that takes a whole number. Left to itself, CLI11 takes 0100 for 64 and -1 for 2^64-1.
+template <class T>
+CLI::Option* add_number(CLI::App& app, const std::string& name, T& value, const std::string& text) {
+    std::string unset;
+    if constexpr (std::is_integral_v<T>) unset = std::to_string(value);
+    auto read = [unset](std::string& written) -> std::string {
+        auto number = to_number(written);
+        if (!number && !written.empty()) return "'" + written + "' is no whole number from 0 on";
+        written = number ? std::to_string(*number) : unset;
+        return {};
+    };
+    return app.add_option(name, value, text)->transform(CLI::Validator(read, ""));
+}
+
+/// A member as id=host:port@peer_port. Throws what is wrong, but quotes no text that might be
+/// another setting, such as a password.
+inline std::pair<ReplicaId, Address> parse_member(const std::string& text) {
+    std::string_view id_text = std::string_view(text).substr(0, text.find('='));
+    auto id = to_number(id_text);
+    auto address = id_text.size() < text.size() ? Address::parse(text.substr(id_text.size() + 1))
+                                                : std::nullopt;
+    if (!id || *id < 1 || *id > std::numeric_limits<std::int64_t>::max() || !address)
+        throw std::invalid_argument("'" + (id ? text : std::string(id_text)) +
+                                    "' is no member: id=host:port@peer_port is expected");
+    return {{*id}, *address};
+}
+
+inline std::string check_members(const std::string& text) {
+    try {
+        for (const std::string& word : to_words(text)) parse_member(word);
+        return {};
+    } catch (const std::invalid_argument& wrong) {
+        return wrong.what();
+    }
+}
+
+inline std::string check_address(const std::string& text) {
+    bool sound = text.empty() || Address::parse(text);
+    return sound ? "" : "'" + text + "' is no address: host:port@peer_port is expected";
+}
+
+inline std::string check_interface(const std::string& text) {
+    std::error_code error;
+    asio::ip::make_address(text, error);
+    return error ? "'" + text + "' is no address of an interface" : "";
+}
+
+/// Almost 300 years: more has no place in the nanoseconds that clocks count.
+inline constexpr std::uint64_t milliseconds_max = 9'000'000'000'000;
+
+inline void add_members(CLI::App& app, Settings& s) {
+    app.set_config("--config", "", "A file with these options, as name=value in lines");
+    add_number(app, "--id", s.id, "This replica's id, a number from 1 on that no other ever had")
+        ->required()
+        ->check(CLI::PositiveNumber);
+    app.add_option("--bootstrap", s.bootstrap,
+                   "For the first start of a new cluster: its members as id=address, separated by "
+                   "blanks, the same on all of them; it begins when all are there. Later there is "
+                   "a log, which knows better")
+        ->type_name("ID=ADDRESS")
+        ->check(check_members);
+    app.add_flag("--join", s.join, "For the first start of a replica that RAFT ADD makes a member");
+    app.add_option("--address", s.address,
+                   "Where others reach this replica, if --bootstrap does not say it")
+        ->type_name("ADDRESS")
+        ->check(check_address);
+    app.add_option("--dir", s.directory, "Where log and snapshots are")->capture_default_str();
+    app.add_option("--cluster", s.cluster, "The cluster's name; replicas of others are refused")
+        ->capture_default_str();
+    app.add_option("--bind", s.bind, "The interface to listen on, for clients and replicas")
+        ->type_name("ADDRESS")
+        ->check(check_interface)
+        ->capture_default_str();
+}
+
+/// Each of them does one thing to the data of this replica, which must not run, and ends.
+inline void add_recovery(CLI::App& app, Settings& s) {
+    app.add_flag("--init", s.init,
+                 "Write a new --dir from --bootstrap or --join, and end; then start without them")
+        ->configurable(false);
+    app.add_flag("--inspect", s.inspect,
+                 "Show identity, members, snapshot, last entry and damage of --dir, and end")
+        ->configurable(false);
+    app.add_option(
+           "--restore", s.restore,
+           "Begin a new cluster of this replica alone from a file that RAFT SNAPSHOT wrote, "
+           "in an empty --dir; then end")
+        ->type_name("FILE")
+        ->configurable(false);
+    app.add_flag("--alone", s.alone,
+                 "Where a majority of the replicas is lost for good: make this one a new cluster, "
+                 "print what may be lost, and end")
+        ->configurable(false);
+    app.add_option("--move", s.moves,
+                   "Tell this replica the new addresses of members, and end; to be said to all of "
+                   "them, while none runs")
+        ->type_name("ID=ADDRESS")
+        ->check(check_members)
+        ->configurable(false);
+    app.add_flag("--downgrade", s.downgrade,
+                 "While a member still runs version 0.1.0: convert the data back for that version, "
+                 "and end")
+        ->configurable(false);
+}
+
+inline void add_security(CLI::App& app, Settings& s) {
+    app.add_option("--secret-file", s.secret_file,
+                   "A file with what all replicas of the cluster know and nobody else");
+    app.add_option("--tls-ca", s.transport.tls_ca,
+                   "The authority whose certificates other replicas must have (PEM)");
+    app.add_option("--tls-cert", s.transport.tls_certificate, "This replica's certificate (PEM)");
+    app.add_option("--tls-key", s.transport.tls_key, "... and its private key (PEM)");
+    app.add_option("--requirepass", s.server.password, "The password that clients must give");
+    app.add_option("--client-tls-cert", s.server.tls.certificate,
+                   "The certificate that clients are shown (PEM); with it they must use TLS");
+    app.add_option("--client-tls-key", s.server.tls.key, "... and its private key (PEM)");
+    app.add_option(
+        "--client-tls-ca", s.server.tls.ca,
+        "The authority whose certificates clients must have (PEM); otherwise they need none");
+}
+
+inline void add_limits(CLI::App& app, Settings& s) {
+    ServerOptions& server = s.server;
+    add_number(app, "--clients-max", server.clients_max, "Clients at a time")
+        ->capture_default_str();
+    add_number(app, "--request-bytes-max", server.request_bytes_max,
+               "Bytes of one request, or of one transaction")
+        ->capture_default_str()
+        ->check(CLI::Range(std::size_t{1024}, std::size_t{48} << 20));
+    add_number(app, "--pipeline-max", server.pipeline_max,
+               "Unanswered requests of one client; with more it is told so and hung up on")
+        ->capture_default_str()
+        ->check(CLI::PositiveNumber);
+    add_number(app, "--output-bytes-max", server.output_bytes_max,
+               "Bytes of replies that one client has not read; then it is hung up on")
+        ->capture_default_str();
+    add_number(app, "--buffers-bytes-max", server.buffers_bytes_max,
+               "Bytes in the buffers of all clients together; then who takes more is hung up on")
+        ->capture_default_str();
+    add_number(app, "--maxmemory", server.memory_max,
+               "Bytes of keys and values; then what needs more is refused. 0: no limit")
+        ->capture_default_str();
+}
+
+inline void add_raft(CLI::App& app, Settings& s) {
+    add_number(app, "--election-timeout", s.election_ms,
+               "Milliseconds without a leader before an election, at least; at most twice that")
+        ->capture_default_str()
+        ->check(CLI::Range(10, 600'000));
+    add_number(app, "--heartbeat", s.heartbeat_ms, "Milliseconds between a leader's messages")
+        ->capture_default_str()
+        ->check(CLI::Range(1, 60'000));
+    add_number(app, "--lease-drift", s.lease_drift_ms,
+               "Reads by lease: a leader answers without asking the others, as long as clocks "
+               "drift apart by less than this many milliseconds in an election timeout");
+    add_number(app, "--snapshot-every", s.server.raft.snapshot_delta,
+               "Writes between two snapshots, at most; large ones make the next one due sooner. 0: "
+               "no snapshots")
+        ->capture_default_str();
+    add_number(app, "--write-timeout", s.write_timeout_ms,
+               "Milliseconds after which a write is answered with -UNKNOWN")
+        ->capture_default_str()
+        ->check(CLI::Range(std::uint64_t{1}, milliseconds_max));
+    add_number(app, "--change-timeout", s.change_timeout_ms,
+               "Milliseconds after which RAFT ADD and RAFT REMOVE are answered, done or not")
+        ->capture_default_str()
+        ->check(CLI::Range(std::uint64_t{1}, milliseconds_max));
+    add_number(app, "--metrics-port", s.server.metrics_port,
+               "Where Prometheus finds metrics, at /metrics. 0: nowhere")
+        ->capture_default_str()
+        ->check(CLI::Range(0, 65535));
+    app.add_option("--metrics-bind", s.server.metrics_bind, "... on this interface")
+        ->type_name("ADDRESS")
+        ->check(check_interface)
+        ->capture_default_str();
+    app.add_option("--log-level", s.log_level, "debug, info, warn, error or critical")
+        ->capture_default_str()
+        ->transform(
+            CLI::IsMember({"debug", "info", "warn", "error", "critical"}, CLI::ignore_case));
+    app.add_option("--log-file", s.log_file, "Where to log; otherwise to standard error");
+}
+
+// ===== The configuration file ====================================================================
+
+/// Where an editor saved a file in an old encoding, nobody can tell which.
+inline void warn_of_bytes(const std::string& what) {
+    std::cerr << "kv_server: warning: " << what
+              << " is not written in UTF-8; its bytes count as they are\n";
+}
+
+/// Puts what the file says into the options, but for those that the command line gives. It does so
+/// itself, and leaves nothing to CLI11, so that each mistake is told with its line.
+class ConfigFile : public CLI::ConfigBase {
+ public:
+    explicit ConfigFile(CLI::App& app) : app_(app) {}
+
+    std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
+        auto path = app_.get_config_ptr()->as<std::string>();
+        try {
+            auto text = to_text(read_all(input));
+            if (!text) throw std::runtime_error("it is no text");
+            auto kinds = [this](std::string_view name) { return kind_of(find(name)); };
+            set(ConfigReader(*text, kinds).read(), path);
+        } catch (const ConfigMistake& wrong) {
+            throw CLI::ConfigError(path + ":" + wrong.what());
+        } catch (const std::exception& wrong) {
+            throw CLI::ConfigError("cannot read " + path + ": " + wrong.what());
+        }
+        return {};
+    }
+
+ private:
+    static Holds kind_of(const CLI::Option* option) {
+        if (!option || option->get_type_name() == "TEXT") return Holds::text;
+        return option->get_items_expected_max() > 1 ? Holds::words : Holds::word;
+    }
+
+    CLI::Option* find(std::string_view name) const {
+        CLI::Option* option = app_.get_option_no_throw("--" + std::string(name));
+        return option && option->get_configurable() ? option : nullptr;
+    }
+
+    void set(const std::vector<ConfigLine>& lines, const std::string& path) const {
+        std::map<const CLI::Option*, const ConfigLine*> set_before;
+        for (const ConfigLine& line : lines) {
+            CLI::Option* option = find(line.name);
+            if (!option) throw ConfigMistake(line.number, "there is no option '" + line.name + "'");
+            const ConfigLine* before = set_before[option];
+            if (!before && !option->empty()) continue;  // The command line gives it.
+            check(line, *option, before);
+            if (line.name == "dir") check_directory(line);
+            if (!is_utf8(line.value))
+                warn_of_bytes(path + ":" + std::to_string(line.number) + ": " + line.name);
+            set_before[option] = &line;
+            bool repeats = before && option->get_items_expected_max() <= 1;
+            if (!repeats) set(*option, line);
+        }
+    }
+
+    static void check(const ConfigLine& line, const CLI::Option& option, const ConfigLine* before) {
+        bool is_flag = option.get_expected_min() == 0;
+        if (!is_flag && line.has == ConfigLine::none)
+            throw ConfigMistake(line.number, line.name + " has no value");
+        // Whoever leaves it out, or has a script that does, may take the server for protected.
+        if (line.has == ConfigLine::empty && line.name == "requirepass")
+            throw ConfigMistake(line.number,
+                                "requirepass has no value; if clients need no "
+                                "password, write \"\" or take the line out");
+        if (before && option.get_items_expected_max() <= 1 && before->value != line.value)
+            throw ConfigMistake(line.number, line.name + " has another value in line " +
+                                                 std::to_string(before->number));
+    }
+
+    /// Version 0.1.0 ended every value at its first #. Safety: a replica that began anew elsewhere
+    /// would have forgotten what it promised.
+    static void check_directory(const ConfigLine& line) {
+        std::size_t end = line.value.find('#');
+        if (end == line.value.npos || std::filesystem::exists(line.value)) return;
+        for (std::string before : {"", "\"", "'"}) {
+            before += trim_back(std::string_view(line.value).substr(0, end));
+            if (has_data(before))
+                throw ConfigMistake(line.number,
+                                    "dir is '" + line.value +
+                                        "', which is not there, but there is data in '" + before +
+                                        "': move it, or make the directory");
+        }
+    }
+
+    static void set(CLI::Option& option, const ConfigLine& line) {
+        bool is_flag = option.get_expected_min() == 0;
+        try {
+            option.add_result(is_flag && line.value.empty() ? "true" : line.value);
+            option.run_callback();
+        } catch (const CLI::ParseError& wrong) {
+            throw ConfigMistake(line.number, wrong.what());
+        }
+    }
+
+    CLI::App& app_;
+};
+
+// ===== What the settings mean ====================================================================
+
+[[noreturn]] inline void refuse(const std::string& text) {
+    std::cerr << "kv_server: " << text << " (see kv_server --help)\n";
+    std::exit(2);
+}
+
+inline std::map<ReplicaId, Address> parse_members(const std::vector<std::string>& texts) {
+    std::map<ReplicaId, Address> members;
+    for (const std::string& text : texts)
+        for (const std::string& word : to_words(text))
+            if (auto member = parse_member(word); !members.insert(member).second)
+                refuse("replica " + std::to_string(member.first.value) + " is named twice");
+    return members;
+}
+
+inline std::string read_secret(const std::string& path) {
+    std::string secret;
+    try {
+        secret = to_secret(read_all(path));
+    } catch (const std::exception& wrong) {
+        refuse("cannot read the secret in " + path + ": " + wrong.what());
+    }
+    if (secret.size() < 16) refuse(path + " holds no secret of 16 bytes or more");
+    if (is_legible(secret) && !is_utf8(secret)) warn_of_bytes(path);
+    return secret;
+}
+
+inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
+    if (s.join && !members.empty()) refuse("--bootstrap and --join exclude each other");
+    if (members.size() > node::members_max) refuse("--bootstrap names more than 100 members");
+    auto self = members.find({s.id});
+    if (!members.empty() && self == members.end())
+        refuse("--bootstrap does not name replica " + std::to_string(s.id));
+    if (s.join && s.address.empty()) refuse("--join needs --address");
+    if (s.offline_count() > 1)
+        refuse("--init, --inspect, --restore, --alone, --move and --downgrade exclude each other");
+    if (s.init && !s.join && members.empty()) refuse("--init needs --bootstrap or --join");
+    if (!s.restore.empty() && s.address.empty()) refuse("--restore needs --address");
+    if (!s.restore.empty()) s.start.address = Address::parse(s.address)->text();
+    if (s.recovers() && !s.init) return;
+    // Safety: an empty directory may be a disk that is not mounted.
+    if (!s.join && members.empty() && !has_data(s.directory))
+        refuse("there is nothing in '" + s.directory +
+               "': if no disk is missing there, this is the first start, and either --bootstrap or "
+               "--join is needed");
+    if (s.join || !members.empty()) s.start.members.emplace();
+    for (const auto& [id, where] : members) s.start.members->push_back({id, where.text()});
+    if (!s.address.empty()) s.start.address = Address::parse(s.address)->text();
+    if (s.address.empty() && !members.empty()) s.start.address = self->second.text();
+    if (s.init) return;
+    s.transport.id = {s.id};
+    s.transport.cluster = s.cluster;
+    s.transport.bind = s.server.bind = s.bind;
+    s.server.directory = s.directory;
+    bool some = !s.transport.tls_ca.empty() || !s.transport.tls_certificate.empty() ||
+                !s.transport.tls_key.empty();
+    bool all = !s.transport.tls_ca.empty() && !s.transport.tls_certificate.empty() &&
+               !s.transport.tls_key.empty();
+    if (some != all) refuse("--tls-ca, --tls-cert and --tls-key go together");
+    try {
+        node::make_tls_context(s.transport);
+        s.server.tls.make_context();
+    } catch (const std::exception& wrong) {
+        refuse(wrong.what());
+    }
+    if (!s.secret_file.empty()) s.transport.secret = read_secret(s.secret_file);
+    if (!all && s.secret_file.empty())
+        refuse("the replicas have to know each other by --secret-file or by TLS");
+    if (s.cluster.empty() || s.cluster.size() > 255) refuse("--cluster takes 1 to 255 bytes");
+    s.transport.frame_max = s.server.request_bytes_max + (16u << 20);
+
+    if (s.heartbeat_ms >= s.election_ms) refuse("--heartbeat must be below --election-timeout");
+    if (s.lease_drift_ms && *s.lease_drift_ms >= s.election_ms)
+        refuse("--lease-drift must be below --election-timeout");
+    using std::chrono::milliseconds;
+    auto& raft = s.server.raft;
+    raft.seed = node::random_number();
+    raft.heartbeat_timeout = milliseconds(s.heartbeat_ms);
+    raft.election_timeout_range = {milliseconds(s.election_ms), milliseconds(2 * s.election_ms)};
+    if (s.lease_drift_ms) raft.lease_reads = milliseconds(*s.lease_drift_ms);
+    // Not all replicas at the same place in the log, so that most go on while one saves its state.
+    raft.snapshot_delta += raft.snapshot_delta / 10 * (s.id % 5);
+    raft.snapshot_trailing = raft.snapshot_delta / 10;
+    // The log may take this twice, behind a snapshot and after it, so half of what the keys may.
+    if (s.server.memory_max > 0)
+        raft.log_bytes_max =
+            std::clamp<std::uint64_t>(s.server.memory_max / 4, 4 << 20, raft.log_bytes_max);
+    // A tenth less would be the same entry where values are large.
+    raft.log_bytes_max -= raft.log_bytes_max / 3 * (s.id % 3);
+    s.server.write_timeout = milliseconds(s.write_timeout_ms);
+    s.server.change_timeout = milliseconds(s.change_timeout_ms);
+}
+
+/// Ends the process where the settings are wrong, or help was asked for.
+inline Settings read_settings(int argc, const char* const* argv) {
+    Settings settings;
+    settings.server.raft.snapshot_delta = 250'000;
+    CLI::App app(description, "kv_server");
+    app.set_version_flag("--version", "kv_server " LITTLE_RAFT_VERSION);
+    add_members(app, settings);
+    add_recovery(app, settings);
+    add_security(app, settings);
+    add_limits(app, settings);
+    add_raft(app, settings);
+    app.config_formatter(std::make_shared<ConfigFile>(app));
+    try {
+        app.parse(argc, argv);
+    } catch (const CLI::ParseError& error) {
+        std::exit(app.exit(error) == 0 ? 0 : 2);
+    }
+    if (app.get_option("--requirepass")->count() > 0 && settings.server.password.empty())
+        std::cerr << "kv_server: warning: --requirepass is empty, so clients need no password\n";
+    complete(settings, parse_members(settings.bootstrap));
+    return settings;
+}
+
+}  // namespace kv
+
+#endif  // KV_SETTINGS_HPP

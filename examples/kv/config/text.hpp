@@ -1,0 +1,60 @@
+// Text as people type it: blanks, numbers and lists.
+#ifndef KV_TEXT_HPP
+#define KV_TEXT_HPP
+
+#include <charconv>
+#include <vector>
+
+#include "little_raft/node/util/text_file.hpp"
+
+namespace kv {
+
+namespace node = little_raft::node;
+using node::blank_size, node::ends_with_blank, node::is_legible, node::is_utf8, node::read_all,
+    node::to_secret, node::to_text, node::trim_back;
+
+inline std::string_view trim_front(std::string_view text) {
+    while (std::size_t size = blank_size(text)) text.remove_prefix(size);
+    return text;
+}
+
+inline std::string_view trim(std::string_view text) { return trim_front(trim_back(text)); }
+
+/// A whole number from 0 on, whatever blanks and zeros it begins with: 100, 0100, 1_000, 0x64.
+inline std::optional<std::uint64_t> to_number(std::string_view text) {
+    std::string digits(trim(text));
+    if (digits.starts_with('+')) digits.erase(0, 1);
+    bool is_hex = digits.starts_with("0x") || digits.starts_with("0X");
+    if (is_hex) digits.erase(0, 2);
+    std::erase(digits, '_');
+    std::uint64_t value = 0;
+    const char* end = digits.data() + digits.size();
+    auto [at, error] = std::from_chars(digits.data(), end, value, is_hex ? 16 : 10);
+    return error == std::errc() && at == end ? std::optional(value) : std::nullopt;
+}
+
+/// What a list holds: words with blanks or commas between them, in quotes and [ ] or not. It may
+/// come from a file that begins with a byte-order mark.
+inline std::vector<std::string> to_words(std::string_view text) {
+    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+    std::vector<std::string> words(1);
+    for (std::size_t size = 1; !text.empty(); text.remove_prefix(size)) {
+        std::size_t blank = blank_size(text);
+        bool parts = blank > 0 || std::string_view(",\"'").find(text[0]) != text.npos;
+        size = std::max<std::size_t>(blank, 1);
+        if (!parts)
+            words.back() += text[0];
+        else if (!words.back().empty())
+            words.emplace_back();
+    }
+    for (std::string& word : words) {  // An address may begin with [, but no word here does.
+        if (word.starts_with('[')) word.erase(0, 1);
+        if (word.ends_with(']')) word.pop_back();
+    }
+    std::erase(words, "");
+    return words;
+}
+
+}  // namespace kv
+
+#endif  // KV_TEXT_HPP

@@ -1,0 +1,201 @@
+// raft.db, in which earlier versions kept term, vote and log: how it is taken over and given back.
+//
+// Safety: the format number in raft.db alone says which log counts, and one transaction changes it.
+// So a crash leaves one whole log, and an earlier version never takes the directory for empty.
+#ifndef KV_RAFT_DB_HPP
+#define KV_RAFT_DB_HPP
+
+#include "../base/entry.hpp"
+#include "database.hpp"
+#include "little_raft/node/storage/storage.hpp"
+
+namespace kv {
+
+/// Whether a replica of any version has been started there.
+inline bool has_data(const std::string& directory) {
+    return std::filesystem::exists(directory + "/raft.db") || node::has_data(directory);
+}
+
+/// Holds the directory's lock. Every member throws DiskError.
+class RaftDb {
+ public:
+    explicit RaftDb(const node::StorageOptions& options) : options_(options) {
+        db_.run(
+            "PRAGMA synchronous = EXTRA; PRAGMA secure_delete = OFF; BEGIN;"
+            "CREATE TABLE IF NOT EXISTS replica (format INTEGER, cluster BLOB, id INTEGER,"
+            " term INTEGER, voted_for INTEGER, compacted_index INTEGER, compacted_term INTEGER);"
+            "CREATE TABLE IF NOT EXISTS log (first_index INTEGER PRIMARY KEY,"
+            " last_index INTEGER NOT NULL, sha256 BLOB NOT NULL, entries BLOB NOT NULL);"
+            "CREATE TABLE IF NOT EXISTS origin (marked INTEGER NOT NULL, identity BLOB);"
+            "CREATE TABLE IF NOT EXISTS start (address BLOB NOT NULL, members BLOB NOT NULL)");
+        if (Statement select(db_, "SELECT format FROM replica"); select())
+            format_ = select.number(0);
+        else
+            Statement(db_, "INSERT INTO replica (format) VALUES (?)")(format_);
+        if (format_ < format_first || format_ > format_segments)
+            throw DiskError(db_.path() + " is of another version of this program");
+        db_.run("COMMIT; PRAGMA wal_checkpoint(TRUNCATE)");
+    }
+
+    bool is_taken_over() const { return format_ == format_segments; }
+
+    /// Afterwards the node's storage can open the directory, and no earlier version does.
+    void take_over() {
+        if (format_ != format_segments) copy_to_segments();
+        end_conversion();
+    }
+
+    /// For a step back to version 0.1.0.
+    void give_back() {
+        take_over();
+        const auto origin = origin_file_.read_value<node::Origin>();
+        if (!origin) throw DiskError("there is no data in " + directory_);
+        if (origin->marked || !origin->identity.empty() || !origin->next_identity.empty())
+            throw DiskError(
+                "all members of this cluster have run a later version, so it cannot go back to "
+                "0.1.0");
+        Log log(directory_, {options_.on_event});
+        if (log.marker() != origin->log_marker)
+            throw DiskError::of_damage("the log in " + directory_ + " is that of another replica");
+        begin_conversion();
+        write(*origin, log.load());
+        remove_segments();
+        end_conversion();
+    }
+
+ private:
+    using Statement = Database::Statement;
+    using Log = node::LogFiles<Command, Membership>;
+    using Entries = std::vector<little_raft::Entry<Command, Membership>>;
+
+    /// The manual lists the formats.
+    static constexpr std::uint64_t format_first = 3, format_segments = 5;
+
+    void copy_to_segments() {
+        // Safety: raft.db may be an old copy, and the segments all there is of later writes.
+        if (std::filesystem::exists(origin_file_.path) && !std::filesystem::exists(converting_))
+            throw DiskError::of_damage(directory_ + " holds two logs, in raft.db and beside it");
+        if (Statement check(db_, "PRAGMA quick_check"); !check() || check.bytes(0) != "ok")
+            throw DiskError::of_damage(db_.path() + " is damaged");
+        node::Logger{options_.on_event}.info("takes over the log in {}", db_.path());
+        node::Origin origin = read_origin();
+        begin_conversion();
+        remove_segments();
+        Log log(directory_, {options_.on_event});
+        copy_log(log);
+        log.seal();
+        origin.log_marker = log.marker();
+        origin_file_.write(node::to_bytes(origin));
+        db_.run("BEGIN; DELETE FROM log");
+        Statement(db_, "UPDATE replica SET format = ?")(format_segments);
+        db_.run("COMMIT; VACUUM");
+    }
+
+    node::Origin read_origin() {
+        node::Origin origin;
+        Statement replica(db_, "SELECT cluster, id, term FROM replica");
+        replica();
+        origin.cluster = replica.bytes(0);
+        origin.id = {replica.number(1)};
+        if (Statement select(db_, "SELECT marked, identity FROM origin"); select()) {
+            origin.marked = select.number(0) != 0;
+            origin.identity = select.bytes(1);
+        }
+        if (Statement select(db_, "SELECT address, members FROM start"); select()) {
+            const std::string members = select.bytes(1);
+            Reader reader(members);
+            origin.address = select.bytes(0);
+            origin.members = node::take_membership(reader).members;
+        }
+        // In format 4, --alone left its new identity in the snapshot alone.
+        auto snapshot = node::SnapshotFile<>(directory_ + "/snapshot").read();
+        if (snapshot && snapshot->last_included.term.value > replica.number(2))
+            origin.identity.clear();
+        return origin;
+    }
+
+    /// A row holds a run of entries. The first one may begin before the log does.
+    void copy_log(Log& log) {
+        Statement replica(db_,
+                          "SELECT term, voted_for, compacted_term, compacted_index FROM replica");
+        replica();
+        const little_raft::LogPosition base{{replica.number(2)}, {replica.number(3)}};
+        node::LogChanges<Command, Membership> batch{{{{replica.number(0)}, std::nullopt}}, base};
+        if (!replica.is_null(1)) batch.vote->second = ReplicaId{replica.number(1)};
+        Statement row(db_,
+                      "SELECT first_index, last_index, sha256, entries FROM log"
+                      " WHERE last_index > ? ORDER BY first_index");
+        std::uint64_t last = base.index.value, batched = 0;
+        for (bool more = row(last); more; more = row.step()) {
+            const std::string bytes = row.bytes(3);
+            const std::uint64_t first = row.number(0);
+            Reader reader(bytes);
+            const Entries run = node::take_entries<Command, Membership>(reader);
+            if (node::sha256({bytes}) != row.bytes(2) || !reader.complete() ||
+                first + run.size() != row.number(1) + 1 ||
+                std::max(first, base.index.value + 1) != last + 1)
+                throw DiskError::of_damage(
+                    fmt::format("{}: the log is damaged at {}", db_.path(), last + 1));
+            for (; last + 1 - first < run.size(); ++last)
+                batch.entries.push_back(run[last + 1 - first]);
+            batched += bytes.size();
+            if (batched < options_.segment_bytes) continue;
+            log.write(std::exchange(batch, {}));
+            batched = 0;
+        }
+        log.write(batch);
+    }
+
+    void write(const node::Origin& origin,
+               const little_raft::StoredState<Command, Membership>& stored) {
+        db_.run("BEGIN; DELETE FROM log; DELETE FROM replica; DELETE FROM start");
+        std::uint64_t index = stored.last_included.index.value;
+        Statement(db_, "INSERT INTO replica VALUES (?, ?, ?, ?, NULL, ?, ?)")(
+            format_first, std::string_view(origin.cluster), origin.id.value, stored.term.value,
+            index, stored.last_included.term.value);
+        if (stored.voted_for)
+            Statement(db_, "UPDATE replica SET voted_for = ?")(stored.voted_for->value);
+        Statement insert(db_, "INSERT INTO log VALUES (?1, ?1, ?2, ?3)");
+        for (const auto& entry : stored.entries) {
+            std::string bytes;
+            Writer writer(bytes);
+            node::put_entries(writer, Entries{entry});
+            insert(++index, std::string_view(node::sha256({bytes})), std::string_view(bytes));
+        }
+        db_.run("COMMIT");
+    }
+
+    void remove_segments() const {
+        std::filesystem::remove(origin_file_.path);
+        node::Segments::destroy(directory_);
+        node::sync_directory(directory_);
+    }
+
+    void begin_conversion() const {
+        node::File(converting_, O_WRONLY | O_CREAT).sync();
+        node::sync_directory(directory_);
+    }
+    void end_conversion() const {
+        if (std::filesystem::remove(converting_)) node::sync_directory(directory_);
+    }
+
+    node::StorageOptions options_;
+    std::string directory_ = options_.directory;
+    node::DirectoryLock lock_{directory_};
+    // While this file is there, the log that does not count is a mere copy.
+    std::string converting_ = directory_ + "/converting";
+    node::CheckedFile origin_file_ = node::Origin::file_in(directory_);
+    Database db_{directory_ + "/raft.db"};
+    std::uint64_t format_ = format_segments;
+};
+
+/// Opens a directory of any version. See DiskStorage.
+inline node::DiskStorage<Command> open_storage(
+    const node::StorageOptions& options, std::function<void()> ended = [] {}) {
+    RaftDb(options).take_over();
+    return {options, std::move(ended)};
+}
+
+}  // namespace kv
+
+#endif  // KV_RAFT_DB_HPP

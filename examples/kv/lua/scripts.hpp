@@ -1,0 +1,340 @@
+// EVAL, EVALSHA and SCRIPT: what a script sees of Redis, and how values pass between the two.
+#ifndef KV_SCRIPTS_HPP
+#define KV_SCRIPTS_HPP
+
+#include <openssl/sha.h>
+
+#include "../store/commands.hpp"
+#include "little_raft/node/util/printable.hpp"
+#include "lua_sandbox.hpp"
+
+namespace kv {
+
+/// Runs scripts on a store, within one of its batches.
+class Scripts {
+ public:
+    using End = LuaSandbox::End;
+
+    explicit Scripts(Store& store)
+        : store_(store), sandbox_([this](lua_State* lua) { open(lua); }) {}
+
+    /// Runs a command of Kind::script. `is_full`: the leader had reached --maxmemory. Unless the
+    /// command is done, its reply may be incomplete.
+    End run(const CommandSpec& spec, const Words& words, bool is_full, std::string& reply) {
+        reply_ = &reply;
+        may_grow_ = !is_full;
+        may_write_ = !spec.name.ends_with("_ro");
+        return spec.name == "script" ? manage(words)
+                                     : evaluate(words, spec.name.starts_with("evalsha"));
+    }
+
+ private:
+    static constexpr std::size_t script_bytes_max = std::size_t{1} << 20;
+    static constexpr int depth_max = 100;  // Of tables within a reply.
+    static constexpr const char* chunk_name = "@user_script";
+
+    static std::string sha1(std::string_view text) {
+        unsigned char digest[SHA_DIGEST_LENGTH];
+        if (!SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest))
+            throw std::runtime_error("OpenSSL cannot compute SHA-1");
+        return node::to_hex({reinterpret_cast<const char*>(digest), sizeof(digest)});
+    }
+
+    End refuse(std::string_view error) {
+        reply_error(*reply_, error);
+        return End::done;
+    }
+
+    // ----- Commands ------------------------------------------------------------------------------
+
+    End manage(const Words& words) {
+        std::string what = commands::lower(words[1].substr(0, 128));
+        if (what == "load" && words.size() == 3) {
+            sha_ = sha1(words[2]);
+            return compile(words[2], [this](lua_State*) { reply_bulk(*reply_, sha_); });
+        }
+        if (what == "exists" && words.size() > 2) {
+            reply_array(*reply_, words.size() - 2);
+            for (std::size_t i = 2; i < words.size(); ++i)
+                reply_integer(*reply_, store_.scripts().find(commands::lower(words[i])) ? 1 : 0);
+        } else if (what == "flush") {
+            bool mode = equals_nocase(words.back(), "sync") || equals_nocase(words.back(), "async");
+            if (words.size() != (mode ? 3U : 2U))
+                return refuse("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+            store_.scripts() = {};
+            reply_ok(*reply_);
+        } else if (what == "kill" && words.size() == 2) {
+            refuse("NOTBUSY No scripts in execution right now.");
+        } else if (what == "load" || what == "exists" || what == "kill") {
+            commands::reply_arity(*reply_, "script|" + what);
+        } else {
+            refuse("ERR unknown subcommand '" + what + "'. Try LOAD, EXISTS, FLUSH or KILL.");
+        }
+        return End::done;
+    }
+
+    End evaluate(const Words& words, bool by_sha) {
+        auto keys = to_integer(words[2]);
+        if (!keys) return refuse(commands::not_an_integer);
+        if (*keys < 0) return refuse("ERR Number of keys can't be negative");
+        if (*keys > std::ssize(words) - 3)
+            return refuse("ERR Number of keys can't be greater than number of args");
+        sha_ = by_sha ? commands::lower(words[1]) : sha1(words[1]);
+        const Recent::Item* known = store_.scripts().find(sha_);
+        if (by_sha && !known) return refuse("NOSCRIPT No matching script. Please use EVAL.");
+        return compile(by_sha ? std::string_view(known->text) : words[1], [&](lua_State* lua) {
+            std::size_t first_argument = 3 + static_cast<std::size_t>(*keys);
+            fill(lua, "KEYS", words, 3, first_argument);
+            fill(lua, "ARGV", words, first_argument, words.size());
+            push_function<&Scripts::note_line>(lua);
+            lua_insert(lua, -2);
+            line_ = 0;
+            if (lua_pcall(lua, 0, 1, -2) != 0) return reply_failure(lua);
+            reply_value(lua, 0);
+        });
+    }
+
+    /// Keeps a script that compiles, and calls `then` with it on the stack.
+    End compile(std::string_view source, auto then) {
+        if (source.size() > script_bytes_max) return refuse("ERR a script has at most 1 MiB");
+        // Safety: Lua does not check bytecode.
+        if (source.starts_with(LUA_SIGNATURE[0])) return refuse("ERR a script must be source text");
+        std::uint64_t before = store_.steps();
+        End end = sandbox_.run(steps_max - std::min(before, steps_max), [&](lua_State* lua) {
+            sandbox_.spend(500 + 2 * source.size());
+            lua_pushstring(lua, chunk_name);  // The parser does not keep it from being collected.
+            if (luaL_loadbuffer(lua, source.data(), source.size(), chunk_name) != 0) {
+                text_ = lua_text(lua, -1);
+                return reply_error(*reply_, "ERR Error compiling script (new function): " + text_);
+            }
+            store_.scripts().use(sha_, source);
+            then(lua);
+        });
+        // The sandbox has counted the store's steps, too.
+        if (end == End::done) store_.spend(steps_max - sandbox_.steps_left() - store_.steps());
+        return end;
+    }
+
+    static void fill(lua_State* lua, const char* table, const Words& words, std::size_t first,
+                     std::size_t end) {
+        lua_getglobal(lua, table);
+        for (int place = 1; first < end; ++first, ++place) {
+            lua_push_text(lua, words[first]);
+            lua_rawseti(lua, -2, place);
+        }
+        lua_pop(lua, 1);
+    }
+
+    // ----- From Lua to the client ----------------------------------------------------------------
+    // No pcall protects these, so they call no metamethod.
+
+    /// The string of that name in the value on top, if that is a table.
+    static std::optional<std::string_view> field(lua_State* lua, const char* name) {
+        if (!lua_istable(lua, -1)) return std::nullopt;
+        lua_pushstring(lua, name);
+        lua_rawget(lua, -2);
+        std::optional<std::string_view> text;
+        if (lua_type(lua, -1) == LUA_TSTRING) text = lua_text(lua, -1);
+        lua_pop(lua, 1);
+        return text;
+    }
+
+    void reply_failure(lua_State* lua) {
+        auto error = field(lua, "err");
+        text_ = error ? "" : "ERR ";
+        text_ += error.value_or(lua_isstring(lua, -1) ? lua_text(lua, -1) : "unknown error");
+        text_ += " script: " + sha_ + ", on " + chunk_name + ":" + std::to_string(line_) + ".";
+        reply_error(*reply_, text_);
+    }
+
+    /// Takes it from the stack.
+    void reply_value(lua_State* lua, int depth) {
+        std::size_t before = reply_->size();
+        int elements = 0;
+        if (depth > depth_max || !lua_checkstack(lua, 4)) {
+            reply_error(*reply_, "ERR reached lua stack limit");
+        } else if (lua_type(lua, -1) == LUA_TSTRING) {
+            reply_bulk(*reply_, lua_text(lua, -1));
+        } else if (lua_type(lua, -1) == LUA_TNUMBER) {
+            double number = lua_tonumber(lua, -1);
+            reply_integer(
+                *reply_, std::abs(number) < 0x1p63 ? static_cast<std::int64_t>(number) : INT64_MIN);
+        } else if (auto error = field(lua, "err")) {
+            reply_error(*reply_, *error);
+        } else if (auto status = field(lua, "ok")) {
+            text_ = *status;
+            std::ranges::replace_if(
+                text_, [](char c) { return c == '\r' || c == '\n'; }, ' ');
+            reply_simple(*reply_, text_);
+        } else if (lua_istable(lua, -1)) {
+            elements = count_elements(lua);
+            reply_array(*reply_, static_cast<std::size_t>(elements));
+        } else if (lua_isboolean(lua, -1) && lua_toboolean(lua, -1)) {
+            reply_integer(*reply_, 1);
+        } else {
+            reply_nil(*reply_);
+        }
+        sandbox_.spend(16 * static_cast<std::uint64_t>(elements) + (reply_->size() - before) / 16);
+        for (int i = 1; i <= elements; ++i) {
+            lua_rawgeti(lua, -1, i);
+            reply_value(lua, depth + 1);
+        }
+        lua_pop(lua, 1);
+    }
+
+    /// Up to the first nil.
+    static int count_elements(lua_State* lua) {
+        for (int count = 0;; ++count) {
+            lua_rawgeti(lua, -1, count + 1);
+            bool ends = lua_isnil(lua, -1);
+            lua_pop(lua, 1);
+            if (ends) return count;
+        }
+    }
+
+    // ----- What a script calls -------------------------------------------------------------------
+
+    template <int (Scripts::*Function)(lua_State*)>
+    void push_function(lua_State* lua) {
+        auto function = [](lua_State* in) {
+            return (static_cast<Scripts*>(lua_touserdata(in, lua_upvalueindex(1)))->*Function)(in);
+        };
+        lua_pushlightuserdata(lua, this);
+        lua_pushcclosure(lua, function, 1);
+    }
+
+    void open(lua_State* lua) {
+        constexpr std::string_view globals = R"(
+            KEYS, ARGV = {}, {}
+            redis = {LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3}
+            redis.call, redis.pcall, redis.sha1hex = ...
+            function redis.status_reply(text) return {ok = text} end
+            function redis.error_reply(text)
+                text = text:gsub('^%-', '')
+                return {err = text:find(' ') and text or 'ERR ' .. text}
+            end
+            local protect = pcall
+            local function unwrap(done, ...)
+                local why = ...
+                if not done and type(why) == 'table' and why.err then return done, why.err end
+                return done, ...
+            end
+            function pcall(...) return unwrap(protect(...)) end
+            function redis.replicate_commands() return true end
+            function redis.log() end)";
+        luaL_loadbuffer(lua, globals.data(), globals.size(), "=redis");
+        push_function<&Scripts::call>(lua);
+        push_function<&Scripts::protected_call>(lua);
+        push_function<&Scripts::sha1_hex>(lua);
+        lua_call(lua, 3, 0);
+    }
+
+    /// The handler of errors: finds the script's line.
+    int note_line(lua_State* lua) {
+        lua_Debug frame{};
+        for (int level = 1; level < 8 && line_ == 0 && lua_getstack(lua, level, &frame); ++level)
+            if (lua_getinfo(lua, "Sl", &frame) && std::string_view(frame.source) == chunk_name)
+                line_ = frame.currentline;
+        return 1;
+    }
+
+    int sha1_hex(lua_State* lua) {
+        luaL_checkstring(lua, 1);
+        sandbox_.spend(100 + lua_objlen(lua, 1) / 8);
+        text_ = sha1(lua_text(lua, 1));
+        lua_push_text(lua, text_);
+        return 1;
+    }
+
+    int call(lua_State* lua) {
+        protected_call(lua);
+        return text_.starts_with('-') ? lua_error(lua) : 1;
+    }
+
+    int protected_call(lua_State* lua) {
+        text_.clear();
+        std::uint64_t before = store_.steps();
+        if (take_words(lua))
+            run_command();
+        else
+            reply_error(text_, "ERR Lua redis lib command arguments must be strings or integers");
+        sandbox_.spend(50 + store_.steps() - before);
+        std::string_view reply = text_;
+        push_reply(lua, reply);
+        return 1;
+    }
+
+    bool take_words(lua_State* lua) {
+        words_.clear();
+        for (int i = 1; i <= lua_gettop(lua); ++i) {
+            if (!lua_isstring(lua, i)) return false;
+            if (lua_type(lua, i) == LUA_TNUMBER) {  // Lua itself would keep only 14 digits.
+                char digits[32];
+                std::snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(lua, i));
+                lua_pushstring(lua, digits);
+                lua_replace(lua, i);
+            }
+            words_.push_back(lua_text(lua, i));
+            sandbox_.spend(16 + words_.back().size() / 32);
+        }
+        return true;
+    }
+
+    void run_command() {
+        if (words_.empty())
+            return reply_error(text_,
+                               "ERR Please specify at least one argument for this redis lib call");
+        const CommandSpec* spec = find_command(words_[0]);
+        if (!spec) return reply_error(text_, "ERR Unknown Redis command called from script");
+        if (!fits(*spec, words_.size()))
+            return reply_error(text_, "ERR Wrong number of args calling Redis command from script");
+        if (spec->name == "ping" && words_.size() == 1) return reply_simple(text_, "PONG");
+        if (!spec->run)
+            return reply_error(text_, "ERR This Redis command is not allowed from script");
+        if (spec->kind == Kind::write && !may_write_)
+            return reply_error(text_, "ERR Write commands are not allowed from read-only scripts.");
+        if (spec->grows && !may_grow_) return reply_error(text_, commands::out_of_memory);
+        // As in Redis, a script that has begun to write is not stopped halfway for lack of room.
+        may_grow_ = may_grow_ || spec->kind == Kind::write;
+        run_in_batch(*spec, store_, words_, text_);
+    }
+
+    /// Takes one reply from the front of the bytes.
+    static void push_reply(lua_State* lua, std::string_view& bytes) {
+        char kind = bytes[0];
+        std::string_view line = bytes.substr(1, bytes.find('\r') - 1);
+        bytes.remove_prefix(line.size() + 3);
+        std::int64_t number = to_integer(line).value_or(0);
+        if (kind == '+' || kind == '-') {
+            lua_newtable(lua);
+            lua_push_text(lua, line);
+            lua_setfield(lua, -2, kind == '+' ? "ok" : "err");
+        } else if (kind == ':') {
+            lua_pushnumber(lua, static_cast<double>(number));
+        } else if (number < 0) {
+            lua_pushboolean(lua, 0);
+        } else if (kind == '$') {
+            lua_push_text(lua, bytes.substr(0, static_cast<std::size_t>(number)));
+            bytes.remove_prefix(static_cast<std::size_t>(number) + 2);
+        } else {
+            lua_newtable(lua);
+            for (int i = 1; i <= number; ++i) {
+                push_reply(lua, bytes);
+                lua_rawseti(lua, -2, i);
+            }
+        }
+    }
+
+    Store& store_;
+    // These belong to the script that runs. They are no local variables because of longjmp.
+    std::string* reply_ = nullptr;
+    std::string sha_, text_;
+    Words words_;
+    int line_ = 0;
+    bool may_write_ = true, may_grow_ = true;
+    LuaSandbox sandbox_;
+};
+
+}  // namespace kv
+
+#endif  // KV_SCRIPTS_HPP

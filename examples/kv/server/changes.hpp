@@ -1,0 +1,56 @@
+// RAFT ADD, RAFT REMOVE and RAFT TRANSFER: from their words to the node's parts, and back.
+#ifndef KV_CHANGES_HPP
+#define KV_CHANGES_HPP
+
+#include "admin.hpp"
+#include "little_raft/node/cluster/leader_transfer.hpp"
+#include "little_raft/node/cluster/membership_change.hpp"
+
+namespace kv {
+
+struct Changes {
+    using Ended = std::function<void(std::string_view error)>;  ///< Empty: it is done.
+
+    node::MemberChanges<Transport, Machine> members;
+    node::Handover<Transport> handover;
+
+    /// Whether a RAFT command is one of these.
+    static bool is_asked(const Words& words) {
+        return equals_nocase(words[1], "add") || equals_nocase(words[1], "remove") ||
+               equals_nocase(words[1], "transfer");
+    }
+
+    /// Called on a leader. `ended` is called once, and maybe at once.
+    void begin(const Words& words, Time now, const Ended& ended) {
+        if (equals_nocase(words[1], "transfer")) {
+            if (words.size() != 3) return ended("ERR usage: RAFT TRANSFER id");
+            ReplicaId to = Admin::to_replica(words[2]).value_or(ReplicaId{});
+            return handover.begin(to, now, logged("TRANSFER", to, "begins", ended));
+        }
+        bool adds = equals_nocase(words[1], "add");
+        bool learner = adds && words.size() == 5 && equals_nocase(words[4], "learner");
+        if (words.size() != (adds ? 4u : 3u) && !learner)
+            return ended("ERR usage: RAFT ADD id host:port@peer_port [LEARNER], or RAFT REMOVE id");
+        auto id = Admin::to_replica(words[2]);
+        if (!id) return ended("ERR an id is a number from 1 on");
+        if (!adds) return members.remove(*id, now, logged("REMOVE", *id, "done", ended));
+        auto address = Address::parse(words[3]);
+        if (!address) return ended("ERR an address is host:port@peer_port");
+        members.add(*id, *address, learner, now, logged("ADD", *id, "done", ended));
+    }
+
+ private:
+    static node::OnOutcome logged(const char* verb, ReplicaId id, const char* success,
+                                  const Ended& ended) {
+        return [=](const node::Outcome& outcome) {
+            static constexpr const char* codes[] = {"", "ERR ", "TRYAGAIN ", "UNKNOWN "};
+            const std::string error = codes[outcome.kind] + outcome.why;
+            spdlog::info("RAFT {} {}: {}", verb, id.value, error.empty() ? success : error);
+            ended(error);
+        };
+    }
+};
+
+}  // namespace kv
+
+#endif  // KV_CHANGES_HPP

@@ -1,0 +1,135 @@
+// --init, --inspect, --restore, --alone, --move and --downgrade. Each prints what it did, and
+// throws what prevented it.
+#ifndef KV_OFFLINE_HPP
+#define KV_OFFLINE_HPP
+
+#include <fmt/chrono.h>
+
+#include "../legacy/raft_db.hpp"
+#include "../machine/machine.hpp"
+#include "little_raft/node/cluster/inspection.hpp"
+
+namespace kv {
+
+inline void require_data(const std::string& directory) {
+    if (!has_data(directory)) throw DiskError("there is no data in " + directory);
+}
+
+/// Whether a log or a snapshot of any version may be there.
+inline bool has_history(const node::StorageOptions& options) {
+    return node::detail::has_history(options.directory) ||
+           (has_data(options.directory) && !RaftDb(options).is_taken_over());
+}
+
+inline void initialize(const node::StorageOptions& options) {
+    if (has_history(options))
+        throw DiskError("there is data in " + options.directory +
+                        ": --init is only for a new replica");
+    open_storage(options).refuse_unfinished_restore();
+    fmt::print("Replica {} is initialized. Start it without --init, --bootstrap and --join.\n",
+               options.id.value);
+}
+
+/// Removed with all that it holds.
+struct TemporaryDirectory {
+    std::string path = std::filesystem::temp_directory_path() / "kv_server.XXXXXX";
+
+    TemporaryDirectory() {
+        if (!mkdtemp(path.data())) throw DiskError::of_errno("cannot make " + path);
+    }
+    TemporaryDirectory(const TemporaryDirectory&) = delete;
+    ~TemporaryDirectory() {
+        std::error_code ignored;
+        std::filesystem::remove_all(path, ignored);
+    }
+};
+
+/// False: there is damage. A log that is still in raft.db is converted in a copy, so that the
+/// version that wrote it can go on with it.
+inline bool inspect(const std::string& directory) {
+    namespace fs = std::filesystem;
+    std::optional<TemporaryDirectory> copy;
+    const bool has_segments =
+        fs::exists(directory + "/raft.index") || fs::exists(directory + "/replica");
+    if (fs::exists(directory + "/raft.db") &&
+        (!has_segments || fs::exists(directory + "/converting"))) {
+        const node::DirectoryLock lock(directory);
+        fs::copy(directory, copy.emplace().path);
+        RaftDb({.directory = copy->path, .on_event = {}}).take_over();
+    }
+    const node::detail::Inspection<Command> inspection(copy ? copy->path : directory);
+    fmt::print("{}", inspection.text());
+    return !inspection.found_damage();
+}
+
+inline std::string last_write_of(const Store& store) {
+    return fmt::format("{:%F %T} UTC", fmt::gmtime(static_cast<std::time_t>(store.time() / 1000)));
+}
+
+/// `news` is what the operator must know of the new cluster's keys.
+inline void begin_cluster(Storage& storage, ReplicaId id, little_raft::LogPosition last,
+                          Store store, const std::string& news) {
+    node::begin_anew(storage, id, last, [&](const std::string& identity) {
+        store.begin_anew(identity);
+        store.use_id(id.value);
+        return store.save();
+    });
+    fmt::print(
+        "Replica {} is a new cluster, with the {} keys that {}"
+        "Start it without --bootstrap and --join. Add others with empty directories, by --join and "
+        "RAFT ADD.\n",
+        id.value, store.size(), news);
+}
+
+inline void restore(node::StorageOptions options, const std::string& file) {
+    options.restores = true;
+    if (has_history(options))
+        throw DiskError("there is data in " + options.directory +
+                        ": a backup is restored to a directory without");
+    const Snapshot backup = node::read_backup(file, options.directory);
+    Store store;
+    if (!store.load(backup.data)) throw DiskError(file + " holds no state");
+    const std::string news = fmt::format(
+        "{} holds.\nIts last write is of {}. All that was written later is not there.\n", file,
+        last_write_of(store));
+    Storage storage = open_storage(options);
+    begin_cluster(storage, options.id, backup.last_included, std::move(store), news);
+}
+
+inline void go_on_alone(const node::StorageOptions& options) {
+    require_data(options.directory);
+    Storage storage = open_storage(options);
+    auto ignore = [](auto...) {};
+    Machine machine(storage, 0, ignore, ignore, [](const auto&) { return false; });
+    const node::History old = node::replay(storage, machine);
+    if (machine.has_failed()) throw DiskError(machine.error());
+    begin_cluster(storage, options.id, old.last, machine.store(),
+                  fmt::format("it has.\nIts last write is of {} (entry {}). MAY BE LOST: whatever "
+                              "was written later, though it was acknowledged.\n{}",
+                              last_write_of(machine.store()), old.last.index.value,
+                              node::warn_of_old_members(old.membership, options.id)));
+}
+
+inline void move_members(const node::StorageOptions& options,
+                         const std::map<ReplicaId, Address>& addresses) {
+    require_data(options.directory);
+    Storage storage = open_storage(options);
+    std::vector<little_raft::Member> moves;
+    for (const auto& [id, address] : addresses) moves.push_back({id, address.text()});
+    bool changed = node::move_members(storage, moves);
+    fmt::print(
+        "Replica {}{}. Do the same with all others before one of them is started; then start them "
+        "without --bootstrap and --address, or with the new ones.\n",
+        options.id.value, changed ? " knows the new addresses" : ": no address is another one");
+}
+
+inline void downgrade(const node::StorageOptions& options) {
+    require_data(options.directory);
+    open_storage(options);  // It refuses what is damaged or another replica's.
+    RaftDb(options).give_back();
+    fmt::print("Version 0.1.0 opens {} again.\n", options.directory);
+}
+
+}  // namespace kv
+
+#endif  // KV_OFFLINE_HPP

@@ -1,0 +1,61 @@
+// The requests that were handed to the replica and have no reply yet.
+#ifndef KV_WAITERS_HPP
+#define KV_WAITERS_HPP
+
+#include <deque>
+#include <memory>
+#include <optional>
+
+#include "../base/parts.hpp"
+#include "../net/client.hpp"
+
+namespace kv {
+
+/// What waits for the replica: a request of a client, or, without one, the server's own.
+struct Waiter {
+    std::shared_ptr<Client> client;
+    std::uint64_t slot = 0;    // Of the client's, where the reply goes.
+    std::size_t key_slot = 0;  // Of Redis Cluster's, which MOVED names.
+    std::uint64_t bytes = 0;   // Of the request, about.
+    Time deadline = {};
+    bool runs_script = false;
+    bool waits = true;
+};
+
+/// Waiters by ticket, a number that counts up.
+struct Waiters {
+    std::deque<Waiter> waiters;
+    std::uint64_t first = 1;
+    std::uint64_t bytes = 0;  // Of all that wait.
+    std::size_t scripts = 0;  // How many of them run one.
+
+    std::uint64_t add(Waiter waiter) {
+        bytes += waiter.bytes;
+        if (waiter.runs_script) ++scripts;
+        waiter.waits = true;
+        waiters.push_back(std::move(waiter));
+        return first + waiters.size() - 1;
+    }
+    /// Nobody if it no longer waits.
+    const Waiter* find(std::uint64_t ticket) const {
+        bool known = ticket >= first && ticket - first < waiters.size();
+        return known && waiters[ticket - first].waits ? &waiters[ticket - first] : nullptr;
+    }
+    std::optional<Waiter> take(std::uint64_t ticket) {
+        if (!find(ticket)) return std::nullopt;
+        Waiter& waiter = waiters[ticket - first];
+        waiter.waits = false;
+        bytes -= waiter.bytes;
+        if (waiter.runs_script) --scripts;
+        Waiter taken = std::move(waiter);
+        while (!waiters.empty() && !waiters.front().waits) {
+            waiters.pop_front();
+            ++first;
+        }
+        return taken;
+    }
+};
+
+}  // namespace kv
+
+#endif  // KV_WAITERS_HPP

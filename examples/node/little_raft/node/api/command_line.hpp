@@ -1,0 +1,194 @@
+// NodeOptions from a command line. It takes no parser's library, because each user's program would
+// pay seconds for compiling it.
+#ifndef LITTLE_RAFT_NODE_COMMAND_LINE_HPP
+#define LITTLE_RAFT_NODE_COMMAND_LINE_HPP
+
+#include <cstdlib>
+#include <map>
+
+#include "../util/text_file.hpp"
+#include "options.hpp"
+
+namespace little_raft {
+
+namespace node {
+
+inline constexpr const char* usage = R"(
+  --id N                      this replica, from 1 on
+  --dir DIRECTORY             its data
+  --members ID=HOST:PORT...   all replicas of a new cluster; counts only for the first start
+  --join --address HOST:PORT  instead: a new replica, which waits to be added
+  --bind IP                   the interface (that of the address, or all if it is a name)
+  --cluster NAME              the same on all replicas (node)
+  --secret-file FILE          TLS by a shared key of 16 random bytes or more
+  --tls-ca FILE --tls-cert FILE --tls-key FILE   TLS by certificates
+  --timeout MS                of a command or a read (10000)
+  --change-timeout MS         of a change of the members, or a backup (60000)
+  --heartbeat MS              (50)
+  --election-timeout MS       (500)
+  --snapshot-every N          entries of the log (10000)
+  --accept-changed-types      open data that this program's types may misread
+  --version                   print the version of little_raft
+
+These work on the data of a replica that does not run, and end:
+  --init                      write a new directory from --members or --join; then start without them
+  --inspect                   show identity, members, snapshot, last entry and damage
+  --replay                    apply the log in memory, and name each command first
+  --restore FILE --address HOST:PORT   begin a new cluster from a backup
+  --alone                     begin a new cluster from this replica; writes may be lost
+  --skip COMMAND...           with --alone or --replay: leave these commands out
+  --move ID=HOST:PORT...      give members new addresses
+)";
+
+/// An option has the words up to the next one. Each member throws std::invalid_argument.
+class CommandLine {
+ public:
+    explicit CommandLine(const std::vector<std::string>& words) {
+        std::vector<std::string>* values = nullptr;
+        for (const std::string& word : words) {
+            if (!word.starts_with("--")) {
+                if (!values) throw std::invalid_argument("'" + word + "' is no option");
+                values->push_back(word);
+                continue;
+            }
+            std::string name = word.substr(0, word.find('='));
+            require(!given_.contains(name) || name == "--skip", name + " is given twice");
+            values = &given_[name];
+            if (name != word) values->push_back(word.substr(name.size() + 1));
+        }
+    }
+
+    void take(const std::string& name, bool& flag) {
+        auto option = given_.extract(name);
+        if (!option) return;
+        require(option.mapped().empty(), name + " takes no value");
+        flag = true;
+    }
+    void take(const std::string& name, std::string& text) {
+        auto option = given_.extract(name);
+        if (!option) return;
+        require(option.mapped().size() == 1 && !option.mapped()[0].empty(),
+                name + " takes one value");
+        text = option.mapped()[0];
+    }
+    void take(const std::string& name, std::uint64_t& number) {
+        std::string text;
+        take(name, text);
+        if (text.empty()) return;
+        number = to_positive(text).value_or(0);
+        require(number > 0, name + " takes a number from 1 on, not '" + text + "'");
+    }
+    void take(const std::string& name, Duration& duration) {
+        std::uint64_t milliseconds = 0;
+        take(name, milliseconds);
+        require(milliseconds <= 86'400'000, name + " takes milliseconds, a day at most");
+        if (milliseconds > 0) duration = std::chrono::milliseconds(milliseconds);
+    }
+    void take(const std::string& name, std::vector<std::string>& words) {
+        auto option = given_.extract(name);
+        if (!option) return;
+        require(!option.mapped().empty(), name + " takes a value");
+        words = std::move(option.mapped());
+    }
+    /// They are separated by blanks or commas.
+    void take(const std::string& name, std::vector<Member>& members) {
+        auto option = given_.extract(name);
+        if (!option) return;
+        members.clear();
+        for (std::string_view rest : option.mapped())
+            while (!rest.empty()) {
+                std::string_view word = rest.substr(0, rest.find_first_of(", "));
+                rest.remove_prefix(std::min(rest.size(), word.size() + 1));
+                if (word.empty()) continue;
+                std::size_t sign = word.find('=');
+                std::uint64_t id = to_positive(word.substr(0, sign)).value_or(0);
+                require(id > 0 && sign != word.npos,
+                        fmt::format("{} takes ID=HOST:PORT, not '{}'", name, word));
+                members.push_back({{id}, std::string(word.substr(sign + 1))});
+            }
+        require(!members.empty(), name + " takes ID=HOST:PORT");
+    }
+
+    void refuse_the_rest() const {
+        if (!given_.empty())
+            throw std::invalid_argument("there is no option " + given_.begin()->first);
+    }
+
+ private:
+    std::map<std::string, std::vector<std::string>> given_;
+};
+
+inline std::string read_secret_file(const std::string& path) {
+    std::string secret;
+    try {
+        secret = to_secret(read_all(path));
+    } catch (const std::runtime_error& wrong) {
+        throw std::invalid_argument("cannot read the secret in " + path + ": " + wrong.what());
+    }
+    require(secret.size() >= 16, path + " holds no secret of 16 bytes or more");
+    return secret;
+}
+
+inline void take_options(CommandLine line, NodeOptions& options) {
+    std::string secret_file;
+    line.take("--id", options.id.value);
+    line.take("--dir", options.directory);
+    line.take("--members", options.members);
+    line.take("--join", options.join);
+    line.take("--address", options.address);
+    line.take("--bind", options.bind);
+    line.take("--cluster", options.cluster);
+    line.take("--tls-ca", options.tls_ca);
+    line.take("--tls-cert", options.tls_certificate);
+    line.take("--tls-key", options.tls_key);
+    line.take("--timeout", options.timeout);
+    line.take("--change-timeout", options.change_timeout);
+    line.take("--heartbeat", options.heartbeat);
+    line.take("--election-timeout", options.election_timeout);
+    line.take("--snapshot-every", options.snapshot_every);
+    line.take("--restore", options.restore);
+    line.take("--alone", options.alone);
+    line.take("--move", options.moves);
+    line.take("--init", options.init);
+    line.take("--inspect", options.inspect);
+    line.take("--replay", options.replay);
+    line.take("--skip", options.skip);
+    line.take("--accept-changed-types", options.accept_changed_types);
+    line.take("--secret-file", secret_file);
+    line.refuse_the_rest();
+    if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
+}
+
+[[noreturn]] inline void exit_for_mistake(const std::string& program, const char* mistake) {
+    fmt::print(stderr, "{0}: {1} (see {0} --help)\n", program, mistake);
+    std::exit(2);
+}
+
+}  // namespace node
+
+/// Reads the command line into `options`, up to a word "--": what follows that is the program's
+/// own. Exits after --help and --version, and with status 2 after a mistake.
+inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
+    options.program = argc > 0 ? argv[0] : "node";
+    std::vector<std::string> words;
+    for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
+        words.emplace_back(argv[i]);
+        if (words.back() == "--version") {
+            fmt::print("little_raft {}\n", LITTLE_RAFT_VERSION);
+            std::exit(0);
+        }
+        if (words.back() != "--help" && words.back() != "-h") continue;
+        fmt::print("Usage: {} OPTION...\n{}", options.program, node::usage);
+        std::exit(0);
+    }
+    try {
+        node::take_options(node::CommandLine(words), options);
+    } catch (const std::invalid_argument& mistake) {
+        node::exit_for_mistake(options.program, mistake.what());
+    }
+    return options;
+}
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_COMMAND_LINE_HPP

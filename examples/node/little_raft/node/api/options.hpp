@@ -1,0 +1,136 @@
+// How a Node is set up, and whether that makes sense.
+#ifndef LITTLE_RAFT_NODE_OPTIONS_HPP
+#define LITTLE_RAFT_NODE_OPTIONS_HPP
+
+#include <set>
+#include <stdexcept>
+
+#include "../codec/messages.hpp"
+#include "../util/address.hpp"
+#include "../util/logger.hpp"
+#include "command_id.hpp"
+
+namespace little_raft {
+
+struct NodeOptions {
+    ReplicaId id = {};           ///< From 1 on.
+    std::string directory = {};  ///< This replica's own. It is made if there is none.
+    /// Who begins the cluster, this replica included. It counts only for the first start.
+    std::vector<Member> members = {};
+    bool join = false;         ///< Instead of `members`: this replica waits to be added.
+    std::string address = {};  ///< host:port for the others. Empty: as in `members`, or as before.
+    std::string bind = {};  ///< The interface. Empty: that of the address, or all if it is a name.
+    std::string cluster = "node";  ///< A name, the same on all replicas.
+    /// The key for TLS, of 16 random bytes or more. Beyond loopback, this or certificates are
+    /// needed.
+    std::string secret = {};
+    std::string tls_ca = {}, tls_certificate = {}, tls_key = {};  ///< PEM files; all or none.
+
+    Duration timeout = std::chrono::seconds(10);         ///< Of submit, read and transfer.
+    Duration change_timeout = std::chrono::seconds(60);  ///< Of add, remove and backup.
+    Duration heartbeat = std::chrono::milliseconds(50);
+    Duration election_timeout = std::chrono::milliseconds(500);  ///< Drawn up to twice this.
+    std::uint64_t snapshot_every = 10'000;                       ///< Entries of the log.
+    std::size_t waiting_bytes_max = std::size_t{64} << 20;       ///< Of commands that wait here.
+    node::EventHook on_event = node::print_event;
+
+    // For Node::recover, one of these three, or of the three further down.
+    std::string restore = {};        ///< A backup, from which a new cluster begins.
+    bool alone = false;              ///< A new cluster begins with the data of this replica.
+    std::vector<Member> moves = {};  ///< New addresses.
+
+    /// Set by node_options(). With it, Node's constructor acts for the whole program: it carries
+    /// out a recovery and exits, and it prints what prevents a start and exits instead of throwing.
+    /// It also ignores SIGPIPE and SIGXFSZ.
+    std::string program = {};
+
+    // Also for Node::recover.
+    bool init = false;     ///< Writes a new directory from `members` or `join`.
+    bool inspect = false;  ///< Describes the directory.
+    bool replay = false;   ///< Applies the log in memory, with an event before each command.
+    std::vector<std::string> skip = {};  ///< Commands that `alone` and `replay` leave out.
+
+    /// Opens data that was written with other types, although they may be misread.
+    bool accept_changed_types = false;
+
+    bool recovers() const {
+        return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
+    }
+};
+
+namespace node {
+
+inline void require(bool holds, const std::string& mistake) {
+    if (!holds) throw std::invalid_argument(mistake);
+}
+
+inline Address to_address(const std::string& text) {
+    if (auto address = Address::parse(text)) return *address;
+    throw std::invalid_argument("an address is host:port, not '" + text + "'");
+}
+
+/// Also gives each address its usual spelling.
+inline void check_members(std::vector<Member>& members) {
+    std::set<ReplicaId> ids;
+    std::set<std::string> addresses;
+    require(members.size() <= members_max, "there are over 100 members");
+    for (Member& member : members) {
+        member.address = to_address(member.address).text();
+        require(member.id.value > 0, "an id is a number from 1 on");
+        require(ids.insert(member.id).second,
+                fmt::format("replica {} is named twice", member.id.value));
+        require(addresses.insert(member.address).second,
+                "two members have the address " + member.address);
+    }
+}
+
+namespace detail {
+
+inline void check_recovery(const NodeOptions& o) {
+    const bool chosen[] = {o.init,  o.inspect,       o.replay, !o.restore.empty(),
+                           o.alone, !o.moves.empty()};
+    require(std::count(std::begin(chosen), std::end(chosen), true) <= 1,
+            "--init, --inspect, --replay, --restore, --alone and --move exclude each other");
+    require(o.restore.empty() || !o.address.empty(), "--restore needs --address");
+    require(!o.init || o.join || !o.members.empty(), "--init needs --members or --join");
+    // Safety: a member of a live cluster that skipped a command would differ from the others.
+    require(o.skip.empty() || o.alone || o.replay, "--skip needs --alone or --replay");
+    for (const std::string& name : o.skip)
+        require(CommandId::parse(name).has_value(),
+                "--skip takes the name of a command, such as 3.17.1, not '" + name + "'");
+}
+
+}  // namespace detail
+
+/// The options with what follows from them. Throws std::invalid_argument.
+inline NodeOptions checked(NodeOptions o) {
+    require(o.id.value > 0 || o.inspect, "--id is needed, a number from 1 on");
+    require(!o.directory.empty(), "--dir is needed");
+    require(!o.join || o.members.empty(), "--members and --join exclude each other");
+    require(!o.join || !o.address.empty(), "--join needs --address");
+    check_members(o.members);
+    check_members(o.moves);
+    if (!o.address.empty()) o.address = to_address(o.address).text();
+    if (!o.members.empty() && !o.inspect) {
+        auto own = std::find_if(o.members.begin(), o.members.end(),
+                                [&](const Member& member) { return member.id == o.id; });
+        require(own != o.members.end(),
+                fmt::format("--members does not name replica {}", o.id.value));
+        if (o.address.empty()) o.address = own->address;
+    }
+    detail::check_recovery(o);
+    require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster takes 1 to 255 bytes");
+    require(o.secret.empty() || o.secret.size() >= 16, "the secret has less than 16 bytes");
+    require(o.tls_ca.empty() == o.tls_key.empty() && o.tls_ca.empty() == o.tls_certificate.empty(),
+            "--tls-ca, --tls-cert and --tls-key go together");
+    require(std::min({o.timeout, o.change_timeout, o.heartbeat}) > Duration{},
+            "a timeout must be above 0");
+    require(o.heartbeat < o.election_timeout, "--heartbeat must be below --election-timeout");
+    return o;
+}
+
+}  // namespace node
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_OPTIONS_HPP

@@ -1,0 +1,89 @@
+// What a Node is asked, and what it answers, without the user's types.
+#ifndef LITTLE_RAFT_NODE_REQUEST_HPP
+#define LITTLE_RAFT_NODE_REQUEST_HPP
+
+#include <functional>
+#include <stdexcept>
+#include <string>
+
+#include "../util/limits.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft {
+
+/// Why a call of a Node has no answer.
+struct NodeError : std::runtime_error {
+    enum Kind {
+        not_done,  ///< It had no effect and never will. You may ask again.
+        unknown,   ///< It may have had its effect, or may have it yet, once at most.
+        refused,   ///< It had no effect, and it is no use to ask again.
+        threw,     ///< Your apply threw. What it had changed until then stays, on all replicas.
+    } kind;
+
+    NodeError(Kind how, const std::string& why) : runtime_error(why), kind(how) {}
+    bool may_have_happened() const { return kind == unknown || kind == threw; }
+};
+
+struct NodeStatus {
+    Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
+    Membership membership;
+    std::string identity;     ///< The cluster's, in hex. Empty until it is known.
+    bool takes_part = false;  ///< False before a cluster begins, and after a lost disk.
+    bool lost_disk = false;
+    bool stopped = false;
+    std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
+};
+
+namespace node {
+
+/// What a command came to: the bytes of its answer, or the text of an exception.
+struct Answer {
+    std::string bytes;
+    bool threw = false;
+};
+
+/// Returns the bytes of a state as it was when this was made. Called once, in any thread.
+using SavedState = std::function<std::string()>;
+
+/// The user's machine. If one of these throws, the replica stops.
+struct Service {
+    std::function<Answer(std::string_view command)> apply;
+    std::function<SavedState()> save;
+    std::function<void(std::string_view state)> load;
+    std::string shape = {};  ///< A detail::MachineShape as bytes. Empty: types are not checked.
+};
+
+struct Call {
+    enum Kind : unsigned char { submit, read, add, remove, transfer, backup, stop } kind;
+    std::string bytes = {};  ///< A command, or the path of a backup.
+    Member member = {};
+    Time deadline = {};
+    /// Called once, and does not throw. For a read, no error means that the state may be read now.
+    std::function<void(const NodeError*, std::string_view answer)> ended = [](auto, auto) {};
+    bool calls_back = false;  ///< `ended` runs the user's callback, which belongs on the loop.
+    bool is_shed = false;     ///< The mailbox was full, so the loop only ends it.
+
+    void succeed(std::string_view answer = {}) {
+        if (ended) std::exchange(ended, nullptr)(nullptr, answer);
+    }
+    void fail(NodeError::Kind how, const std::string& why) {
+        if (!ended) return;
+        NodeError error(how, why);
+        std::exchange(ended, nullptr)(&error, {});
+    }
+    bool has_ended() const { return !ended; }
+    /// About what it takes in memory.
+    std::size_t size() const { return sizeof(Call) + bytes.size(); }
+};
+
+/// Ends the calls whose time is over.
+void fail_overdue(auto& calls, Time now, NodeError::Kind how, const std::string& why) {
+    for (Call& call : calls)
+        if (call.deadline <= now) call.fail(how, why);
+}
+
+}  // namespace node
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_REQUEST_HPP

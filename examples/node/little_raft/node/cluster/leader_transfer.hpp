@@ -1,0 +1,110 @@
+// A transfer of leadership: who is asked to lead, and when it is certain that it can.
+#ifndef LITTLE_RAFT_NODE_LEADER_TRANSFER_HPP
+#define LITTLE_RAFT_NODE_LEADER_TRANSFER_HPP
+
+#include <tuple>
+
+#include "little_raft.hpp"
+#include "outcome.hpp"
+
+namespace little_raft::node {
+
+/// A leader that hands over takes no writes until the other leads or an election timeout is over.
+/// So it begins only once the other has answered something that was sent after the request, and has
+/// all that was in the log by then. Writes go on meanwhile.
+template <class Transport>
+class Handover {
+ public:
+    /// Transport and status outlive this. Who does not answer for `patience` is taken for dead.
+    Handover(ReplicaId id, Transport& transport, const Status& status, Duration patience)
+        : id_(id), transport_(transport), status_(status), patience_(patience) {}
+
+    /// Called on a leader. It is done when the other replica is asked to lead.
+    void begin(ReplicaId to, Time now, OnOutcome ended) {
+        const Member* member = transport_.find_member(to);
+        if (!member) return ended({Outcome::refused, "no member has that id"});
+        if (to == id_) return ended({Outcome::refused, "that replica leads already"});
+        if (member->learner) return ended({Outcome::refused, "that replica is a learner"});
+        if (asked_) return ended({Outcome::try_again, "another transfer is about to begin"});
+        asked_ = {to, now, status_.last_log_index, std::move(ended)};
+    }
+
+    /// Called after each poll. True: there is news for the replica.
+    bool advance(Time now) {
+        if (!asked_) return false;
+        if (status_.leader != id_) return end({Outcome::try_again, "the leader changed"}), false;
+        const Progress* peer = find(asked_->to);
+        if (peer && peer->lost)
+            return end({Outcome::refused, "that replica has lost its disk; replace it"}), false;
+        if (!peer || !transport_.is_connected(asked_->to))
+            return end({Outcome::refused,
+                        "that replica is not connected; this one goes on leading"}),
+                   false;
+        bool answers = peer->last_contact > asked_->since;
+        if (answers && peer->match_index >= asked_->reached) {
+            transport_.transfer_to(asked_->to);
+            return end({}), true;
+        }
+        bool late = now >= asked_->since + patience_;
+        if (!answers && (late || is_silent(*peer, now)))
+            end({Outcome::refused, "that replica does not answer; this one goes on leading"});
+        else if (late)
+            end({Outcome::refused,
+                 "that replica lacks too much of the log; this one goes on leading"});
+        return false;
+    }
+
+    /// There is no time left.
+    void give_up() {
+        if (asked_) end({Outcome::try_again, "this replica stops"});
+    }
+
+    /// Who is to lead when this replica stops: one that answers, with the longest log.
+    std::optional<ReplicaId> best_heir(Time now) const {
+        const Progress* best = nullptr;
+        auto rank = [&](const Progress& peer) {
+            return std::tuple(!is_silent(peer, now), peer.match_index, peer.last_contact);
+        };
+        for (const auto& peer : status_.progress) {
+            bool able =
+                peer.id != id_ && peer.votes && !peer.lost && transport_.is_connected(peer.id);
+            if (able && (!best || rank(peer) > rank(*best))) best = &peer;
+        }
+        return best ? std::optional(best->id) : std::nullopt;
+    }
+
+ private:
+    struct Asked {
+        ReplicaId to;
+        Time since;
+        Index reached;  // What the log held then.
+        OnOutcome ended;
+    };
+
+    /// One that has answered in this term, but not lately.
+    bool is_silent(const Progress& peer, Time now) const {
+        return peer.last_contact > Time{} && peer.last_contact + patience_ < now;
+    }
+
+    const Progress* find(ReplicaId id) const {
+        for (const auto& peer : status_.progress)
+            if (peer.id == id) return &peer;
+        return nullptr;
+    }
+
+    void end(const Outcome& outcome) {
+        Asked asked = std::move(*asked_);
+        asked_.reset();
+        asked.ended(outcome);
+    }
+
+    ReplicaId id_;
+    Transport& transport_;
+    const Status& status_;
+    Duration patience_;
+    std::optional<Asked> asked_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_LEADER_TRANSFER_HPP

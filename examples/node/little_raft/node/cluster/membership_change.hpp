@@ -1,0 +1,242 @@
+// Adding and removing members: what that wants of the replica, and how it ends.
+#ifndef LITTLE_RAFT_NODE_MEMBERSHIP_CHANGE_HPP
+#define LITTLE_RAFT_NODE_MEMBERSHIP_CHANGE_HPP
+
+#include "../codec/messages.hpp"
+#include "../util/logger.hpp"
+#include "outcome.hpp"
+
+namespace little_raft::node {
+
+/// One change of the members at a time, begun on the leader. An addition goes in two steps, so that
+/// a replica that has everything to learn holds up nobody: it becomes a learner, and a voter when
+/// it has caught up. Each step is a change of its own to the library; whoever asked is told when
+/// the last one is over. A removal may go between the two steps.
+template <class Transport, class Machine>
+class MemberChanges {
+ public:
+    /// Transport, machine and status outlive this. The machine remembers every id that
+    /// note_members(membership) has shown it, and tells by was_member(id).
+    MemberChanges(ReplicaId id, Transport& transport, Machine& machine, const Status& status,
+                  std::chrono::milliseconds patience)
+        : id_(id), transport_(transport), machine_(machine), status_(status), patience_(patience) {
+        was_member_ = transport_.find_member(id_) != nullptr;
+        log_members();
+        transport_.on_change_possible = [this] { return hand_over(); };
+        transport_.on_membership = [this](const Membership& membership, MembershipState state) {
+            on_membership(membership, state);
+        };
+    }
+
+    /// Both are called on a leader.
+    void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
+        auto step = transport_.find_member(id) ? Change::catching_up : Change::as_learner;
+        begin({step, id, address.text(), learner, now + patience_, std::move(ended)},
+              refuse_addition(id, address, learner));
+    }
+    void remove(ReplicaId id, Time now, OnOutcome ended) {
+        if (is_slow_to_catch_up(now)) suspended_ = std::exchange(change_, std::nullopt);
+        begin({Change::removal, id, {}, false, now + patience_, std::move(ended)},
+              refuse_removal(id));
+        if (!change_) change_ = std::exchange(suspended_, std::nullopt);
+    }
+
+    /// Called in each turn of the loop. True: there is news for the replica.
+    bool advance(Time now) {
+        if (!change_) return false;
+        if (change_->step == Change::catching_up) {
+            const Member* member = transport_.find_member(change_->id);
+            if (status_.leader == id_ && !member) {
+                end({Outcome::try_again, "the replica was removed before it had caught up"});
+                return false;
+            }
+            if (status_.leader != id_ || !member->learner)
+                return end({Outcome::try_again,
+                            "the leader changed; the replica is a learner at most"}),
+                       false;
+            if (has_caught_up(now)) return change_->step = Change::as_voter, true;
+        }
+        if (now >= change_->deadline) time_out();
+        return false;
+    }
+
+    /// What is under way has no time left: says what is known of it.
+    void give_up() {
+        if (suspended_) time_out();
+        if (change_) time_out();
+    }
+
+ private:
+    struct Change {
+        enum Step { removal, as_learner, catching_up, as_voter } step;
+        ReplicaId id;
+        std::string address;  // Of one that is added,
+        bool learner;         // ... as that and no more.
+        Time deadline;
+        OnOutcome ended;
+        bool asked = false;       // The library has it,
+        bool committed = false;   // ... and will make it.
+        Index round_target = {};  // While it catches up: what was committed
+        Time round_began = {};    // ... at this time.
+    };
+    /// A learner that is no more than this behind holds up no commit for long.
+    static constexpr std::chrono::milliseconds round_max{500};
+    /// So long an addition keeps its turn, so that a replacement adds before it removes.
+    static constexpr std::chrono::milliseconds addition_goes_first{1500};
+
+    bool is_slow_to_catch_up(Time now) const {
+        if (!change_ || change_->step != Change::catching_up) return false;
+        const Time began = change_->deadline - patience_;
+        return now >= began + addition_goes_first;
+    }
+
+    void time_out() {
+        if (change_->committed)
+            return end({Outcome::unknown,
+                        "when the members change is unknown; it is certain that they will"});
+        if (change_->asked) return end({Outcome::unknown, "whether the members change is unknown"});
+        if (change_->step == Change::catching_up)
+            return end(
+                {Outcome::try_again, "the replica has not caught up; it is a learner so far"});
+        end({Outcome::try_again, change_->step == Change::as_voter
+                                     ? "the change could not begin; the replica is a learner so far"
+                                     : "the change could not begin; nothing changed"});
+    }
+
+    void begin(Change change, std::string_view refusal) {
+        if (change_ || !transport_.membership().outgoing.empty())
+            return change.ended({Outcome::try_again,
+                                 "another change of the members is under way; nothing changed"});
+        if (!refusal.empty()) return change.ended({Outcome::refused, std::string(refusal)});
+        change_ = std::move(change);
+    }
+
+    std::string_view refuse_addition(ReplicaId id, const auto& address, bool learner) const {
+        const Member* member = transport_.find_member(id);
+        if (member && (learner || !member->learner)) return "it is a member already";
+        if (member && member->address != address.text())
+            return "it is a learner already, at another address";
+        for (const auto& [other, its] : transport_.members())
+            if (other != id && its.overlaps(address)) return "another member has that address";
+        bool full = !member && transport_.membership().members.size() >= members_max;
+        return full ? "there are as many members as there can be" : "";
+    }
+
+    std::string_view refuse_removal(ReplicaId id) const {
+        if (!transport_.find_member(id)) return "no member has that id";
+        for (const auto& other : transport_.membership().members)
+            if (other.id != id && !other.learner) return "";
+        return "the cluster would be left without a voter";
+    }
+
+    /// A number of entries says nothing about their size, so this measures rounds [PhD 4.2.1]: how
+    /// long the learner takes to get what was committed when the round began.
+    bool has_caught_up(Time now) {
+        auto peer = std::find_if(status_.progress.begin(), status_.progress.end(),
+                                 [this](const Progress& each) { return each.id == change_->id; });
+        if (peer == status_.progress.end() || peer->lost || peer->match_index == Index{})
+            return false;
+        if (peer->match_index < change_->round_target) return false;
+        if (change_->round_target > Index{} && now - change_->round_began <= round_max) return true;
+        change_->round_target = status_.commit_index;
+        change_->round_began = now;
+        return peer->match_index >= status_.commit_index;
+    }
+
+    /// The members of now, and what the change's step makes of them.
+    std::optional<Membership> hand_over() {
+        if (!change_ || change_->asked || change_->step == Change::catching_up) return std::nullopt;
+        // Safety: whoever had it may have voted or acknowledged what another does not know. All
+        // that was committed before is applied by now.
+        if (change_->step == Change::as_learner && machine_.was_member(change_->id)) {
+            end({Outcome::refused, "that id was a member's before; a new replica needs a new one"});
+            return std::nullopt;
+        }
+        change_->asked = true;
+        Membership wanted{transport_.membership().members};
+        std::erase_if(wanted.members, [&](const auto& m) { return m.id == change_->id; });
+        if (change_->step != Change::removal)
+            wanted.members.push_back(
+                {change_->id, change_->address, change_->step == Change::as_learner});
+        return wanted;
+    }
+
+    void on_membership(const Membership& membership, MembershipState state) {
+        using enum TransitionState;
+        bool settled = state == applied && membership.outgoing.empty();
+        if (state == applied) machine_.note_members(membership);
+        if (state == queued) log_members();
+        if (settled) notice_removal();
+        if (!change_ || !change_->asked) return;
+        bool learns = change_->step == Change::as_voter;
+        switch (state) {
+            case queued:
+                return;
+            case abandoned_overloaded:
+                return end({Outcome::try_again, "too few of the new voters answer"});
+            case committed:
+                change_->committed = true;
+                return;
+            case applied:
+                // The joint one was committed before, so this is what follows it.
+                return settled && change_->committed ? on_changed() : void();
+            case abandoned_malformed:
+                return end({Outcome::refused, "the cluster would be left without a voter"});
+            case abandoned_not_leader:
+            case abandoned_conflict_with_leader:
+                return end({Outcome::try_again,
+                            learns ? "the leader changed; the replica is a learner so far"
+                                   : "the leader changed; the members did not"});
+            case outcome_unknown:
+                return end({Outcome::unknown, "whether the members change is unknown"});
+        }
+    }
+
+    void on_changed() {
+        if (change_->step != Change::as_learner || change_->learner) return end({});
+        change_->step = Change::catching_up;
+        change_->asked = change_->committed = false;
+    }
+
+    void end(const Outcome& outcome) {
+        Change change = std::move(*change_);
+        change_ = std::exchange(suspended_, std::nullopt);
+        change.ended(outcome);
+    }
+
+    void log_members() {
+        const Membership& membership = transport_.membership();
+        std::string text = membership.members.empty() ? " none known" : "";
+        for (const auto& [id, address, learner] : membership.members)
+            text += " " + std::to_string(id.value) + (learner ? " (learner)" : "");
+        if (!membership.outgoing.empty()) text += ", not settled yet";
+        bool is_member = transport_.find_member(id_) != nullptr;
+        was_member_ = was_member_ || is_member;
+        if (std::exchange(logged_, text) == text) return;
+        log_.info("members:{}{}", text,
+                  was_member_ ? "" : "; this replica is no member, and waits to be added");
+    }
+
+    /// A membership is settled. One that was in force before this replica was added may be, too.
+    void notice_removal() {
+        if (!was_member_ || transport_.members().contains(id_)) return;
+        was_member_ = false;
+        log_.warn(
+            "this replica was removed from the cluster: stop it; its id must not be used again");
+    }
+
+    ReplicaId id_;
+    Transport& transport_;
+    Logger log_ = transport_.logger();
+    Machine& machine_;
+    const Status& status_;
+    std::chrono::milliseconds patience_;
+    std::optional<Change> change_;
+    std::optional<Change> suspended_;  // An addition that catches up while change_ is a removal.
+    bool was_member_ = false;
+    std::string logged_;  // The members that were logged last.
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_MEMBERSHIP_CHANGE_HPP

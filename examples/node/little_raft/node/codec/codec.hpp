@@ -1,0 +1,265 @@
+// Your values as bytes, and back: to_bytes(value), from_bytes<T>(bytes).
+//
+// A value is a number, an enum, a string, a duration, a time point, or an optional, variant, pair,
+// tuple, array, container or plain struct of values. Any other class has two members of its own:
+//
+//     std::string encode() const;
+//     static std::optional<T> decode(std::string_view bytes);
+//
+// A struct may grow at its end: a reader skips members that it does not know, and leaves those that
+// are absent at their defaults. Nothing is reserved for a count that was merely read.
+#ifndef LITTLE_RAFT_NODE_CODEC_HPP
+#define LITTLE_RAFT_NODE_CODEC_HPP
+
+#include <bit>
+#include <chrono>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <variant>
+
+#include "container_check.hpp"
+#include "msgpack_io.hpp"
+#include "reflection.hpp"
+
+namespace little_raft::node {
+
+namespace detail {
+
+/// Calls `use` with a blank T, which is on the heap if it is large.
+template <class T>
+decltype(auto) with_blank(auto use) {
+    constexpr std::size_t stack_bytes_max = 1024;
+    if constexpr (sizeof(T) <= stack_bytes_max) {
+        T value = T();
+        return use(value);
+    } else {
+        const auto value = std::make_unique<T>();
+        return use(*value);
+    }
+}
+
+}  // namespace detail
+
+namespace codec {
+
+/// Of structs within structs. Safety: no input can exhaust the stack with a recursive type.
+inline constexpr int depth_max = 200;
+
+template <class T, template <class...> class Template>
+inline constexpr bool is_a = false;
+template <template <class...> class Template, class... Arguments>
+inline constexpr bool is_a<Template<Arguments...>, Template> = true;
+
+// One of the two is enough here, so that a misspelled other one does not compile.
+template <class T>
+concept EncodesItself = (requires { &T::encode; }) || (requires { &T::decode; });
+template <class T>
+concept Container = requires(T& all, typename T::value_type item) {
+    all.clear();
+    all.insert(all.end(), std::move(item));
+};
+template <class T>
+concept Tuple = requires {
+    std::tuple_size<T>::value;
+};
+template <class T>
+concept Scalar = std::is_arithmetic_v<T> || std::is_enum_v<T>;
+
+template <Scalar T>
+std::uint64_t to_number(T value) {
+    static_assert(sizeof(T) <= 8, "little_raft: a number has more than 64 bits");
+    if constexpr (std::is_enum_v<T>) {
+        return codec::to_number(static_cast<std::underlying_type_t<T>>(value));
+    } else if constexpr (std::is_floating_point_v<T>) {
+        return std::bit_cast<std::uint64_t>(static_cast<double>(value));
+    } else if constexpr (std::is_same_v<T, char>) {  // Its sign differs between processors.
+        return static_cast<unsigned char>(value);
+    } else if constexpr (std::is_signed_v<T>) {  // The sign goes last, so that -1 is short.
+        std::uint64_t doubled = static_cast<std::uint64_t>(value) << 1;
+        return value < 0 ? ~doubled : doubled;
+    } else {
+        return value;
+    }
+}
+
+template <Scalar T>
+T from_number(std::uint64_t number) {
+    if constexpr (std::is_enum_v<T>)
+        return static_cast<T>(from_number<std::underlying_type_t<T>>(number));
+    else if constexpr (std::is_floating_point_v<T>)
+        return static_cast<T>(std::bit_cast<double>(number));
+    else if constexpr (std::is_signed_v<T> && !std::is_same_v<T, char>)
+        return static_cast<T>(number % 2 == 0 ? number >> 1 : ~(number >> 1));
+    else
+        return static_cast<T>(number);
+}
+
+/// Each value takes at least one byte.
+template <class T>
+void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
+    if constexpr (EncodesItself<T>) {
+        out.bytes(value.encode());
+    } else if constexpr (Scalar<T>) {
+        out.number(codec::to_number(value));
+    } else if constexpr (std::is_same_v<T, std::string>) {
+        out.bytes(value);
+    } else if constexpr (is_a<T, std::chrono::duration>) {
+        codec::put(out, value.count(), depth);
+    } else if constexpr (is_a<T, std::chrono::time_point>) {
+        codec::put(out, value.time_since_epoch(), depth);
+    } else if constexpr (is_a<T, std::optional>) {
+        out.number(value.has_value());
+        if (value) codec::put(out, *value, depth);
+    } else if constexpr (is_a<T, std::variant>) {
+        out.number(value.index());
+        std::visit([&](const auto& held) { codec::put(out, held, depth); }, value);
+    } else if constexpr (Container<T> || (Tuple<T> && requires { value.size(); })) {
+        if constexpr (Container<T>) detail::require_plain_container<T>();
+        out.number(value.size());
+        for (const typename T::value_type& item : value) codec::put(out, item, depth);
+    } else if constexpr (Tuple<T>) {
+        out.number(std::tuple_size_v<T>);
+        std::apply([&](const auto&... item) { (codec::put(out, item, depth), ...); }, value);
+    } else {
+        static_assert(std::is_aggregate_v<T>,
+                      "little_raft: this type is no plain struct, so it needs encode and decode");
+        if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
+        std::string bytes;
+        Writer inner(bytes);
+        node::with_fields(value,
+                          [&](auto&... field) { (codec::put(inner, field, depth + 1), ...); });
+        out.bytes(bytes);
+    }
+}
+
+template <class T>
+void take(Reader& in, T& value, int depth);
+
+template <std::size_t Kind = 0, class T>
+void take_variant(Reader& in, std::uint64_t kind, T& value, int depth) {
+    using Held = std::variant_alternative_t<Kind, T>;
+    if (kind == Kind)
+        return detail::with_blank<Held>([&](Held& blank) {
+            codec::take(in, value.template emplace<Kind>(std::move(blank)), depth);
+        });
+    if constexpr (Kind + 1 < std::variant_size_v<T>)
+        codec::take_variant<Kind + 1>(in, kind, value, depth);
+    else
+        in.refuse();
+}
+
+/// The key of a map's own items cannot be written to.
+template <class T>
+auto blank_item() {
+    if constexpr (requires { typename T::mapped_type; })
+        return std::pair<typename T::key_type, typename T::mapped_type>();
+    else
+        return typename T::value_type();
+}
+
+template <class T>
+void take_container(Reader& in, T& all, int depth) {
+    detail::require_plain_container<T>();
+    using Item = decltype(blank_item<T>());
+    all.clear();
+    for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count)
+        detail::with_blank<Item>([&](Item& item) {
+            codec::take(in, item, depth);
+            all.insert(all.end(), std::move(item));
+        });
+}
+
+template <class T>
+void take_struct(Reader& in, T& value, int depth) {
+    if (depth >= depth_max) return in.refuse();
+    Reader inner(in.bytes());
+    auto take_if_there = [&](auto& field) {
+        if (inner.remaining() > 0) codec::take(inner, field, depth + 1);
+    };
+    node::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
+    inner.skip_rest();
+    if (inner.failed()) in.refuse();
+}
+
+template <class T>
+void take(Reader& in, T& value, [[maybe_unused]] int depth) {
+    if constexpr (EncodesItself<T>) {
+        std::optional<T> decoded = T::decode(in.bytes());
+        if (!decoded) return in.refuse();
+        value = std::move(*decoded);
+    } else if constexpr (Scalar<T>) {
+        std::uint64_t number = in.number();
+        value = from_number<T>(number);
+        if (codec::to_number(value) != number) in.refuse();  // It does not fit.
+    } else if constexpr (std::is_same_v<T, std::string>) {
+        value = in.bytes();
+    } else if constexpr (is_a<T, std::chrono::duration>) {
+        typename T::rep count{};
+        codec::take(in, count, depth);
+        value = T(count);
+    } else if constexpr (is_a<T, std::chrono::time_point>) {
+        typename T::duration since{};
+        codec::take(in, since, depth);
+        value = T(since);
+    } else if constexpr (is_a<T, std::optional>) {
+        value.reset();
+        using Held = typename T::value_type;
+        if (in.number_below(2) == 1)
+            detail::with_blank<Held>(
+                [&](Held& blank) { codec::take(in, value.emplace(std::move(blank)), depth); });
+    } else if constexpr (is_a<T, std::variant>) {
+        codec::take_variant(in, in.number(), value, depth);
+    } else if constexpr (Container<T>) {
+        codec::take_container(in, value, depth);
+    } else if constexpr (Tuple<T>) {
+        if (in.number() != std::tuple_size_v<T>) return in.refuse();
+        if constexpr (requires { value.size(); })
+            for (auto& item : value) codec::take(in, item, depth);
+        else
+            std::apply([&](auto&... item) { (codec::take(in, item, depth), ...); }, value);
+    } else {
+        codec::take_struct(in, value, depth);
+    }
+}
+
+}  // namespace codec
+
+/// Never empty. Throws std::length_error for a value that could not be read again.
+template <class T>
+std::string to_bytes(const T& value) {
+    std::string bytes;
+    Writer out(bytes);
+    codec::put(out, value, 0);
+    return bytes;
+}
+
+namespace detail {
+
+/// Members that the bytes lack keep their values. False: these bytes are no T.
+template <class T>
+bool decode_into(T& value, std::string_view bytes) {
+    Reader in(bytes);
+    codec::take(in, value, 0);
+    return in.complete();
+}
+
+template <class T>
+bool decodes(std::string_view bytes) {
+    return with_blank<T>([bytes](T& value) { return detail::decode_into(value, bytes); });
+}
+
+}  // namespace detail
+
+/// Nothing if these bytes are no T.
+template <class T>
+std::optional<T> from_bytes(std::string_view bytes) {
+    return detail::with_blank<T>([bytes](T& value) -> std::optional<T> {
+        if (!detail::decode_into(value, bytes)) return std::nullopt;
+        return std::optional<T>(std::in_place, std::move(value));
+    });
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_CODEC_HPP

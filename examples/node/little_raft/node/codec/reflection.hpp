@@ -1,0 +1,70 @@
+// The members of an aggregate, without a word from its author.
+//
+// Boost.PFR does this, but Debian 12 cannot install a Boost that has it beside msgpack-cxx.
+#ifndef LITTLE_RAFT_NODE_REFLECTION_HPP
+#define LITTLE_RAFT_NODE_REFLECTION_HPP
+
+#include <cstddef>
+#include <cstdlib>
+#include <type_traits>
+
+namespace little_raft::node {
+
+struct AnyField {
+    template <class T>
+    operator T() const {
+        std::abort();  // Never called, but compilers want a body.
+    }
+};
+
+/// An aggregate has as many members as it takes initializers.
+template <class T, class... Fields>
+constexpr std::size_t count_fields() {
+    if constexpr (requires { T{Fields{}..., AnyField{}}; })
+        return count_fields<T, Fields..., AnyField>();
+    else
+        return sizeof...(Fields);
+}
+
+/// Calls `use` once, with all members, and returns its result; not for an empty struct. T has no
+/// base class and no C array.
+template <class T, class Use>
+auto with_fields(T& value, [[maybe_unused]] Use use) {
+    constexpr std::size_t count = count_fields<std::remove_const_t<T>>();
+    static_assert(count <= 24, "little_raft: a struct has over 24 members; group some of them");
+    static_assert(count > 0 || std::is_empty_v<T>, "little_raft: a member has no default value");
+#define LITTLE_RAFT_FIELDS(number, ...) \
+    if constexpr (count == (number)) {  \
+        auto& [__VA_ARGS__] = value;    \
+        return use(__VA_ARGS__);        \
+    }
+    LITTLE_RAFT_FIELDS(1, a)
+    LITTLE_RAFT_FIELDS(2, a, b)
+    LITTLE_RAFT_FIELDS(3, a, b, c)
+    LITTLE_RAFT_FIELDS(4, a, b, c, d)
+    LITTLE_RAFT_FIELDS(5, a, b, c, d, e)
+    LITTLE_RAFT_FIELDS(6, a, b, c, d, e, f)
+    LITTLE_RAFT_FIELDS(7, a, b, c, d, e, f, g)
+    LITTLE_RAFT_FIELDS(8, a, b, c, d, e, f, g, h)
+    LITTLE_RAFT_FIELDS(9, a, b, c, d, e, f, g, h, i)
+    LITTLE_RAFT_FIELDS(10, a, b, c, d, e, f, g, h, i, j)
+    LITTLE_RAFT_FIELDS(11, a, b, c, d, e, f, g, h, i, j, k)
+    LITTLE_RAFT_FIELDS(12, a, b, c, d, e, f, g, h, i, j, k, l)
+    LITTLE_RAFT_FIELDS(13, a, b, c, d, e, f, g, h, i, j, k, l, m)
+    LITTLE_RAFT_FIELDS(14, a, b, c, d, e, f, g, h, i, j, k, l, m, n)
+    LITTLE_RAFT_FIELDS(15, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o)
+    LITTLE_RAFT_FIELDS(16, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p)
+    LITTLE_RAFT_FIELDS(17, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q)
+    LITTLE_RAFT_FIELDS(18, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r)
+    LITTLE_RAFT_FIELDS(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
+    LITTLE_RAFT_FIELDS(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
+    LITTLE_RAFT_FIELDS(21, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u)
+    LITTLE_RAFT_FIELDS(22, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v)
+    LITTLE_RAFT_FIELDS(23, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w)
+    LITTLE_RAFT_FIELDS(24, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x)
+#undef LITTLE_RAFT_FIELDS
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_REFLECTION_HPP

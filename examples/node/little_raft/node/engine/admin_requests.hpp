@@ -1,0 +1,220 @@
+// add, remove and transfer, from any replica to the leader and back.
+//
+// A request is repeated until the leader says that it holds or cannot hold. To ask for what already
+// holds succeeds, so a repetition does no harm. Each attempt has a number, because a refusal speaks
+// only of its own attempt.
+#ifndef LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP
+#define LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP
+
+#include "../cluster/leader_transfer.hpp"
+#include "../cluster/membership_change.hpp"
+#include "../transport/transport.hpp"
+#include "machine.hpp"
+
+namespace little_raft::node {
+
+struct Wish {
+    std::uint64_t number;
+    Call::Kind kind;
+    Member member;
+};
+struct WishReply {
+    std::uint64_t number;
+    Outcome outcome;
+};
+/// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
+using Note = std::variant<Proposal, Wish, WishReply>;
+using NodeTransport = Transport<Proposal, SharedBytes>;
+
+class Wishes {
+ public:
+    /// All that it refers to outlives this.
+    Wishes(NodeTransport& transport, Machine& machine, const Status& status,
+           Duration election_timeout)
+        : transport_(transport),
+          machine_(machine),
+          status_(status),
+          election_timeout_(election_timeout),
+          changes_(status.id, transport, machine, status, attempt_time),
+          handover_(status.id, transport, status, election_timeout) {
+        transport_.on_membership = [this, tell = transport_.on_membership](
+                                       const Membership& membership, MembershipState state) {
+            tell(membership, state);
+            if (state == MembershipState::applied) applied_ = to_bytes(membership);
+        };
+    }
+
+    bool is_idle() const { return own_.empty(); }
+    std::optional<ReplicaId> best_heir(Time now) const { return handover_.best_heir(now); }
+
+    void add(Call call) { own_.push_back({std::move(call)}); }
+
+    /// Called after each poll. True: there is news for the replica.
+    bool advance(Time now) {
+        advance_own(now);
+        news_ |= changes_.advance(now);
+        news_ |= handover_.advance(now);
+        return std::exchange(news_, false);
+    }
+
+    void expire(Time now, const std::string& why) {
+        for (Own& own : own_) {
+            if (own.call.deadline > now) continue;
+            if (!own.sent)
+                own.call.fail(NodeError::not_done, "not done: " + why);
+            else
+                own.call.fail(NodeError::unknown, "outcome unknown: " + why + progress_of(own));
+        }
+    }
+
+    void on(ReplicaId from, const Wish& wish, Time now) {
+        if (status_.leader != status_.id) return;
+        auto reply = [this, from, number = wish.number](const Outcome& outcome) {
+            if (from == status_.id) return on({number, outcome});
+            transport_.send_note(from, to_bytes(Note(WishReply{number, outcome})));
+        };
+        const auto& [id, address, learner] = wish.member;
+        news_ = true;
+        if (wish.kind == Call::transfer)
+            return id == status_.id ? reply({}) : handover_.begin(id, now, reply);
+        if (!is_settled()) return reply({Outcome::try_again});
+        const Member* member = transport_.find_member(id);
+        if (wish.kind == Call::remove)
+            return is_removed(id) ? reply({}) : changes_.remove(id, now, reply);
+        auto parsed = Address::parse(address);
+        if (wish.kind != Call::add || id.value == 0 || !parsed)
+            return reply({Outcome::refused, "a member is an id from 1 on, and host:port"});
+        if (member && member->address == parsed->text() && member->learner == learner)
+            return reply({});
+        changes_.add(id, *parsed, learner, now, reply);
+    }
+
+    void on(const WishReply& reply) {
+        for (Own& own : own_) {
+            const std::uint64_t attempt = reply.number - own.first_number;
+            if (attempt >= own.attempts) continue;
+            const bool is_done = reply.outcome.kind == Outcome::done;
+            own.accepted |= is_done;
+            own.attempts_without_effect += !is_done;
+            if (attempt + 1 == own.attempts) own.reply = reply.outcome;
+        }
+    }
+
+ private:
+    struct Own {
+        Call call;
+        std::uint64_t first_number = random_number();
+        std::uint64_t attempts = 0, attempts_without_effect = 0;
+        bool accepted = false;  // A leader has made the change, or has begun the transfer.
+        bool waited_for_learner = false;
+        std::optional<Time> first_sent = {}, sent = {};
+        Term term = {};                     // In which the last attempt was sent,
+        std::optional<Outcome> reply = {};  // ... and what the leader said to that one.
+    };
+    /// A leader works on a wish for so long unless it is repeated, so that it blocks no later one.
+    static constexpr std::chrono::milliseconds attempt_time{2000}, repeat_after{100};
+
+    /// The membership in force is applied, and no change is under way.
+    bool is_settled() const {
+        return transport_.membership().outgoing.empty() &&
+               applied_ == to_bytes(transport_.membership());
+    }
+    bool is_removed(ReplicaId id) const {
+        return is_settled() && machine_.was_member(id) && !transport_.find_member(id);
+    }
+
+    bool is_learner(ReplicaId id) const {
+        const Member* member = transport_.find_member(id);
+        return member && member->learner;
+    }
+    std::string progress_of(const Own& own) const {
+        return is_learner(own.call.member.id) ? "; that replica is a learner so far" : "";
+    }
+
+    /// In order, except that removals and transfers pass an addition that is slow to catch up.
+    void advance_own(Time now) {
+        Own* passed = nullptr;
+        for (Own& own : own_) {
+            if (own.call.has_ended() || (passed && own.call.kind == Call::add)) continue;
+            if (passed && own.call.kind == Call::remove &&
+                own.call.member.id == passed->call.member.id)
+                passed->call.fail(NodeError::unknown,
+                                  "outcome unknown: a later call removes that replica");
+            if (passed && needs_earlier_addition(own)) break;
+            maybe_end(own);
+            if (own.call.has_ended()) continue;
+            maybe_send(own, now);
+            if (!is_slow_addition(own, now)) break;
+            passed = &own;
+        }
+        std::erase_if(own_, [](const Own& own) { return own.call.has_ended(); });
+    }
+
+    bool is_slow_addition(const Own& own, Time now) const {
+        return own.call.kind == Call::add && is_learner(own.call.member.id) && own.first_sent &&
+               now >= *own.first_sent + attempt_time;
+    }
+
+    /// It names a replica that is yet to be added, or removes the only voter.
+    bool needs_earlier_addition(const Own& own) const {
+        const ReplicaId id = own.call.member.id;
+        for (auto earlier = own_.begin(); &*earlier != &own; ++earlier)
+            if (!earlier->call.has_ended() && earlier->call.member.id == id) return true;
+        const auto& members = transport_.membership().members;
+        return own.call.kind == Call::remove &&
+               std::all_of(members.begin(), members.end(), [id](const Member& member) {
+                   return member.learner || member.id == id;
+               });
+    }
+
+    void maybe_end(Own& own) {
+        Call& call = own.call;
+        const bool transfers = call.kind == Call::transfer;
+        if (transfers ? status_.leader == call.member.id : own.accepted) return call.succeed();
+        // A replica that removes itself may get no reply.
+        if (call.kind == Call::remove && is_removed(call.member.id)) return call.succeed();
+        if (!own.reply || own.reply->kind != Outcome::refused) {
+            own.waited_for_learner |=
+                call.kind == Call::add && own.sent && is_learner(call.member.id);
+            return;
+        }
+        if (own.waited_for_learner && !transport_.find_member(call.member.id))
+            return call.fail(NodeError::unknown,
+                             "outcome unknown: the learner was removed meanwhile");
+        // A target that an earlier attempt has reached may start its election at any time.
+        if (transfers && own.attempts_without_effect < own.attempts) return;
+        call.fail(NodeError::refused, own.reply->why);
+    }
+
+    void maybe_send(Own& own, Time now) {
+        const bool leads = status_.leader == status_.id;
+        if (!status_.leader || (!leads && !transport_.is_connected(*status_.leader))) return;
+        // A leader may take an election timeout to refuse a transfer.
+        const bool awaits_reply = !own.reply && own.term == status_.term;
+        const Duration pause = awaits_reply ? 2 * election_timeout_ : repeat_after;
+        if (own.sent && now < *own.sent + pause) return;
+        own.sent = now;
+        own.first_sent = own.first_sent.value_or(now);
+        own.term = status_.term;
+        own.reply.reset();
+        const Wish wish{own.first_number + own.attempts++, own.call.kind, own.call.member};
+        if (leads)
+            on(status_.id, wish, now);
+        else
+            transport_.send_note(*status_.leader, to_bytes(Note(wish)));
+    }
+
+    NodeTransport& transport_;
+    Machine& machine_;
+    const Status& status_;
+    Duration election_timeout_;
+    MemberChanges<NodeTransport, Machine> changes_;
+    Handover<NodeTransport> handover_;
+    std::deque<Own> own_;
+    std::string applied_;  // The membership that was applied last, as bytes.
+    bool news_ = false;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP

@@ -1,0 +1,83 @@
+// Backups of a Node, written beside its loop.
+#ifndef LITTLE_RAFT_NODE_BACKUPS_HPP
+#define LITTLE_RAFT_NODE_BACKUPS_HPP
+
+#include <future>
+
+#include "machine.hpp"
+#include "stored_types.hpp"
+
+namespace little_raft::node {
+
+/// One at a time. The state is taken as a linearizable read.
+class Backups {
+ public:
+    /// Machine and status outlive this.
+    Backups(Machine& machine, const Status& status, std::string directory, std::string shape = {})
+        : machine_(machine),
+          status_(status),
+          directory_(std::move(directory)),
+          shape_(std::move(shape)) {}
+
+    bool is_idle() const { return !reads_ && !written_.valid(); }
+
+    void add(Call call) {
+        if (!is_idle())
+            return call.fail(NodeError::not_done, "not done: another backup is being written");
+        std::error_code absent;
+        if (std::filesystem::equivalent(std::filesystem::absolute(call.bytes, absent).parent_path(),
+                                        directory_, absent))
+            return call.fail(NodeError::refused,
+                             "a backup belongs outside the replica's directory");
+        call_ = std::move(call);
+        reads_ = true;
+        machine_.add_read(
+            {Call::read, {}, {}, call_.deadline, [this](const NodeError* error, auto) {
+                 write(error);
+             }});
+    }
+
+    /// Ends the call if the file is written, or its deadline is `now` or earlier.
+    void advance(Time now) {
+        if (!written_.valid()) return;
+        if (written_.wait_for(Duration{}) != std::future_status::ready) {
+            if (now >= call_.deadline)
+                call_.fail(NodeError::unknown,
+                           "outcome unknown: the backup is still being written");
+            return;
+        }
+        try {
+            written_.get();
+            call_.succeed();
+        } catch (const std::exception& wrong) {
+            call_.fail(NodeError::refused, wrong.what());
+        }
+    }
+
+ private:
+    void write(const NodeError* error) {
+        reads_ = false;
+        if (error) return call_.fail(error->kind, error->what());
+        try {
+            auto work = [path = call_.bytes, shape = shape_,
+                         at = LogPosition{status_.term, status_.last_applied}](SavedState state) {
+                SnapshotFile<>(path).write({at, SharedBytes(state())});
+                detail::StoredTypes::record_backup(path, shape);
+            };
+            written_ = std::async(std::launch::async, work, machine_.begin_save());
+        } catch (const std::exception& wrong) {
+            call_.fail(NodeError::refused, wrong.what());
+        }
+    }
+
+    Machine& machine_;
+    const Status& status_;
+    std::string directory_, shape_;
+    Call call_{Call::backup};
+    bool reads_ = false;
+    std::future<void> written_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_BACKUPS_HPP

@@ -1,0 +1,45 @@
+// All of a Node that does not depend on the user's types. engine_impl.hpp defines it: inline, or
+// with LITTLE_RAFT_NODE_COMPILED once, in engine.cpp. Users' files then include no Asio and no
+// OpenSSL.
+#ifndef LITTLE_RAFT_NODE_ENGINE_HPP
+#define LITTLE_RAFT_NODE_ENGINE_HPP
+
+#include <memory>
+
+#include "../api/options.hpp"
+#include "../api/request.hpp"
+
+#ifdef LITTLE_RAFT_NODE_COMPILED
+#define LITTLE_RAFT_NODE_INLINE
+#else
+#define LITTLE_RAFT_NODE_INLINE inline
+#endif
+
+namespace asio {
+class io_context;
+}
+
+namespace little_raft::node {
+
+class Engine {
+ public:
+    /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive for the loop.
+    LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
+                                   asio::io_context* io, std::shared_ptr<void> machine = {});
+    LITTLE_RAFT_NODE_INLINE ~Engine();
+
+    LITTLE_RAFT_NODE_INLINE void ask(Call call);
+    LITTLE_RAFT_NODE_INLINE NodeStatus status() const;
+    LITTLE_RAFT_NODE_INLINE int wait();
+
+    LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
+                                                       const Service& service);
+
+ private:
+    struct Parts;
+    std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_ENGINE_HPP

@@ -1,0 +1,159 @@
+// What surrounds a Node's loop: its thread, its lifetime, and signals.
+#ifndef LITTLE_RAFT_NODE_ENGINE_IMPL_HPP
+#define LITTLE_RAFT_NODE_ENGINE_IMPL_HPP
+
+#include <asio/executor_work_guard.hpp>
+#include <asio/signal_set.hpp>
+#include <csignal>
+
+#include "../api/command_line.hpp"
+#include "../util/process.hpp"
+#include "engine.hpp"
+#include "loop.hpp"
+#include "loop_executor.hpp"
+#include "offline.hpp"
+
+namespace little_raft::node {
+
+namespace detail {
+
+/// A node in a global variable still runs while the process exits. So OpenSSL must not clean up
+/// then, and Asio's error categories must be older than that variable. The priority runs this
+/// before the constructors of all ordinary globals.
+[[gnu::constructor(200)]] static void keep_libraries_until_exit() {
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+    asio::error::get_system_category();
+    asio::error::get_misc_category();
+    asio::error::get_netdb_category();
+    asio::error::get_addrinfo_category();
+    asio::error::get_ssl_category();
+    asio::ssl::error::get_stream_category();
+}
+
+}  // namespace detail
+
+struct Engine::Parts {
+    /// `shared` is the executor on the user's context, if there is one.
+    Parts(const NodeOptions& options, const Service& service, asio::io_context* given,
+          std::optional<detail::LoopExecutor> shared, std::shared_ptr<void> users)
+        : machine(std::move(users)),
+          io(given ? *given : own.emplace(1)),
+          executor(std::move(shared)),
+          loop(io, executor ? asio::any_io_executor(*executor) : io.get_executor(),
+               with_guarded_hook(checked(options)), service, [this] { on_end(); }) {}
+    ~Parts() { loop.hand_over_and_end(); }
+
+    NodeOptions with_guarded_hook(NodeOptions options) {
+        options.on_event = [this, hook = std::move(options.on_event)](const Event& event) {
+            if (hook && !outlives_node) hook(event);
+        };
+        return options;
+    }
+
+    bool is_on_loop() const {
+        return executor ? executor->is_in_handler() : thread.get_id() == std::this_thread::get_id();
+    }
+
+    /// A callback has destroyed the Node, and the loop is still on the stack below it.
+    static void destroy_after_handler(std::unique_ptr<Parts> parts) {
+        Parts& kept = *parts;
+        kept.outlives_node = true;
+        if (kept.executor) return kept.executor->destroy_after_handler(std::move(parts));
+        kept.own->stop();
+        kept.thread.detach();
+        kept.self = std::move(parts);
+    }
+
+    void on_end() {
+        waiting.stop();
+        if (own) own->stop();
+    }
+
+    void run() {
+        try {
+            io.run();
+        } catch (const std::exception& wrong) {
+            loop.end(wrong.what());
+        }
+        const std::unique_ptr<Parts> destroyed_here = std::move(self);
+    }
+
+    std::shared_ptr<void> machine;
+    bool outlives_node = false;   // What the event hook refers to may be gone.
+    std::unique_ptr<Parts> self;  // If the thread is to destroy this.
+    std::optional<asio::io_context> own;
+    asio::io_context& io;
+    std::optional<detail::LoopExecutor> executor;
+    asio::io_context waiting;  // wait() runs it.
+    Loop loop;
+    std::thread thread;
+};
+
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or engine.cpp alone includes them.
+LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
+                                       asio::io_context* io, std::shared_ptr<void> machine) {
+    const bool is_program = !options.program.empty();
+    if (is_program) ignore_write_signals();
+    open_standard_streams();
+    try {
+        if (options.recovers()) {
+            require(is_program,
+                    "init, inspect, replay, restore, alone and moves are options of Node::recover");
+            const detail::OfflineResult result = detail::run_offline(options, service);
+            fmt::print("{}", result.text);
+            std::exit(result.found_damage ? 1 : 0);
+        }
+        std::optional<detail::LoopExecutor> executor;
+        std::unique_lock<std::mutex> no_handlers;
+        if (io) no_handlers = executor.emplace(*io).exclude_handlers();
+        parts_ = std::make_unique<Parts>(options, service, io, executor, std::move(machine));
+    } catch (const std::invalid_argument& mistake) {
+        if (!is_program) throw;
+        exit_for_mistake(options.program, mistake.what());
+    } catch (const std::exception& wrong) {
+        if (!is_program) throw;
+        fmt::print(stderr, "{}: {}\n", options.program, wrong.what());
+        std::exit(1);
+    }
+    if (!io) parts_->thread = std::thread(&Parts::run, parts_.get());
+}
+
+LITTLE_RAFT_NODE_INLINE Engine::~Engine() {
+    if (parts_->is_on_loop()) {
+        Parts::destroy_after_handler(std::move(parts_));
+    } else if (const auto executor = parts_->executor) {
+        const auto no_handlers = executor->exclude_handlers();
+        parts_->loop.hand_over_and_end();  // Its callbacks may still use this engine.
+        parts_.reset();
+    } else {
+        ask({Call::stop});
+        parts_->thread.join();
+    }
+}
+
+LITTLE_RAFT_NODE_INLINE void Engine::ask(Call call) { parts_->loop.ask(std::move(call)); }
+LITTLE_RAFT_NODE_INLINE NodeStatus Engine::status() const { return parts_->loop.status(); }
+
+LITTLE_RAFT_NODE_INLINE int Engine::wait() {
+    if (parts_->io.get_executor().running_in_this_thread())
+        throw std::logic_error("little_raft: the node's loop cannot wait for itself");
+    auto work = asio::make_work_guard(parts_->waiting);
+    const detail::SavedSignalAction<SIGINT> on_interrupt;
+    const detail::SavedSignalAction<SIGTERM> on_terminate;
+    asio::signal_set signals(parts_->waiting, SIGINT, SIGTERM);
+    signals.async_wait([this](std::error_code cancelled, int) {
+        if (!cancelled) ask({Call::stop});
+    });
+    parts_->waiting.run();
+    return status().fault.empty() ? 0 : 1;
+}
+
+LITTLE_RAFT_NODE_INLINE std::string Engine::recover(const NodeOptions& given,
+                                                    const Service& service) {
+    return detail::run_offline(given, service).text;
+}
+// NOLINTEND(misc-definitions-in-headers)
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_ENGINE_IMPL_HPP

@@ -1,0 +1,273 @@
+// The user's machine as a Replica sees it: with sessions, the cluster's identity, and the ids that
+// were used.
+#ifndef LITTLE_RAFT_NODE_MACHINE_HPP
+#define LITTLE_RAFT_NODE_MACHINE_HPP
+
+#include <future>
+#include <set>
+
+#include "../api/command_id.hpp"
+#include "../api/erased_machine.hpp"
+#include "../storage/storage.hpp"
+#include "../util/limits.hpp"
+#include "proposer.hpp"
+
+namespace little_raft::node {
+
+/// Satisfies StateMachine, BackgroundSnapshots and LinearizableReads.
+class Machine {
+ public:
+    using Transition = Proposal;
+    using SnapshotData = SharedBytes;
+    using Snapshot = little_raft::Snapshot<SharedBytes, Membership>;
+    /// Stands for all reads that were asked for together.
+    struct Read {};
+
+    /// Storage and commands outlive this.
+    Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands, Logger log = {})
+        : service_(std::move(service)),
+          storage_(storage),
+          commands_(commands),
+          log_(std::move(log)) {}
+    Machine(const Machine&) = delete;
+
+    /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
+    /// more.
+    const std::string& error() const { return error_; }
+    /// The user's machine is not called any more. Safety: the replica must get no further message,
+    /// because a snapshot in it would not be saved.
+    void freeze() { error_ = "the state machine has stopped"; }
+    /// The constructor of Replica has returned: the next snapshot is a leader's.
+    void started() { started_ = true; }
+
+    /// Each replica has one proposal under way, so a later one replaces it.
+    void propose(ReplicaId from, Proposal proposal) {
+        proposals_.insert_or_assign(from, std::move(proposal));
+    }
+
+    /// Its log may have lost what it was given in an earlier term.
+    void on_leader_change() { in_log_.clear(); }
+
+    /// For recovery. Called before each command; false leaves the command out.
+    std::function<bool(const detail::CommandId&)> before_command;
+
+    std::size_t read_count() const { return reads_.size() + asked_.size(); }
+    void add_read(Call call) { reads_.push_back(std::move(call)); }
+    bool has_reads() const { return !reads_.empty() || !asked_.empty(); }
+    /// Called while a leader is known. True: there is news for the replica.
+    bool ask_for_reads() {
+        if (round_ != Round::none || !has_reads()) return false;
+        for (Call& call : std::exchange(reads_, {})) asked_.push_back(std::move(call));
+        round_ = Round::wanted;
+        return true;
+    }
+    void expire_reads(Time now, const std::string& why) {
+        for (auto* calls : {&asked_, &reads_}) {
+            fail_overdue(*calls, now, NodeError::not_done, "not done: " + why);
+            std::erase_if(*calls, std::mem_fn(&Call::has_ended));
+        }
+    }
+
+    void note_members(const Membership& membership) {
+        for (const auto* half : {&membership.members, &membership.outgoing})
+            for (const Member& member : *half) cluster_.ids.insert(member.id);
+    }
+    bool was_member(ReplicaId id) const { return cluster_.ids.contains(id); }
+    std::uint64_t next_id() const {
+        return cluster_.ids.empty() ? 0 : cluster_.ids.rbegin()->value + 1;
+    }
+
+    /// The state becomes that of another cluster, which has had this replica alone.
+    void begin_anew(const std::string& identity, ReplicaId id) {
+        cluster_ = {identity, {id}};
+        for (const auto& session : sessions_.sessions().sessions)
+            sessions_.apply_transition({session.client, 0, 0, CloseSession{}});
+    }
+    /// Takes the state, and tells the storage nothing of the cluster that it comes from.
+    void load_backup(const Snapshot& backup) {
+        attempt([&] { load(backup); });
+    }
+    /// The whole state: the node's own part, and then the user's. Both steps throw what the user's
+    /// machine throws.
+    SavedState begin_save() {
+        return [own = to_bytes(sessions_.create_snapshot({}, {})), users = service_.save()] {
+            return own + users();
+        };
+    }
+    std::string save() { return begin_save()(); }
+
+    // ----- What the library calls ----------------------------------------------------------------
+
+    std::vector<Proposal> get_pending_transitions() {
+        std::vector<Proposal> all;
+        for (auto& [from, proposal] : std::exchange(proposals_, {}))
+            if (std::find(in_log_.begin(), in_log_.end(), proposal.get_id()) == in_log_.end())
+                all.push_back(std::move(proposal));
+        return all;
+    }
+    void apply_transition(const Proposal& proposal) {
+        command_ = {proposal.client.value, proposal.sequence, 0};
+        attempt([&] { sessions_.apply_transition(proposal); });
+    }
+    /// Whoever proposed it repeats it until it is applied, but a slow commit needs no second copy.
+    void register_transition_state(const Proposal::Id& id, TransitionState state) {
+        if (state == TransitionState::queued)
+            in_log_.push_back(id);
+        else if (state != TransitionState::committed)
+            std::erase(in_log_, id);
+    }
+
+    std::vector<Read> get_pending_reads() {
+        if (round_ != Round::wanted) return {};
+        round_ = Round::under_way;
+        return {Read{}};
+    }
+    void apply_read(const Read&) {
+        round_ = Round::none;
+        if (!error_.empty()) return;
+        for (Call& call : std::exchange(asked_, {})) call.succeed();
+    }
+    void abandon_read(const Read&) { round_ = Round::none; }
+
+    void create_snapshot(Index index, Term term, const Membership& membership) {
+        attempt([&] {
+            SavedState state = begin_save();
+            written_ = std::async(std::launch::async, &Machine::write, this, std::move(written_),
+                                  Snapshot{{term, index}, {}, membership}, std::move(state));
+        });
+    }
+    /// One that has failed never ends, so the log is not cut.
+    std::optional<std::uint64_t> sync_snapshot() {
+        std::optional<std::uint64_t> bytes;
+        attempt([&] {
+            if (written_.wait_for(Duration{}) == std::future_status::ready) bytes = written_.get();
+        });
+        return bytes;
+    }
+    /// The library asks again for one that cannot be read just now. The storage has already read
+    /// the one for the start.
+    std::optional<Snapshot> get_snapshot() {
+        try {
+            return storage_.snapshot();
+        } catch (const std::exception& wrong) {
+            if (std::exchange(logged_, wrong.what()) != wrong.what()) log_.error("{}", logged_);
+            return std::nullopt;
+        }
+    }
+    void set_snapshot(const Snapshot& snapshot) {
+        attempt([&] {
+            load(snapshot);
+            if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+            if (started_) storage_.save_snapshot(snapshot);
+            commands_.on_snapshot();
+        });
+    }
+
+ private:
+    enum class Round { none, wanted, under_way };
+    struct ClusterState {
+        std::string identity;
+        std::set<ReplicaId> ids;
+    };
+
+    /// What stands below the sessions.
+    struct Inner {
+        using Transition = Batch;
+        using SnapshotData = std::string;
+        Machine* outer;
+
+        Answers apply_transition(const Batch& batch) { return outer->apply(batch); }
+        void register_answer(const SessionAnswer<Answers>& told) {
+            outer->commands_.on_answer(told);
+        }
+        std::string encode_answer(const Answers& answers) const { return to_bytes(answers); }
+        std::optional<Answers> decode_answer(std::string_view bytes) const {
+            return from_bytes<Answers>(bytes);
+        }
+        std::string create_snapshot(Index, Term) { return to_bytes(outer->cluster_); }
+        void set_snapshot(const little_raft::Snapshot<std::string>& snapshot) {
+            outer->cluster_ = decoded<ClusterState>(snapshot.data, "the snapshot");
+        }
+        // Sessions requires these, but Machine does their work.
+        std::vector<Proposal> get_pending_transitions() { return {}; }
+        void register_transition_state(int, TransitionState) {}
+        std::optional<little_raft::Snapshot<std::string>> get_snapshot() { return std::nullopt; }
+    };
+
+    void load(const Snapshot& snapshot) {
+        const std::string_view bytes = snapshot.data;
+        Reader in(bytes);
+        sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
+        if (in.failed() || sessions_.fault())
+            throw std::runtime_error("the snapshot is of another program");
+        service_.load(bytes.substr(bytes.size() - in.remaining()));
+    }
+
+    Answers apply(const Batch& batch) {
+        // The first identity counts. Two leaders may have proposed one each.
+        if (batch.identity.size() == identity_size && cluster_.identity.empty()) {
+            cluster_.identity = batch.identity;
+            storage_.save_identity(batch.identity);
+        }
+        Answers answers;
+        for (Reader in(batch.commands); in.remaining() > 0;)
+            answers.push_back(apply_command(in.bytes()));
+        return answers;
+    }
+
+    Answer apply_command(std::string_view bytes) {
+        ++command_.offset;
+        if (before_command && !before_command(command_)) return {"the command was skipped", true};
+        try {
+            return service_.apply(bytes);
+        } catch (const std::exception& wrong) {
+            throw std::runtime_error(
+                fmt::format("command {0} failed (if it does on every replica, stop them all and "
+                            "run one with --alone --skip {0}): {1}",
+                            command_.text(), wrong.what()));
+        }
+    }
+
+    /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
+    std::uint64_t write(std::future<std::uint64_t> given_up, Snapshot snapshot, SavedState state) {
+        if (given_up.valid()) given_up.get();
+        snapshot.data = SharedBytes(state());
+        storage_.write_snapshot(snapshot);
+        return snapshot.data.size();
+    }
+
+    /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
+    template <class Work>
+    void attempt(const Work& work) {
+        if (!error_.empty()) return;
+        try {
+            work();
+        } catch (const std::exception& wrong) {
+            error_ = std::string("the state machine cannot go on: ") + wrong.what();
+        } catch (...) {
+            error_ = "the state machine cannot go on: it threw what is no std::exception";
+        }
+        if (!error_.empty()) storage_.fail(error_);
+    }
+
+    Service service_;
+    DiskStorage<Proposal>& storage_;
+    Commands& commands_;
+    Logger log_;
+    std::string logged_;  // Why a snapshot could not be read.
+    ClusterState cluster_;
+    Sessions<Inner> sessions_{std::in_place, Inner{this}};
+    std::map<ReplicaId, Proposal> proposals_;
+    std::vector<Proposal::Id> in_log_;  // Taken as leader, and not yet applied.
+    detail::CommandId command_;         // The one that is being applied.
+    // Safety: a read joins no round that began before it came.
+    std::vector<Call> reads_, asked_;
+    Round round_ = Round::none;
+    bool started_ = false;
+    std::string error_;
+    std::future<std::uint64_t> written_;  // Its destructor waits for the thread.
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_MACHINE_HPP

@@ -1,0 +1,123 @@
+// What Node::recover does to the directory of a replica that does not run.
+#ifndef LITTLE_RAFT_NODE_OFFLINE_HPP
+#define LITTLE_RAFT_NODE_OFFLINE_HPP
+
+#include "../cluster/inspection.hpp"
+#include "setup.hpp"
+#include "stored_types.hpp"
+
+namespace little_raft::node::detail {
+
+inline DiskStorage<Proposal> open_offline(const NodeOptions& o) {
+    if (o.restore.empty() && !has_data(o.directory))
+        throw DiskError("there is no data in " + o.directory);
+    return {storage_options(o), [] {}};
+}
+
+/// The user's machine on a directory, without a Replica.
+class OfflineReplica {
+ public:
+    /// The options outlive this.
+    OfflineReplica(const NodeOptions& options, const Service& service)
+        : options_(options),
+          types_(storage_, options, service.shape),
+          machine_(service, storage_, no_commands_) {}
+
+    History load(const Machine::Snapshot& backup) {
+        machine_.load_backup(backup);
+        if (!machine_.error().empty()) throw DiskError(machine_.error());
+        return {backup.last_included, {}};
+    }
+
+    History apply_log() {
+        std::set<CommandId> to_skip;
+        for (const std::string& name : options_.skip) to_skip.insert(*CommandId::parse(name));
+        machine_.before_command = [&](const CommandId& command) {
+            const bool applies = to_skip.erase(command) == 0;
+            if (options_.replay || !applies)
+                Logger{options_.on_event}.info("{} command {}", applies ? "applying" : "skipping",
+                                               command.text());
+            return applies;
+        };
+        History history = replay(storage_, machine_);
+        machine_.before_command = nullptr;
+        if (!machine_.error().empty()) throw DiskError(machine_.error());
+        if (!to_skip.empty())
+            throw DiskError("this replica's log has no command " + to_skip.begin()->text() +
+                            " after its snapshot; nothing was changed");
+        return history;
+    }
+
+    std::string begin_cluster(const History& old) {
+        const ReplicaId id = options_.id;
+        storage_.save_session(0);
+        begin_anew(storage_, id, old.last, [&](const std::string& identity) {
+            machine_.begin_anew(identity, id);
+            std::string state = machine_.save();
+            types_.record();
+            return state;
+        });
+        return fmt::format(
+            "Replica {} is a new cluster, with the state up to entry {}.\n"
+            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}"
+            "Start it without --members. Start others with --join and empty directories, and add "
+            "them.\n",
+            id.value, old.last.index.value, warn_of_old_members(old.membership, id));
+    }
+
+ private:
+    const NodeOptions& options_;
+    DiskStorage<Proposal> storage_ = open_offline(options_);
+    StoredTypes types_;
+    Commands no_commands_{0, {}};
+    Machine machine_;
+};
+
+inline std::string initialize(const NodeOptions& o) {
+    if (has_history(o.directory))
+        throw DiskError("there is data in " + o.directory + ": --init is only for a new replica");
+    DiskStorage<Proposal>(storage_options(o), [] {}).refuse_unfinished_restore();
+    return fmt::format(
+        "Replica {} is initialized. Start it without --init, --members and --join.\n", o.id.value);
+}
+
+inline std::string restore_backup(const NodeOptions& o, const Service& service) {
+    const Machine::Snapshot backup = read_backup(o.restore, o.directory);
+    if (!o.accept_changed_types) StoredTypes::check_backup(o.restore, service.shape);
+    OfflineReplica replica(o, service);
+    return replica.begin_cluster(replica.load(backup));
+}
+
+struct OfflineResult {
+    std::string text;  ///< For the operator.
+    bool found_damage = false;
+};
+
+/// Throws what prevents it.
+inline OfflineResult run_offline(const NodeOptions& given, const Service& service) {
+    const NodeOptions o = checked(given);
+    require(o.recovers(),
+            "one of --init, --inspect, --replay, --restore, --alone and --move is needed");
+    if (o.init) return {initialize(o)};
+    if (!o.restore.empty()) return {restore_backup(o, service)};
+    if (o.inspect) {
+        Inspection<Proposal> inspection(o.directory);
+        inspection.attempt([&] { StoredTypes::check_file(o.directory); });
+        return {inspection.text(), inspection.found_damage()};
+    }
+    if (!o.moves.empty()) {
+        auto storage = open_offline(o);
+        move_members(storage, o.moves);
+        return {
+            "This replica knows the new addresses. Tell all others before you start one of "
+            "them.\n"};
+    }
+    OfflineReplica replica(o, service);
+    const History history = replica.apply_log();
+    if (o.alone) return {replica.begin_cluster(history)};
+    return {fmt::format("The log applies up to its last entry, {}.\n", history.last.index.value)};
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_OFFLINE_HPP

@@ -1,0 +1,60 @@
+// From NodeOptions to the options of each part.
+#ifndef LITTLE_RAFT_NODE_SETUP_HPP
+#define LITTLE_RAFT_NODE_SETUP_HPP
+
+#include "../api/options.hpp"
+#include "../transport/transport.hpp"
+#include "machine.hpp"
+
+namespace little_raft::node {
+
+inline StorageOptions storage_options(const NodeOptions& o) {
+    bool may_be_new = o.join || !o.members.empty();
+    bool restores = !o.restore.empty();
+    // Safety: an empty directory may be a disk that is not mounted.
+    require(may_be_new || restores || has_data(o.directory),
+            "there is nothing in '" + o.directory +
+                "': if no disk is missing there, this is the first start, and either --members or "
+                "--join is needed");
+    return {o.directory, o.id,
+            o.cluster,   {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
+            o.on_event,  segment_bytes_default,
+            restores};
+}
+
+inline std::string interface_for(const std::string& host) {
+    std::error_code is_name;
+    asio::ip::make_address(host, is_name);
+    if (!is_name) return host;
+    return host == "localhost" ? "127.0.0.1" : "0.0.0.0";
+}
+
+inline TransportOptions<> transport_options(const NodeOptions& o, const Start& start) {
+    require(!start.address.empty(),
+            "this replica has not started yet: either --members or --join is needed");
+    Address address = to_address(start.address);
+    std::string bind = o.bind.empty() ? interface_for(address.host) : o.bind;
+    std::error_code wrong;
+    bool is_local = asio::ip::make_address(bind, wrong).is_loopback();
+    require(!wrong, "--bind takes an IP address, not '" + bind + "'");
+    require(is_local || !o.secret.empty() || !o.tls_ca.empty(),
+            "beyond loopback, replicas must know each other by --secret-file or by certificates");
+    TransportOptions<> options{o.id,     address,           bind,     o.cluster, o.secret,
+                               o.tls_ca, o.tls_certificate, o.tls_key};
+    options.on_event = o.on_event;
+    return options;
+}
+
+inline Options<Machine> raft_options(const NodeOptions& o) {
+    Options<Machine> raft;
+    raft.heartbeat_timeout = o.heartbeat;
+    raft.election_timeout_range = {o.election_timeout, 2 * o.election_timeout};
+    raft.seed = random_number();
+    raft.snapshot_delta = o.snapshot_every;
+    raft.snapshot_trailing = o.snapshot_every / 10;
+    return raft;
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SETUP_HPP

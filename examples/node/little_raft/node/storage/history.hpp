@@ -1,0 +1,42 @@
+// What a stored snapshot and a stored log amount to together.
+#ifndef LITTLE_RAFT_NODE_HISTORY_HPP
+#define LITTLE_RAFT_NODE_HISTORY_HPP
+
+#include "../codec/messages.hpp"
+
+namespace little_raft::node {
+
+/// Where a replica's data end.
+struct History {
+    LogPosition last;
+    Membership membership;
+};
+
+namespace detail {
+
+/// Follows the log from the snapshot on, and calls `on_transition` for each transition there.
+template <class T>
+History follow_log(const std::optional<Snapshot<SharedBytes, Membership>>& snapshot,
+                   const StoredState<T, Membership>& stored, const auto& on_transition) {
+    History history;
+    if (snapshot) history = {snapshot->last_included, snapshot->membership};
+    LogPosition at = stored.last_included;
+    for (const auto& entry : stored.entries) {
+        // Safety: a log that does not hold the snapshot's last entry is of an overruled leader.
+        bool continues = at == history.last;
+        at = {entry.term, at.index + 1};
+        if (!continues) continue;
+        history.last = at;
+        if (const auto* transition = std::get_if<T>(&entry.command))
+            on_transition(*transition);
+        else
+            history.membership = *std::get_if<Membership>(&entry.command);
+    }
+    return history;
+}
+
+}  // namespace detail
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_HISTORY_HPP

@@ -1,0 +1,228 @@
+// Batches of bytes that are appended to files, each with one write and one sync.
+//
+//     raft.index   which segments there are, and how many bytes of each are known to be whole
+//     raft.N       a segment: batches of marker, size, checksum and content; then maybe zeros
+//     synced       see SyncedSize
+//
+// A checksum covers the one before it, so no batch can be left out or moved. The marker is drawn at
+// random when the log is made, so no client can put it into a batch.
+//
+// Safety: a batch is written only when the one before it is durable. So only the last one can be
+// torn. A wrong checksum is damage if the marker stands anywhere behind it, or if the index or
+// `synced` knows that the batch was whole. The index is written at each start, each clean stop and
+// each new segment.
+//
+// Batches share sectors. So the disk must leave the bytes outside a write as they were, even when
+// power fails during that write.
+#ifndef LITTLE_RAFT_NODE_SEGMENTS_HPP
+#define LITTLE_RAFT_NODE_SEGMENTS_HPP
+
+#include <algorithm>
+#include <vector>
+
+#include "../util/logger.hpp"
+#include "../util/numbers.hpp"
+#include "files.hpp"
+#include "synced_size.hpp"
+
+namespace little_raft::node {
+
+/// Every member throws DiskError when the disk refuses. After that it must not be used any more.
+class Segments {
+ public:
+    using OnBatch = std::function<void(std::uint64_t segment, std::string_view content)>;
+
+    /// With `read_only` no file changes, and only const members may be called.
+    enum Access { read_write, read_only };
+
+    /// Reads all batches and makes them durable. A damaged log is left as it is.
+    Segments(std::string directory, std::uint64_t segment_bytes, const Logger& log,
+             const OnBatch& on_batch, Access access = read_write)
+        : directory_(std::move(directory)), segment_bytes_(segment_bytes), access_(access) {
+        auto stored = index_file_.read_value<Contents>();
+        if (!stored || stored->segments.empty()) {
+            create();
+            return;
+        }
+        index_ = std::move(*stored);
+        for (Segment& segment : index_.segments) read(segment, log, on_batch);
+        if (access_ == read_only) return;
+        file_.emplace(path_of(last()), O_WRONLY);
+        seal();
+        remove_unlisted();
+    }
+
+    /// Tells this log from every other one.
+    const std::string& marker() const { return index_.marker; }
+    /// The segment that was written to last.
+    std::uint64_t last() const { return index_.segments.back().number; }
+
+    /// `write` appends the content to a string. The batch is durable when this returns.
+    void append(const std::function<void(std::string&)>& write) {
+        if (index_.segments.back().size >= segment_bytes_) begin_segment(last() + 1);
+        std::uint64_t& end = index_.segments.back().size;
+        batch_.assign(marker()).resize(head_size);
+        write(batch_);
+        const std::uint64_t size = batch_.size();
+        for (std::size_t i = 0; i < 8; ++i)
+            batch_[marker_size + i] = static_cast<char>(size >> (8 * i));
+        checksum_ = checksum_of(batch_);
+        batch_.replace(checksum_at, checksum_size, checksum_);
+        // To sync a file that grew costs several times as much, so small batches find zeros ready.
+        if (end + size > file_size_ && size < zeros_max / 4)
+            batch_.append(std::min(end, zeros_max), '\0');
+        file_->seek(end);
+        file_->write(batch_);
+        file_->sync_data();
+        file_->require_in_place();
+        synced_.write(marker(), last(), end);
+        file_size_ = std::max(file_size_, end + batch_.size());
+        end += size;
+        if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
+    }
+
+    /// Precondition: segment <= last().
+    void remove_before(std::uint64_t segment) {
+        auto is_before = [&](const Segment& other) { return other.number < segment; };
+        if (std::erase_if(index_.segments, is_before) == 0) return;
+        index_file_.write(to_bytes(index_));
+        remove_unlisted();
+    }
+
+    /// Records that all batches are whole, so that damage to the last one is noticed, too.
+    void seal() {
+        file_size_ = index_.segments.back().size;
+        file_->truncate(file_size_);
+        file_->sync();
+        file_->require_in_place();
+        index_file_.write(to_bytes(index_));
+        synced_.remove();
+    }
+
+    /// Throws if a file of the log is gone.
+    void require_files() const {
+        detail::require_present(index_file_.path);
+        for (const Segment& segment : index_.segments)
+            detail::require_present(path_of(segment.number));
+    }
+
+    /// Whether anything was ever appended in this directory.
+    static bool has_batches(const std::string& directory) {
+        for (const auto& file : std::filesystem::directory_iterator(directory))
+            if (number_of(file) && file.file_size() > 0) return true;
+        return false;
+    }
+
+    /// Removes a log that nobody has open.
+    static void destroy(const std::string& directory) {
+        std::filesystem::remove(directory + "/raft.index");
+        for (const auto& file : std::filesystem::directory_iterator(directory))
+            if (number_of(file)) std::filesystem::remove(file);
+    }
+
+ private:
+    struct Segment {
+        std::uint64_t number, size;
+    };
+    struct Contents {
+        std::string marker;
+        std::vector<Segment> segments;
+    };
+
+    static constexpr std::size_t marker_size = 8, checksum_at = 16, checksum_size = 8,
+                                 head_size = 24;
+    static constexpr std::uint64_t zeros_max = std::uint64_t{512} << 10;
+
+    std::string path_of(std::uint64_t segment) const {
+        return fmt::format("{}/raft.{}", directory_, segment);
+    }
+    static std::optional<std::uint64_t> number_of(const std::filesystem::path& path) {
+        std::string name = path.filename();
+        return name.starts_with("raft.") ? to_positive(name.substr(5)) : std::nullopt;
+    }
+
+    /// Of the batch that comes next.
+    std::string checksum_of(std::string_view batch) const {
+        return sha256({checksum_, batch.substr(0, checksum_at), batch.substr(head_size)})
+            .substr(0, checksum_size);
+    }
+
+    void create() {
+        if (access_ == read_only || has_batches(directory_))
+            throw DiskError::of_damage(index_file_.path + " is missing");
+        index_.marker = random_bytes(marker_size);
+        begin_segment(1);
+    }
+
+    void begin_segment(std::uint64_t number) {
+        if (file_) {
+            file_->require_in_place();
+            file_->truncate(index_.segments.back().size);
+        }
+        file_.emplace(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
+        sync_directory(directory_);  // Safety: the index never names a file that a crash can lose.
+        index_.segments.push_back({number, 0});
+        index_file_.write(to_bytes(index_));
+        checksum_ = std::to_string(number);
+        file_size_ = 0;
+    }
+
+    void remove_unlisted() const {
+        for (const auto& file : std::filesystem::directory_iterator(directory_))
+            if (auto number = number_of(file); number && *number < index_.segments[0].number)
+                std::filesystem::remove(file);
+    }
+
+    /// The content of the batch that `rest` begins with, if that is whole.
+    std::optional<std::string_view> take_batch(std::string_view& rest) {
+        if (rest.size() < head_size || !rest.starts_with(marker())) return std::nullopt;
+        std::uint64_t size = 0;
+        for (std::size_t i = 8; i-- > 0;)
+            size = size << 8 | static_cast<unsigned char>(rest[marker_size + i]);
+        if (size < head_size || size > rest.size()) return std::nullopt;
+        std::string_view batch = rest.substr(0, size);
+        if (batch.substr(checksum_at, checksum_size) != checksum_of(batch)) return std::nullopt;
+        checksum_ = batch.substr(checksum_at, checksum_size);
+        rest.remove_prefix(size);
+        return batch.substr(head_size);
+    }
+
+    void read(Segment& segment, const Logger& log, const OnBatch& on_batch) {
+        const std::string path = path_of(segment.number), next = path_of(last() + 1);
+        if (!std::filesystem::exists(path)) throw DiskError::of_damage(path + " is missing");
+        if (std::filesystem::exists(next) && std::filesystem::file_size(next) > 0)
+            throw DiskError::of_damage(index_file_.path + " is older than " + next);
+        const std::string bytes = File(path, O_RDONLY).read_all();
+        std::string_view rest = bytes;
+        checksum_ = std::to_string(segment.number);
+        while (auto content = take_batch(rest)) on_batch(segment.number, *content);
+        const std::uint64_t whole = bytes.size() - rest.size();
+        const std::uint64_t durable =
+            std::max(segment.size, synced_.read(marker(), segment.number));
+        if (whole < durable || rest.find(marker(), 1) != rest.npos)
+            throw DiskError::of_damage(fmt::format("{} is damaged at byte {}", path, whole));
+        if (rest.find_first_not_of('\0') != rest.npos)
+            log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
+        if (access_ == read_only) return;
+        // After a sync that failed, the system may show bytes that it will never write by itself.
+        File file(path, O_WRONLY);
+        file.seek(segment.size);
+        file.write(std::string_view(bytes).substr(segment.size, whole - segment.size));
+        segment.size = whole;
+    }
+
+    std::string directory_;
+    std::uint64_t segment_bytes_;
+    Access access_;
+    detail::SyncedSize synced_{directory_};
+    CheckedFile index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
+    Contents index_;
+    std::optional<File> file_;     // The last segment,
+    std::uint64_t file_size_ = 0;  // ... with its zeros.
+    std::string checksum_;         // Of the last batch.
+    std::string batch_;            // Kept for its memory.
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SEGMENTS_HPP

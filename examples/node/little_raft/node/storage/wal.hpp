@@ -1,0 +1,136 @@
+// Term, vote and log in segments.
+//
+// Each batch holds the term, the vote, where the log begins, and the entries with which it ends. So
+// no batch needs an earlier one but for its entries, and a segment goes when all of those have
+// gone.
+#ifndef LITTLE_RAFT_NODE_WAL_HPP
+#define LITTLE_RAFT_NODE_WAL_HPP
+
+#include <deque>
+#include <map>
+
+#include "../codec/messages.hpp"
+#include "segments.hpp"
+
+namespace little_raft::node {
+
+/// What one poll tells a Storage.
+template <class T, class Config>
+struct LogChanges {
+    std::optional<std::pair<Term, std::optional<ReplicaId>>> vote = {};
+    std::optional<LogPosition> compacted = {};
+    std::optional<Index> first = {};
+    std::vector<Entry<T, Config>> entries = {};
+};
+
+inline constexpr std::uint64_t segment_bytes_default = std::uint64_t{8} << 20;
+
+/// Throws as Segments does.
+template <class T, class Config>
+class LogFiles {
+ public:
+    LogFiles(const std::string& directory, const Logger& log,
+             std::uint64_t segment_bytes = segment_bytes_default,
+             Segments::Access access = Segments::read_write)
+        : segments_(
+              directory, segment_bytes, log,
+              [&, told = Clock::now()](std::uint64_t segment, std::string_view batch) mutable {
+                  if (!replay(segment, batch))
+                      throw DiskError(directory + " holds a log that this program cannot read");
+                  if (Clock::now() - told < std::chrono::seconds(1)) return;
+                  log.info("has read the log up to entry {}", last_.value);
+                  told = Clock::now();
+              },
+              access) {
+        if (base_.index + loaded_.size() != last_)
+            throw DiskError::of_damage("the log in " + directory + " lacks entries");
+        note_terms(base_.index + 1, loaded_);
+    }
+
+    const std::string& marker() const { return segments_.marker(); }
+    void seal() { segments_.seal(); }
+    void require_files() const { segments_.require_files(); }
+
+    /// Called once, before anything is written.
+    StoredState<T, Config> load() {
+        auto all = std::exchange(loaded_, {});
+        return {term_,
+                voted_for_,
+                base_,
+                {std::make_move_iterator(all.begin()), std::make_move_iterator(all.end())}};
+    }
+
+    /// All of it is durable when this returns. A crash leaves all of it or nothing.
+    void write(const LogChanges<T, Config>& changes) {
+        if (changes.vote) std::tie(term_, voted_for_) = *changes.vote;
+        if (changes.compacted) compact(*changes.compacted);
+        const Index first = changes.first.value_or(last_ + 1);
+        if (first <= base_.index || first > last_ + 1)
+            throw DiskError("entries were appended that do not continue the log");
+        segments_.append([&](std::string& batch) {
+            std::size_t bytes = batch.size() + 128;
+            for (const auto& entry : changes.entries) bytes += bytes_of(entry);
+            make_room(batch, bytes);
+            Writer out(batch);
+            out.number(term_.value).number(voted_for_.has_value());
+            if (voted_for_) out.number(voted_for_->value);
+            wire::put(out, base_);
+            put_entries(out.number(first.value), changes.entries);
+        });
+        note_terms(first, changes.entries);
+        ends_[segments_.last()] = last_ = first + changes.entries.size() - 1;
+        while (ends_.size() > 1 && ends_.begin()->second <= base_.index) ends_.erase(ends_.begin());
+        segments_.remove_before(ends_.begin()->first);
+    }
+
+ private:
+    bool replay(std::uint64_t segment, std::string_view batch) {
+        Reader in(batch);
+        term_ = {in.number()};
+        voted_for_.reset();
+        if (wire::take_flag(in)) voted_for_ = ReplicaId{in.number()};
+        base_ = wire::take_position(in);
+        const Index first{in.number()};
+        auto entries = take_entries<T, Config>(in);
+        in.skip_rest();
+        if (in.failed() || first <= base_.index) return false;
+        if (first > last_ + 1) loaded_.clear();
+        for (; last_ >= first && !loaded_.empty(); last_ = last_ - 1) loaded_.pop_back();
+        for (auto& entry : entries) loaded_.push_back(std::move(entry));
+        ends_[segment] = last_ = first + entries.size() - 1;
+        while (loaded_.size() > last_ - base_.index) loaded_.pop_front();
+        return true;
+    }
+
+    void note_terms(Index first, const auto& entries) {
+        while (!terms_.empty() && terms_.back().index >= first) terms_.pop_back();
+        for (const auto& entry : entries) {
+            if (terms_.empty() || terms_.back().term != entry.term)
+                terms_.push_back({entry.term, first});
+            ++first;
+        }
+    }
+
+    /// Safety: a log that does not hold the entry goes as a whole, since what follows that place
+    /// may be another history.
+    void compact(LogPosition at) {
+        if (std::exchange(base_, at) == at) return;
+        while (terms_.size() > 1 && terms_[1].index <= at.index) terms_.pop_front();
+        if (at.index <= last_ && !terms_.empty() && terms_[0].term == at.term) return;
+        terms_.clear();
+        last_ = at.index;
+    }
+
+    Term term_;
+    std::optional<ReplicaId> voted_for_;
+    LogPosition base_;
+    Index last_;
+    std::deque<LogPosition> terms_;        // The first entry of each term.
+    std::map<std::uint64_t, Index> ends_;  // Where the log ended with each segment's last batch.
+    std::deque<Entry<T, Config>> loaded_;  // They end at last_, until load() takes them.
+    Segments segments_;                    // Last, because its constructor fills the others.
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_WAL_HPP

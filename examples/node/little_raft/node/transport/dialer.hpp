@@ -1,0 +1,221 @@
+// The connection that this replica dials to another one, and on which it sends.
+#ifndef LITTLE_RAFT_NODE_DIALER_HPP
+#define LITTLE_RAFT_NODE_DIALER_HPP
+
+#include <asio/connect.hpp>
+#include <asio/steady_timer.hpp>
+
+#include "duplicate_id.hpp"
+#include "endpoint.hpp"
+#include "sockets.hpp"
+
+namespace little_raft::node {
+
+/// It is dialled again, after a while, whenever it breaks. Its handlers keep it alive, and after
+/// stop() they touch nothing else.
+template <class Address>
+class Link : public std::enable_shared_from_this<Link<Address>> {
+ public:
+    static constexpr std::chrono::milliseconds backoff_min{50}, backoff_max{1000};
+
+    /// `introduce` returns what the other side is to know of this replica.
+    Link(Endpoint<Address>& home, ReplicaId id, Address address,
+         std::function<Introduction()> introduce, std::function<void()> on_welcome)
+        : home_(home),
+          id_(id),
+          address_(std::move(address)),
+          introduce_(std::move(introduce)),
+          on_welcome_(std::move(on_welcome)) {}
+
+    bool lost = false;  ///< The other side has lost its disk, and is sent no messages.
+
+    const Address& address() const { return address_; }
+    bool is_welcomed() const { return welcomed_; }
+    // These three hold while it is welcomed.
+    bool knows_introductions() const { return other_.has_value(); }
+    bool takes_parts() const { return other_ && other_->takes_parts; }
+    Channel& channel() { return *channel_; }
+
+    void dial() {
+        said_ = {};
+        home_.lookup.start(
+            address_.host, address_.peer_port,
+            [this, self = hold()](std::error_code error, const Lookup::Endpoints& found) {
+                if (stopped_) return;
+                untried_.assign(found.begin(), found.end());
+                untried_.empty() ? retry(error.message()) : connect_next();
+            });
+    }
+
+    /// The other side is there again. What was dialled before, and has not said a word, may be
+    /// nobody. Liveness: where two dial each other, this is true for one of them at most.
+    void dial_at_once() {
+        if (waits_) return dial_again();
+        bool speaks = welcomed_ || !said_.acceptor_nonce.empty();
+        if (speaks || !channel_) return;
+        backoff_ = {};
+        give_up();
+    }
+
+    /// Sends the introduction if it has changed.
+    void tell() {
+        if (!welcomed_ || !other_) return;
+        std::string text = introduce_().text();
+        if (text == told_) return;
+        told_ = std::move(text);
+        channel_->send([&](std::string& out) { out += told_; });
+    }
+
+    void stop() {
+        stopped_ = true;
+        timer_.cancel();
+        if (channel_) give_up();
+    }
+
+ private:
+    auto hold() { return this->shared_from_this(); }
+
+    /// Each address of a name has a timeout of its own, so a silent one hides no other.
+    void connect_next() {
+        const tcp::endpoint to = untried_.front();
+        untried_.pop_front();
+        said_ = {};
+        channel_ = home_.make_channel(tcp::socket(home_.executor));
+        if (auto error = detail::open_socket(channel_->socket(), to.protocol()))
+            return retry(error.message());
+        timer_.expires_after(handshake_timeout);
+        timer_.async_wait([this, self = hold(), timed = channel_](std::error_code cancelled) {
+            if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) give_up();
+        });
+        channel_->socket().async_connect(to, [this, self = hold()](std::error_code error) {
+            if (stopped_) return;
+            if (!channel_->socket().is_open()) error = asio::error::operation_aborted;
+            error ? retry(error.message()) : greet();
+        });
+    }
+
+    /// The handler that hears of it dials again.
+    void give_up() {
+        std::error_code ignored;
+        channel_->is_open() ? channel_->close() : void(channel_->socket().close(ignored));
+    }
+
+    void greet() {
+        const auto& options = home_.options;
+        said_ = {options.cluster, options.id.value, id_.value, options.address.text(), {}, {}};
+        channel_->start(
+            true, handshake_frame_max,
+            [this, self = hold()](std::string_view frame) { return !stopped_ && take(frame); },
+            [this, self = hold()](std::string_view complaint) {
+                if (stopped_) return;
+                if (!complaint.empty()) complain(home_.explain(complaint));
+                retry("the connection was closed");
+            });
+    }
+
+    /// False: close it.
+    bool take(std::string_view frame) {
+        if (welcomed_) return hear_of_twin(frame), false;  // No more is expected.
+        Reader reader(frame);
+        return said_.acceptor_nonce.empty() ? take_challenge(reader) : take_welcome(reader);
+    }
+
+    bool take_challenge(Reader& reader) {
+        bool speaks = reader.bytes() == home_.options.protocol;
+        if (!speaks) complain("another program listens there");
+        said_.acceptor_nonce = reader.bytes();
+        if (!speaks || !reader.complete() || said_.acceptor_nonce.empty()) return false;
+        other_ = Introduction::parse_nonce(said_.acceptor_nonce);
+        if (!other_ && !home_.introduction.identity.empty()) {
+            complain("its version is too old for this cluster: upgrade it");
+            return false;
+        }
+        Introduction own = introduce_();
+        told_ = own.text();
+        said_.dialer_nonce = own.nonce();
+        channel_->send([&](std::string& out) {
+            Writer(out)
+                .bytes(said_.cluster)
+                .number(said_.from)
+                .number(said_.to)
+                .bytes(said_.address)
+                .bytes(said_.dialer_nonce)
+                .bytes(said_.proof(home_.options.secret, "dialer"));
+        });
+        channel_->flush();
+        return true;
+    }
+
+    bool take_welcome(Reader& reader) {
+        std::string_view proof = reader.bytes();
+        std::string_view refusal = reader.bytes();
+        if (!reader.complete()) return false;
+        if (!equals_secret(proof, said_.proof(home_.options.secret, "acceptor"))) {
+            complain(refusal.empty() ? "it does not know the secret"
+                                     : "it says: " + printable(refusal));
+            return false;
+        }
+        channel_->authenticated(said_.proof(home_.options.secret, "key"), home_.options.frame_max);
+        welcomed_ = true;
+        untried_.clear();
+        timer_.cancel();
+        backoff_ = backoff_min;
+        complaint_.clear();
+        ++home_.counters.connects;
+        home_.log.info("connected to replica {} at {}", id_.value, address_.text());
+        tell();  // It may have changed since the hello.
+        on_welcome_();
+        return true;
+    }
+
+    void hear_of_twin(std::string_view frame) {
+        if (!frame.starts_with(twin_magic)) return;
+        std::string text = printable(frame.substr(twin_magic.size()));
+        if (std::exchange(twin_, text) != text)
+            home_.log.error("replica {} says: {}. Stop one of them", id_.value, text);
+        backoff_ = backoff_max;
+    }
+
+    /// Logs it once, not each time it is tried again.
+    void complain(const std::string& text) {
+        if (std::exchange(complaint_, text) != text)
+            home_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
+    }
+
+    void retry(const std::string& why) {
+        if (!untried_.empty()) return connect_next();
+        if (std::exchange(welcomed_, false) || complaint_.empty()) complain(why);
+        // Half of it by chance, so that replicas that lost each other do not dial in step.
+        timer_.expires_after(backoff_ * static_cast<int>(50 + random_number() % 51) / 100);
+        backoff_ = std::clamp(2 * backoff_, backoff_min, backoff_max);
+        waits_ = true;
+        timer_.async_wait([this, self = hold()](std::error_code) { dial_again(); });
+    }
+
+    void dial_again() {
+        if (stopped_ || !std::exchange(waits_, false)) return;
+        timer_.cancel();
+        dial();
+    }
+
+    Endpoint<Address>& home_;
+    ReplicaId id_;
+    Address address_;
+    std::function<Introduction()> introduce_;
+    std::function<void()> on_welcome_;
+    asio::steady_timer timer_{home_.executor};
+    std::deque<tcp::endpoint> untried_;  // Of the last lookup.
+    std::shared_ptr<Channel> channel_;
+    Handshake said_;
+    std::optional<Introduction> other_;  // From its challenge.
+    std::string told_;                   // The last introduction that was sent.
+    bool welcomed_ = false, stopped_ = false;
+    bool waits_ = false;  // Until it is dialled again.
+    std::chrono::milliseconds backoff_ = backoff_min;
+    std::string complaint_;  // The last one that was logged,
+    std::string twin_;       // ... and the last word about another process of this id.
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_DIALER_HPP

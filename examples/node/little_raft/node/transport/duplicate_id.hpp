@@ -1,0 +1,42 @@
+// Notices two processes that run under one id.
+#ifndef LITTLE_RAFT_NODE_DUPLICATE_ID_HPP
+#define LITTLE_RAFT_NODE_DUPLICATE_ID_HPP
+
+#include <map>
+
+#include "../util/logger.hpp"
+
+namespace little_raft::node {
+
+/// Begins the frame that tells a dialer of its twin. kv_server 0.1.0 does not listen to it.
+inline constexpr std::string_view twin_magic = "kv twin ";
+
+/// Each of the two is hung up on when the other one dials, and dials again. So when the last but
+/// one comes back, both run.
+class Twins {
+ public:
+    /// Called for each dialer that is let in. True: the one before it still runs.
+    bool notice(std::uint64_t id, std::uint64_t process, const std::string& where,
+                const Logger& log) {
+        Dialer& last = dialers_[id];
+        if (process == 0 || process == last.process) return false;
+        bool both_run = process == last.before;
+        if (both_run && !last.known)
+            log.error("two processes run as replica {}, at {} and at {}: stop one of them", id,
+                      last.where, where);
+        last = {process, last.process, where, both_run};
+        return both_run;
+    }
+
+ private:
+    struct Dialer {
+        std::uint64_t process = 0, before = 0;
+        std::string where;
+        bool known = false;  // The two of them were logged.
+    };
+    std::map<std::uint64_t, Dialer> dialers_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_DUPLICATE_ID_HPP

@@ -1,0 +1,88 @@
+// This replica's side of all its connections: options, TLS, and what it says of itself.
+#ifndef LITTLE_RAFT_NODE_ENDPOINT_HPP
+#define LITTLE_RAFT_NODE_ENDPOINT_HPP
+
+#include "../util/address.hpp"
+#include "../util/logger.hpp"
+#include "../util/printable.hpp"
+#include "connection.hpp"
+#include "little_raft.hpp"
+#include "resolver.hpp"
+#include "tls.hpp"
+
+namespace little_raft::node {
+
+template <class Address = node::Address>
+struct TransportOptions {
+    ReplicaId id = {};
+    Address address = {};                       ///< Where others reach this replica.
+    std::string bind = "127.0.0.1";             ///< The interface to listen on.
+    std::string cluster = "node", secret = {};  ///< Both the same on all replicas.
+    std::string tls_ca = {}, tls_certificate = {}, tls_key = {};  ///< Files; all or none.
+    std::size_t frame_max = std::size_t{64} << 20;                ///< Bytes of one message.
+    std::size_t queue_max = std::size_t{64} << 20;  ///< Bytes that wait to be sent to one replica.
+    EventHook on_event = print_event;
+    std::string protocol = "little_raft node 1";  ///< Programs of different ones do not talk.
+    /// Without certificates there is no TLS, as in kv_server 0.1.0. Each frame carries a tag then:
+    /// nobody can change, repeat or insert one, but everybody on the way can read them.
+    bool unencrypted = false;
+
+    bool tls() const { return !tls_ca.empty() || !unencrypted; }
+};
+
+/// What was refused or lost.
+struct TransportCounters {
+    std::uint64_t connects = 0;         ///< Connections dialled that were welcomed.
+    std::uint64_t refused_cluster = 0;  ///< Dialers of another cluster,
+    std::uint64_t refused_tls = 0;      ///< ... without TLS or without a certificate for it,
+    std::uint64_t refused_secret = 0;   ///< ... without the secret or with a wrong one,
+    std::uint64_t refused_unknown = 0;  ///< ... that were removed, or meant somebody else,
+    std::uint64_t refused_garbage = 0;  ///< ... that did not speak this protocol, or not in time.
+    std::uint64_t guests = 0;           ///< Dialers let in that were no members, as far as known.
+    std::uint64_t ignored = 0;          ///< Messages of theirs that would have deposed a leader.
+    std::uint64_t malformed = 0;        ///< Frames that held no message of their sender.
+    std::uint64_t dropped = 0;          ///< Messages that found no connection, or a full queue.
+};
+
+inline constexpr std::size_t handshake_frame_max = 1024;
+inline constexpr std::chrono::seconds handshake_timeout{2};
+
+/// A Transport shares it with its links and its listener.
+template <class Address>
+struct Endpoint {
+    asio::io_context& io;
+    TransportOptions<Address> options;
+    asio::any_io_executor executor = io.get_executor();  ///< Runs all handlers.
+    Logger log{options.on_event};
+    asio::ssl::context context = make_tls_context(options);
+    Lookup lookup{executor};
+    Introduction introduction{.process = random_number()};
+    TransportCounters counters = {};
+
+    std::shared_ptr<Channel> make_channel(tcp::socket socket) {
+        return std::make_shared<Channel>(std::move(socket), context, options.tls());
+    }
+
+    /// Empty: it belongs to this cluster, or does not know yet.
+    std::string refusal_of(const std::optional<Introduction>& said) const {
+        const std::string& own = introduction.identity;
+        if (own.empty()) return {};
+        if (!said) return "your version is too old for this cluster: upgrade that replica";
+        if (said->identity.empty() || said->identity == own) return {};
+        // They began together, and the program has chosen another identity than that of the marks.
+        const std::string& marked = introduction.mark.identity;
+        if (said->mark.identity == marked && (own == marked || said->identity == marked)) return {};
+        return "this is another cluster of the same name: its identity is " + to_hex(own) +
+               ", yours is " + to_hex(said->identity);
+    }
+
+    /// OpenSSL's words for a wrong pre-shared key help nobody.
+    std::string explain(std::string_view complaint) const {
+        return std::string(complaint) +
+               (options.tls_ca.empty() ? "; do both have the same secret?" : "");
+    }
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_ENDPOINT_HPP

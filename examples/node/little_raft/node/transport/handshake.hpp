@@ -1,0 +1,109 @@
+// How two replicas prove to each other that they belong to the same cluster.
+#ifndef LITTLE_RAFT_NODE_HANDSHAKE_HPP
+#define LITTLE_RAFT_NODE_HANDSHAKE_HPP
+
+#include <algorithm>
+#include <optional>
+
+#include "../codec/msgpack_io.hpp"
+#include "../util/bootstrap_mark.hpp"
+#include "../util/crypto.hpp"
+#include "../util/limits.hpp"
+
+namespace little_raft::node {
+
+/// What a replica says of itself to another. In the handshake it stands behind the random bytes of
+/// the nonce, so that the proofs cover it. Later it is a frame of its own, whenever it changes.
+///
+/// This is how versions negotiate: a new ability is a new field at the end, and is used only
+/// towards a replica that has named it. kv_server 0.1.0 says nothing, and sends random bytes alone.
+struct Introduction {
+    enum Disk : std::uint8_t {
+        log,     ///< A log, or at least a term.
+        marked,  ///< No log yet. It takes part in the cluster's first start.
+        empty,   ///< Nothing, and it does not know yet whether there was something.
+        lost,    ///< Nothing, though the cluster has a log: it must not take part.
+    };
+
+    Disk disk = log;
+    std::string identity = {};  ///< The cluster's; empty if it knows none.
+    bool you_vote = false;      ///< The other side is a voter, as far as it knows.
+    std::uint64_t next_id = 0;  ///< No replica ever had this id or a higher one. 0: it cannot say.
+    std::uint64_t question = 0, answer = 0;  ///< See FirstStart.
+    bool takes_parts = false;                ///< See Channel. Set when it is read.
+    std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: not said.
+    std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.
+    detail::BootstrapMark mark =
+        {};  ///< On its disk; while that is `empty`, the one it would write.
+
+    std::string text() const {
+        std::string out(magic);
+        Writer(out)
+            .number(disk)
+            .bytes(identity)
+            .number(you_vote)
+            .number(next_id)
+            .number(question)
+            .number(answer)
+            .number(true)  // It takes parts.
+            .number(process)
+            .number(founders)
+            .number(mark.number)
+            .bytes(mark.identity);
+        return out;
+    }
+
+    /// Nothing if these bytes are none. What follows is of later versions.
+    static std::optional<Introduction> parse(std::string_view text) {
+        if (!text.starts_with(magic)) return std::nullopt;
+        Reader reader(text.substr(magic.size()));
+        Introduction said;
+        said.disk = static_cast<Disk>(reader.number_below(lost + 1));
+        said.identity = reader.bytes(identity_size);
+        said.you_vote = reader.number_below(2) == 1;
+        said.next_id = reader.number();
+        said.question = reader.number();
+        said.answer = reader.number();
+        said.takes_parts = reader.remaining() > 0 && reader.number() == 1;
+        said.process = reader.remaining() > 0 ? reader.number() : 0;
+        said.founders = reader.remaining() > 0 ? reader.number() : 0;
+        if (reader.remaining() > 0)
+            said.mark = {reader.number(), std::string(reader.bytes(identity_size))};
+        bool sound = said.identity.empty() || said.identity.size() == identity_size;
+        return sound && !reader.failed() ? std::optional(said) : std::nullopt;
+    }
+
+    std::string nonce() const { return random_bytes(random_size) + text(); }
+    static std::optional<Introduction> parse_nonce(std::string_view nonce) {
+        return parse(nonce.substr(std::min(nonce.size(), random_size)));
+    }
+
+ private:
+    static constexpr std::string_view magic = "kv introduction ";
+    static constexpr std::size_t random_size = 32;
+};
+
+/// What both ends of a connection say about it, and what follows from that.
+struct Handshake {
+    std::string cluster;
+    std::uint64_t from = 0, to = 0;
+    std::string address;  ///< Of the dialer.
+    std::string acceptor_nonce, dialer_nonce;
+
+    std::string proof(const std::string& secret, std::string_view of_whom) const {
+        std::string said;
+        Writer(said)
+            .bytes(of_whom)
+            .bytes(cluster)
+            .number(from)
+            .number(to)
+            .bytes(address)
+            .bytes(acceptor_nonce)
+            .bytes(dialer_nonce);
+        return hmac(secret, said);
+    }
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_HANDSHAKE_HPP

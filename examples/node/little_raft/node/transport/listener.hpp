@@ -1,0 +1,233 @@
+// The connections that other replicas dial to this one: who is let in.
+#ifndef LITTLE_RAFT_NODE_LISTENER_HPP
+#define LITTLE_RAFT_NODE_LISTENER_HPP
+
+#include <asio/steady_timer.hpp>
+
+#include "duplicate_id.hpp"
+#include "endpoint.hpp"
+#include "roster.hpp"
+#include "sockets.hpp"
+
+namespace little_raft::node {
+
+/// Throws, and names the address, if that cannot be.
+inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
+    tcp::endpoint at(asio::ip::make_address(bind), port);
+    try {
+        if (auto error = detail::open_socket(acceptor, at.protocol()))
+            throw std::system_error(error);
+        acceptor.set_option(tcp::acceptor::reuse_address(true));
+        acceptor.bind(at);
+        acceptor.listen();
+    } catch (const std::system_error& error) {
+        throw std::runtime_error("cannot listen on " + bind + ":" + std::to_string(port) + ": " +
+                                 error.code().message());
+    }
+}
+
+template <class Address>
+class Listener {
+ public:
+    struct Session {
+        explicit Session(const asio::any_io_executor& executor) : timer(executor) {}
+        std::shared_ptr<Channel> channel;
+        asio::steady_timer timer;
+        std::string remote;  // The machine that it comes from.
+        Handshake handshake;
+        // Once it has proved that:
+        std::optional<ReplicaId> from;
+        Address address;
+        std::optional<Introduction> said;
+    };
+
+    /// They are called only for dialers that were let in.
+    struct Hooks {
+        std::function<void(Session&)> on_admitted;
+        std::function<bool(Session&, std::string_view)> on_frame;  ///< False: hang up.
+        std::function<void(ReplicaId)> on_gone;
+    };
+
+    /// Call stop() before this, the endpoint or the roster is destroyed.
+    Listener(Endpoint<Address>& home, const Roster<Address>& roster, Hooks hooks)
+        : home_(home), roster_(roster), hooks_(std::move(hooks)) {}
+
+    /// Throws what prevents it.
+    void listen() {
+        listen_on(acceptor_, home_.options.bind, home_.options.address.peer_port);
+        accept();
+    }
+
+    void stop() {
+        std::error_code ignored;
+        acceptor_.close(ignored);
+        *stopped_ = true;
+        accept_timer_.cancel();
+        for (const auto& session : std::exchange(sessions_, {})) session->channel->close();
+    }
+
+    const std::vector<std::shared_ptr<Session>>& sessions() const { return sessions_; }
+    const Session* find(ReplicaId id) const {
+        for (const auto& session : sessions_)
+            if (session->from == id) return session.get();
+        return nullptr;
+    }
+
+    void hang_up_on(ReplicaId id) {
+        for (const auto& session : std::vector(sessions_))
+            if (session->from == id) session->channel->close();
+    }
+
+    /// Some may have been let in when this replica did not know yet where it belongs.
+    void hang_up_on_other_clusters() {
+        for (const auto& session : std::vector(sessions_))
+            if (session->from && !home_.refusal_of(session->said).empty())
+                session->channel->close();
+    }
+
+ private:
+    static constexpr std::size_t sessions_max = 256;
+
+    void accept() {
+        acceptor_.async_wait(
+            tcp::acceptor::wait_read, [this, stopped = stopped_](std::error_code error) {
+                if (*stopped) return;
+                tcp::socket socket(home_.executor);
+                if (!error) error = detail::accept_socket(acceptor_, socket);
+                if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
+                if (error)
+                    home_.log.warn("cannot accept a replica's connection: {}", error.message());
+                // Out of file descriptors, most likely: to try at once would only burn the
+                // processor.
+                if (!error) return accept();
+                accept_timer_.expires_after(std::chrono::milliseconds(100));
+                accept_timer_.async_wait([this, stopped](std::error_code) {
+                    if (!*stopped) accept();
+                });
+            });
+    }
+
+    void welcome(tcp::socket socket) {
+        auto session = std::make_shared<Session>(home_.executor);
+        std::error_code unknown;
+        session->remote = socket.remote_endpoint(unknown).address().to_string();
+        session->channel = home_.make_channel(std::move(socket));
+        session->handshake.acceptor_nonce = home_.introduction.nonce();
+        sessions_.push_back(session);
+        // The channel holds these handlers, and through them the session, until it closes.
+        session->channel->start(
+            false, handshake_frame_max,
+            [this, session](std::string_view frame) {
+                return session->from ? hooks_.on_frame(*session, frame) : admit(*session, frame);
+            },
+            [this, session](std::string_view complaint) { end(session, complaint); });
+        session->timer.expires_after(handshake_timeout);
+        session->timer.async_wait([session](std::error_code cancelled) {
+            if (!cancelled && !session->from) session->channel->close();
+        });
+        session->channel->send([&](std::string& out) {
+            Writer(out).bytes(home_.options.protocol).bytes(session->handshake.acceptor_nonce);
+        });
+        session->channel->flush();
+    }
+
+    void end(const std::shared_ptr<Session>& session, std::string_view complaint) {
+        session->timer.cancel();
+        if (!session->from && session->handshake.cluster.empty())
+            ++(complaint.empty() ? home_.counters.refused_garbage : home_.counters.refused_tls);
+        if (!complaint.empty())
+            warn("refused a connection from " + session->remote + ": " + home_.explain(complaint));
+        std::erase(sessions_, session);
+        if (session->from) hooks_.on_gone(*session->from);
+    }
+
+    bool admit(Session& session, std::string_view frame) {
+        Reader reader(frame);
+        Handshake& said = session.handshake;
+        said.cluster = reader.bytes();
+        said.from = reader.number();
+        said.to = reader.number();
+        said.address = reader.bytes();
+        said.dialer_nonce = reader.bytes();
+        std::string_view proof = reader.bytes();
+        auto address = Address::parse(said.address);
+        if (!reader.complete() || said.cluster.empty() || !address) {
+            said.cluster.clear();  // end() counts it.
+            return false;
+        }
+        if (said.cluster != home_.options.cluster)
+            return refuse(session, home_.counters.refused_cluster, "this is another cluster");
+        if (!equals_secret(proof, said.proof(home_.options.secret, "dialer")))
+            return refuse(session, home_.counters.refused_secret, "the secret is wrong");
+        if (said.to != home_.options.id.value || said.from == said.to)
+            return refuse(session, home_.counters.refused_unknown, "that is another replica");
+        auto introduction = Introduction::parse_nonce(said.dialer_nonce);
+        if (std::string why = home_.refusal_of(introduction); !why.empty())
+            return refuse(session, home_.counters.refused_cluster, why);
+        if (roster_.removed().contains({said.from}))
+            return refuse(session, home_.counters.refused_unknown,
+                          "replica " + std::to_string(said.from) + " was removed");
+        session.channel->send([&](std::string& out) {
+            Writer(out).bytes(said.proof(home_.options.secret, "acceptor")).bytes({});
+        });
+        session.channel->flush();
+        session.channel->authenticated(said.proof(home_.options.secret, "key"),
+                                       home_.options.frame_max);
+        notice_twin(session, introduction ? introduction->process : 0);
+        hang_up_on({said.from});  // It has no use for what it dialled before.
+        session.from = ReplicaId{said.from};
+        session.address = *address;
+        session.timer.cancel();
+        session.said = std::move(introduction);
+        hooks_.on_admitted(session);
+        return true;
+    }
+
+    /// The one that is about to be hung up on is told why.
+    void notice_twin(const Session& session, std::uint64_t process) {
+        const std::uint64_t id = session.handshake.from;
+        std::string where = session.handshake.address + " (from " + session.remote + ")";
+        const Session* other = find({id});
+        if (!twins_.notice(id, process, where, home_.log) || !other) return;
+        other->channel->send([&](std::string& out) {
+            out += fmt::format("{}another process runs as replica {}, too, at {}", twin_magic, id,
+                               where);
+        });
+        other->channel->flush();
+    }
+
+    /// Says why, and closes once that has left.
+    bool refuse(Session& session, std::uint64_t& counter, std::string_view why) {
+        ++counter;
+        warn(fmt::format("refused replica {} of cluster '{}' from {}: {}", session.handshake.from,
+                         printable(session.handshake.cluster), session.remote, why));
+        session.channel->send([&](std::string& out) { Writer(out).bytes({}).bytes(why); });
+        session.channel->flush();
+        return false;
+    }
+
+    /// A refused replica dials every second, so a line is logged once in five seconds.
+    void warn(const std::string& line) {
+        if (Time now = Clock::now(); now >= forget_warnings_at_) {
+            warned_.clear();
+            forget_warnings_at_ = now + std::chrono::seconds(5);
+        }
+        if (warned_.insert(line).second) home_.log.tell(Event::warning, line);
+    }
+
+    Endpoint<Address>& home_;
+    const Roster<Address>& roster_;
+    Hooks hooks_;
+    tcp::acceptor acceptor_{home_.executor};
+    asio::steady_timer accept_timer_{home_.executor};
+    std::vector<std::shared_ptr<Session>> sessions_;
+    Twins twins_;
+    std::set<std::string> warned_;
+    Time forget_warnings_at_ = {};
+    // Handlers share it, because the loop may call them when this is gone.
+    std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_LISTENER_HPP

@@ -1,0 +1,82 @@
+// Names of hosts, each looked up in a thread of its own.
+#ifndef LITTLE_RAFT_NODE_RESOLVER_HPP
+#define LITTLE_RAFT_NODE_RESOLVER_HPP
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+namespace little_raft::node {
+
+using asio::ip::tcp;
+
+/// The system's way to look up a name waits for name servers, and nobody can stop it; Asio asks for
+/// one name after the other. Here a name server that is silent about one holds up no other, nor the
+/// end of the process.
+class Lookup {
+ public:
+    using Endpoints = std::vector<tcp::endpoint>;
+    using Found = std::function<void(std::error_code, const Endpoints&)>;
+
+    explicit Lookup(asio::io_context& io) : Lookup(io.get_executor()) {}
+    explicit Lookup(asio::any_io_executor executor)
+        : executor_(std::move(executor)), home_(std::make_shared<Home>()) {
+        home_->lookup = this;
+    }
+    Lookup(const Lookup&) = delete;
+    ~Lookup() { stop(); }
+
+    /// What is found later is told to nobody.
+    void stop() {
+        std::lock_guard lock(home_->mutex);
+        home_->lookup = nullptr;
+    }
+
+    /// Calls `found` on the loop, never at once.
+    void start(const std::string& host, std::uint16_t port, Found found) {
+        std::uint64_t number = ++last_;
+        asked_.emplace(number, std::move(found));
+        std::error_code is_name;
+        auto address = asio::ip::make_address(host, is_name);
+        if (!is_name) return end(number, {}, {{address, port}});
+        // Safety: the thread may outlive this and the loop, so it holds nothing that needs them.
+        std::thread([home = home_, number, host, port] {
+            asio::io_context own;
+            std::error_code error;
+            auto results = tcp::resolver(own).resolve(host, std::to_string(port), error);
+            Endpoints endpoints(results.begin(), results.end());
+            std::lock_guard lock(home->mutex);
+            if (home->lookup) home->lookup->end(number, error, std::move(endpoints));
+        }).detach();
+    }
+
+ private:
+    struct Home {
+        std::mutex mutex;
+        Lookup* lookup;  // None: it has stopped.
+    };
+
+    void end(std::uint64_t number, std::error_code error, Endpoints endpoints) {
+        asio::post(executor_,
+                   [this, home = home_, number, error, endpoints = std::move(endpoints)] {
+                       if (!home->lookup) return;  // Only the loop changes it.
+                       auto asked = asked_.extract(number);
+                       asked.mapped()(error, endpoints);
+                   });
+    }
+
+    asio::any_io_executor executor_;
+    std::shared_ptr<Home> home_;
+    std::map<std::uint64_t, Found> asked_;
+    std::uint64_t last_ = 0;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_RESOLVER_HPP

@@ -1,0 +1,82 @@
+// Who the members are, where they are, and who was removed.
+#ifndef LITTLE_RAFT_NODE_ROSTER_HPP
+#define LITTLE_RAFT_NODE_ROSTER_HPP
+
+#include <map>
+#include <set>
+
+#include "little_raft.hpp"
+
+namespace little_raft::node {
+
+template <class Address>
+class Roster {
+ public:
+    /// Those in force, incoming and outgoing, and where they are.
+    const std::map<ReplicaId, Address>& members() const { return members_; }
+    const Membership& membership() const { return membership_; }
+    /// Of those incoming.
+    const Member* find_member(ReplicaId id) const {
+        for (const Member& member : membership_.members)
+            if (member.id == id) return &member;
+        return nullptr;
+    }
+
+    bool votes(ReplicaId id) const {
+        for (const auto* half : {&membership_.members, &membership_.outgoing})
+            for (const Member& member : *half)
+                if (member.id == id && !member.learner) return true;
+        return false;
+    }
+    bool votes_alone(ReplicaId id) const {
+        for (const Member& member : membership_.members)
+            if (member.id != id && !member.learner) return false;
+        return membership_.outgoing.empty() && votes(id);
+    }
+    /// Of both the incoming and the outgoing voters.
+    bool is_majority(const auto& counts) const {
+        for (const auto* half : {&membership_.members, &membership_.outgoing}) {
+            std::ptrdiff_t surplus = 0;
+            for (const Member& member : *half)
+                if (!member.learner) surplus += counts(member.id) ? 1 : -1;
+            if (!half->empty() && surplus <= 0) return false;
+        }
+        return true;
+    }
+
+    /// Whoever knows no members yet knows no strangers either.
+    bool is_stranger(ReplicaId id) const { return !members_.empty() && !members_.contains(id); }
+    const std::set<ReplicaId>& removed() const { return removed_; }
+
+    /// This one is in force from now on.
+    void enter(const Membership& membership) {
+        membership_ = membership;
+        members_.clear();
+        for (const auto* half : {&membership.outgoing, &membership.members})
+            for (const Member& member : *half) {
+                auto address = Address::parse(member.address);
+                if (address) members_.insert_or_assign(member.id, *address);
+            }
+        for (const auto& [id, address] : members_) removed_.erase(id);
+    }
+
+    /// This can no longer be lost, so whom it removes is let in no more.
+    void settle(const Membership& membership) {
+        for (const auto& member : membership.outgoing) leaving_.insert(member.id);
+        if (!membership.outgoing.empty()) return;
+        // Liveness: what is in force may have gone on from here, and come to nothing.
+        for (const auto& member : membership.members) leaving_.erase(member.id);
+        for (ReplicaId id : std::exchange(leaving_, {}))
+            if (!members_.contains(id)) removed_.insert(id);
+    }
+
+ private:
+    Membership membership_;                 // In force,
+    std::map<ReplicaId, Address> members_;  // ... and who that is.
+    // Those that go out when what is under way is settled, and those that have gone.
+    std::set<ReplicaId> leaving_, removed_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_ROSTER_HPP

@@ -1,0 +1,46 @@
+// Snapshots on their way between replicas, for the log.
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_LOG_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_LOG_HPP
+
+#include <chrono>
+#include <map>
+
+#include "../util/logger.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft::node {
+
+/// Tells of each snapshot when its last chunk has left or arrived. Those that are lost on the way
+/// are sent again, which counts as the same one.
+class Transfers {
+ public:
+    Transfers(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
+
+    void note(ReplicaId other, const auto& chunk) {
+        Transfer& last = last_[other];
+        bool begins = chunk.offset == 0 && last.complete;
+        if (begins || last.up_to != chunk.last_included.index)
+            last = {chunk.last_included.index, Clock::now(), false};
+        if (!chunk.done || std::exchange(last.complete, true)) return;
+        std::chrono::duration<double> took = Clock::now() - last.began;
+        std::uint64_t bytes = chunk.offset;
+        if constexpr (requires { chunk.data.data(); }) bytes += chunk.data.size();
+        log_.info("snapshot {} replica {}: {:.1f} MB, up to entry {}, in {:.2f} s", what_,
+                  other.value, static_cast<double>(bytes) / 1e6, last.up_to.value, took.count());
+    }
+
+ private:
+    struct Transfer {
+        Index up_to;
+        Clock::time_point began;
+        bool complete = false;
+    };
+
+    Logger log_;
+    std::string_view what_;
+    std::map<ReplicaId, Transfer> last_;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_LOG_HPP

@@ -1,0 +1,389 @@
+// The way to the other replicas: TCP, by Asio, on the event loop of whoever owns this. It satisfies
+// little_raft's Cluster.
+//
+// Each replica dials each other one, and sends its messages on the connection that it dialled: two
+// connections for a pair, and nothing to decide when both dial at once. On each, before anything
+// else, both sides prove that they belong to the cluster:
+//
+//     acceptor  challenge   a nonce                                                 --> dialer
+//     dialer    hello       cluster, from, to, address, a nonce, proof              --> acceptor
+//     acceptor  welcome     its proof, or why it refuses                            --> dialer
+//     dialer    frames      one message each, or what it says of itself when that changes
+//
+// Both nonces end with what the replica says of itself: see Introduction. So replicas of another
+// cluster are refused even where name and secret are the same.
+//
+// All of this goes through TLS: by certificates of one authority, or else by the shared secret. A
+// proof is an HMAC with that secret of both nonces and of what the hello says.
+#ifndef LITTLE_RAFT_NODE_TRANSPORT_HPP
+#define LITTLE_RAFT_NODE_TRANSPORT_HPP
+
+#include "../codec/messages.hpp"
+#include "dialer.hpp"
+#include "event_log.hpp"
+#include "listener.hpp"
+#include "snapshot_log.hpp"
+
+namespace little_raft::node {
+
+/// Satisfies Cluster and LeadershipTransfer, and Reconfigurable if Config is Membership. T is the
+/// transition, D the data of a snapshot. Only the thread that runs `io` may use it.
+template <class T, class D, class Config = Membership, class Address = node::Address>
+class Transport {
+    using Append = AppendEntries<T, Config>;
+    using Install = InstallSnapshot<D, Config>;
+    using Link = node::Link<Address>;
+    using Session = typename Listener<Address>::Session;
+    static constexpr bool members_change = std::is_same_v<Config, Membership>;
+
+ public:
+    using Message = little_raft::Message<T, D, Config>;
+
+    Transport(asio::io_context& io, TransportOptions<Address> options)
+        : home_{io, std::move(options)} {}
+    /// All handlers go through the executor, which belongs to `io` and runs one at a time.
+    Transport(asio::io_context& io, TransportOptions<Address> options,
+              asio::any_io_executor executor)
+        : home_{io, std::move(options), std::move(executor)} {}
+    Transport(const Transport&) = delete;
+    ~Transport() { stop(); }
+
+    /// How long it takes, at most, until whoever could not be reached is dialled again.
+    static constexpr std::chrono::milliseconds backoff_max = Link::backoff_max;
+
+    const Address& address() const { return home_.options.address; }
+    const Logger& logger() const { return home_.log; }
+
+    /// Throws what prevents it.
+    void listen() { listener_.listen(); }
+
+    void stop() {
+        *stopped_ = true;
+        home_.lookup.stop();
+        removal_timer_.cancel();
+        for (auto& [id, link] : links_) link->stop();
+        listener_.stop();
+    }
+
+    /// See Roster.
+    const std::map<ReplicaId, Address>& members() const { return roster_.members(); }
+    const Membership& membership() const { return roster_.membership(); }
+    const Member* find_member(ReplicaId id) const { return roster_.find_member(id); }
+    /// Called when a change of the members can begin: who shall be members, if there is a wish.
+    std::function<std::optional<Membership>()> on_change_possible = [] { return std::nullopt; };
+    /// Called in a poll, with what became of a membership.
+    std::function<void(const Membership&, MembershipState)> on_membership = [](const auto&, auto) {
+    };
+
+    bool has_received() const { return !received_.empty(); }
+    bool is_connected(ReplicaId id) const {
+        auto link = links_.find(id);
+        return link != links_.end() && link->second->is_welcomed();
+    }
+    /// Whether this replica has the only vote.
+    bool votes_alone() const { return roster_.votes_alone(home_.options.id); }
+    /// Whether a majority is connected, this replica included: without one, nothing is decided.
+    bool has_majority() const {
+        return roster_.is_majority(
+            [this](ReplicaId id) { return id == home_.options.id || is_connected(id); });
+    }
+    const TransportCounters& counters() const { return home_.counters; }
+
+    /// What this replica says of itself; the transport adds what is for one of the others alone.
+    const Introduction& introduction() const { return home_.introduction; }
+    void introduce(Introduction introduction) {
+        introduction.process = home_.introduction.process;
+        home_.introduction = std::move(introduction);
+        tell_all();
+        listener_.hang_up_on_other_clusters();
+        for (const auto& [id, link] : links_)
+            if (link->is_welcomed() && !link->knows_introductions() &&
+                !home_.introduction.identity.empty())
+                link->channel().close();
+    }
+    /// Another replica that has dialled this one and is still connected.
+    struct Peer {
+        ReplicaId id;
+        Address address;
+        std::optional<Introduction> said;  ///< Nothing: it is of kv_server 0.1.0.
+    };
+    std::vector<Peer> peers() const {
+        std::vector<Peer> found;
+        for (const auto& session : listener_.sessions())
+            if (session->from) found.push_back({*session->from, session->address, session->said});
+        return found;
+    }
+    bool has_lost_disk(ReplicaId id) const {
+        const Session* session = listener_.find(id);
+        return session && session->said && session->said->disk == Introduction::lost;
+    }
+    /// Whether each member is connected and of a version that knows of a cluster's identity.
+    bool all_know_identities() const {
+        return std::all_of(members().begin(), members().end(), [this](const auto& member) {
+            auto link = links_.find(member.first);
+            return member.first == home_.options.id ||
+                   (link != links_.end() && link->second->is_welcomed() &&
+                    link->second->knows_introductions());
+        });
+    }
+    std::optional<ReplicaId> leader() const { return leader_; }
+    /// The same while one is known, and otherwise who led before.
+    std::optional<ReplicaId> last_leader() const { return last_leader_; }
+    /// Asks the replica to hand over, if it leads.
+    void transfer_to(ReplicaId id) { transfer_ = id; }
+    /// Called at the end of a poll in which another leader, or none, became known.
+    std::function<void()> on_leader = [] {};
+
+    /// Called when something has arrived, or a replica has connected: the time for a poll.
+    std::function<void()> on_news = [] {};
+    /// Says where the members are, if they never change. Otherwise the replica does that.
+    void set_members(const std::vector<Member>& members) { enter({members}); }
+
+    /// A note is any bytes that you want to tell another replica. It arrives once or not at all.
+    void send_note(ReplicaId to, std::string note) {
+        Link* link = link_with_room(to);
+        if (!link) return;
+        std::size_t bytes = note.size();
+        auto write = [note = std::move(note)](std::string& out) {
+            out.append(note_magic).append(note);
+        };
+        if (bytes <= Channel::part_max) return link->channel().send(std::move(write));
+        link->channel().send_in_parts(std::move(write), bytes);
+    }
+    std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
+
+    /// Sends what was queued. Call it after each poll.
+    void flush() {
+        for (auto& [id, link] : links_)
+            if (link->is_welcomed()) link->channel().flush();
+    }
+
+    // ----- What the library calls ----------------------------------------------------------------
+
+    void send_message(ReplicaId to, const Message& message) {
+        term_ = message.term;
+        if (const auto* chunk = std::get_if<Install>(&message.body))
+            snapshots_sent_.note(to, *chunk);
+        Link* link = link_with_room(to);
+        if (!link) return;
+        Channel& channel = link->channel();
+        std::size_t bytes = bytes_of_entries(message);
+        bool in_parts = bytes > Channel::part_max || channel.sends_parts();
+        if (!in_parts || !link->takes_parts())
+            return channel.send([&](std::string& out) { encode_message(message, out); });
+        channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
+        const auto* append = std::get_if<Append>(&message.body);
+        if (!append) return;
+        // Liveness: meanwhile the other side hears that this one leads, and answers that. Safety:
+        // it is told nothing else, since the rest holds only once the entries have arrived.
+        Message beat = message;
+        beat.body = Append{{}, {}, {}, append->sent};
+        channel.send([&](std::string& out) { encode_message(beat, out); });
+    }
+    std::vector<Message> receive_messages() { return std::exchange(received_, {}); }
+    Time get_raft_time() const { return Clock::now(); }
+    bool halt() const { return *stopped_; }
+    void register_leader(std::optional<ReplicaId> leader) {
+        leader_ = leader;
+        if (leader) last_leader_ = leader;
+        on_leader();
+    }
+    std::optional<ReplicaId> get_pending_transfer() {
+        return std::exchange(transfer_, std::nullopt);
+    }
+    std::optional<Membership> get_pending_membership() requires members_change {
+        return on_change_possible();
+    }
+    void register_membership(const Membership& membership,
+                             MembershipState state) requires members_change {
+        if (state == MembershipState::queued) enter(membership);
+        if (state == MembershipState::applied) settle(membership);
+        on_membership(membership, state);
+    }
+    void register_lost_disk(ReplicaId id) {
+        home_.log.critical(
+            "replica {} no longer has what it had acknowledged: its disk was lost or restored. "
+            "Stop it, remove it, and add a new one under a new id",
+            id.value);
+    }
+    void register_raft_event(const RaftEvent& event) { events_.add(event, Clock::now()); }
+
+ private:
+    static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
+    static constexpr std::string_view note_magic = "note ";
+
+    /// About the size of a message, if that is large and transitions have a get_size().
+    static std::size_t bytes_of_entries(const Message& message) {
+        std::size_t bytes = 0;
+        if (const auto* append = std::get_if<Append>(&message.body))
+            for (const auto& entry : append->entries) bytes += bytes_of(entry) - sizeof(entry);
+        return bytes;
+    }
+
+    /// The link to a replica, if that can take more. Otherwise what was to be sent is dropped.
+    Link* link_with_room(ReplicaId to) {
+        auto found = links_.find(to);
+        Link* link = found == links_.end() ? nullptr : found->second.get();
+        if (link && link->is_welcomed() && !link->lost &&
+            link->channel().queued() < home_.options.queue_max)
+            return link;
+        ++home_.counters.dropped;
+        return nullptr;
+    }
+
+    // ----- Members -------------------------------------------------------------------------------
+
+    void enter(const Membership& membership) {
+        roster_.enter(membership);
+        for (const auto& [id, address] : members())
+            if (id != home_.options.id) dial(id, address);
+        tell_all();  // Who votes now, before it is sent anything that counts on that.
+        if (membership.outgoing.empty()) part_later();
+    }
+
+    void settle(const Membership& membership) {
+        roster_.settle(membership);
+        if (membership.outgoing.empty()) part_later();
+    }
+
+    /// Hangs up on those who were removed when they have heard of it, as a rule; if that is this
+    /// one, on all others.
+    void part_later() {
+        removal_timer_.expires_after(farewell);
+        removal_timer_.async_wait([this, stopped = stopped_](std::error_code cancelled) {
+            if (cancelled || *stopped) return;
+            bool removed = roster_.removed().contains(home_.options.id);
+            for (ReplicaId id : roster_.removed()) listener_.hang_up_on(id);
+            for (const auto& [id, link] : std::map(links_))
+                if (removed || !is_of_interest(id)) forget(id);
+        });
+    }
+
+    void dial(ReplicaId id, const Address& address) {
+        auto& link = links_[id];
+        if (link && link->address() == address) return;
+        if (link) link->stop();
+        link = std::make_shared<Link>(
+            home_, id, address, [this, id] { return introduction_to(id); }, [this] { on_news(); });
+        link->dial();
+    }
+
+    void forget(ReplicaId id) {
+        auto link = links_.find(id);
+        if (link == links_.end()) return;
+        link->second->stop();
+        links_.erase(link);
+    }
+
+    /// A replica that is no member is of interest as long as it talks to this one.
+    bool is_of_interest(ReplicaId id) const { return members().contains(id) || listener_.find(id); }
+
+    // ----- Introductions -------------------------------------------------------------------------
+
+    Introduction introduction_to(ReplicaId id) const {
+        Introduction said = home_.introduction;
+        said.you_vote = roster_.votes(id);
+        const Session* session = listener_.find(id);
+        if (session && session->said) said.answer = session->said->question;
+        return said;
+    }
+
+    void tell_all() {
+        for (const auto& [id, link] : links_) link->tell();
+    }
+
+    /// What a replica says when it connects, or later.
+    void hear(const Session& session) {
+        auto link = links_.find(*session.from);
+        if (link == links_.end()) return;
+        bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));
+        if (!knew && link->second->lost)
+            home_.log.error(
+                "replica {} takes no part, since its disk is empty. Its log says how to replace it",
+                session.from->value);
+        link->second->tell();  // The answer, if it asked.
+    }
+
+    // ----- What arrives --------------------------------------------------------------------------
+
+    /// A replica that has proved to be of this cluster may be a member of which this one has not
+    /// heard: it adds this one, or it was added while this one was away. It must have its answers.
+    void on_admitted(const Session& session) {
+        const ReplicaId id = *session.from;
+        if (roster_.is_stranger(id)) {
+            ++home_.counters.guests;
+            home_.log.warn(
+                "replica {} at {} is no member that this one knows of: let in as a guest", id.value,
+                session.address.text());
+        }
+        auto link = links_.find(id);
+        link == links_.end() ? dial(id, session.address) : link->second->dial_at_once();
+        hear(session);
+        on_news();
+    }
+
+    typename Listener<Address>::Hooks hooks() {
+        return {[this](Session& session) { on_admitted(session); },
+                [this](Session& session, std::string_view frame) {
+                    bool taken = take_message(session, frame);
+                    if (taken) on_news();
+                    return taken;
+                },
+                [this](ReplicaId id) {
+                    if (!is_of_interest(id)) forget(id);
+                }};
+    }
+
+    /// A guest may have been elected by those who know it. Liveness: it is believed when this
+    /// replica has lost sight of the leader that it knows, which takes no longer than before an
+    /// election; till then who was never added deposes nobody. What is of the past goes on to the
+    /// library, which answers it: a leader that was removed must hear that another leads. So do
+    /// votes and requests for votes, which depose nobody unless they claim to be a leader's wish.
+    bool usurps(const Message& message) const {
+        bool known = !roster_.is_stranger(message.from) || leader_ == message.from;
+        if (!leader_ || known || message.term <= term_) return false;
+        if (const auto* request = std::get_if<RequestVote>(&message.body)) return request->transfer;
+        return !std::holds_alternative<RequestVoteResponse>(message.body) &&
+               !std::holds_alternative<AppendEntriesResponse>(message.body);
+    }
+
+    /// Safety: who a message is from is what its connection has proved.
+    bool take_message(Session& session, std::string_view frame) {
+        if (auto said = Introduction::parse(frame)) {
+            if (!home_.refusal_of(said).empty()) return false;  // It dials again, and is told why.
+            session.said = std::move(said);
+            hear(session);
+            return true;
+        }
+        if (frame.starts_with(note_magic)) {
+            on_note(*session.from, frame.substr(note_magic.size()));
+            return true;
+        }
+        auto message = decode_message<Message>(frame);
+        bool sound = message && message->from == session.from && message->to == home_.options.id;
+        if (!sound || !is_within_limits(*message)) return ++home_.counters.malformed, false;
+        if (usurps(*message)) return ++home_.counters.ignored, true;
+        if (const auto* chunk = std::get_if<Install>(&message->body))
+            snapshots_received_.note(message->from, *chunk);
+        received_.push_back(std::move(*message));
+        return true;
+    }
+
+    Endpoint<Address> home_;
+    Roster<Address> roster_;
+    Listener<Address> listener_{home_, roster_, hooks()};
+    asio::steady_timer removal_timer_{home_.executor};
+    std::map<ReplicaId, std::shared_ptr<Link>> links_;
+    std::vector<Message> received_;
+    std::optional<ReplicaId> leader_, last_leader_, transfer_;
+    Term term_;  // Of what was sent last: this replica's, or one before.
+    Transfers snapshots_sent_{home_.log, "sent to"},
+        snapshots_received_{home_.log, "received from"};
+    RaftEventLog events_{home_.log};
+    // Handlers share it, because the loop may call them when this is gone.
+    std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_TRANSPORT_HPP

@@ -1,0 +1,69 @@
+// What the node and its parts have to tell an operator.
+#ifndef LITTLE_RAFT_NODE_LOGGER_HPP
+#define LITTLE_RAFT_NODE_LOGGER_HPP
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdio>
+#include <ctime>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace little_raft::node {
+
+struct Event {
+    enum Level { debug, info, warning, error, critical } level;
+    std::string_view text;  ///< One line for people, valid during the call.
+};
+using EventHook = std::function<void(const Event&)>;
+
+namespace detail {
+
+inline std::string event_line(const Event& event) {
+    static constexpr const char* levels[] = {"debug", "info", "warning", "error", "critical"};
+    std::timespec now{};
+    std::timespec_get(&now, TIME_UTC);
+    std::tm parts{};
+    char time[32];
+    std::strftime(time, sizeof(time), "%FT%T", gmtime_r(&now.tv_sec, &parts));
+    return fmt::format("{}.{:03}Z {} {}\n", time, now.tv_nsec / 1'000'000, levels[event.level],
+                       event.text);
+}
+
+}  // namespace detail
+
+/// The default hook: a line on standard error, with the time in UTC.
+inline void print_event(const Event& event) {
+    if (event.level != Event::debug) std::fputs(detail::event_line(event).c_str(), stderr);
+}
+
+/// Formats events for a hook. An empty hook hears nothing.
+struct Logger {
+    EventHook hook;
+
+    template <class... Args>
+    void info(fmt::format_string<Args...> text, Args&&... args) const {
+        tell(Event::info, fmt::format(text, std::forward<Args>(args)...));
+    }
+    template <class... Args>
+    void warn(fmt::format_string<Args...> text, Args&&... args) const {
+        tell(Event::warning, fmt::format(text, std::forward<Args>(args)...));
+    }
+    template <class... Args>
+    void error(fmt::format_string<Args...> text, Args&&... args) const {
+        tell(Event::error, fmt::format(text, std::forward<Args>(args)...));
+    }
+    template <class... Args>
+    void critical(fmt::format_string<Args...> text, Args&&... args) const {
+        tell(Event::critical, fmt::format(text, std::forward<Args>(args)...));
+    }
+    void tell(Event::Level level, std::string_view text) const {
+        if (hook) hook({level, text});
+    }
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_LOGGER_HPP

@@ -1,0 +1,119 @@
+// Text as editors save it: encodings, line ends, and blanks at its end.
+#ifndef LITTLE_RAFT_NODE_TEXT_FILE_HPP
+#define LITTLE_RAFT_NODE_TEXT_FILE_HPP
+
+#include <iconv.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <fstream>
+#include <optional>
+#include <string>
+#include <system_error>
+
+namespace little_raft::node {
+
+/// How many bytes a blank at the beginning of a text has; 0: there is none. What is copied from a
+/// web page or a word processor holds blanks that do not break.
+inline std::size_t blank_size(std::string_view text) {
+    if (text.starts_with("\u00a0")) return 2;
+    return !text.empty() && std::string_view(" \t\n\r\v\f").find(text[0]) != text.npos ? 1 : 0;
+}
+
+inline bool ends_with_blank(std::string_view text) {
+    return text.ends_with("\u00a0") || (!text.empty() && blank_size(text.substr(text.size() - 1)));
+}
+
+inline std::string_view trim_back(std::string_view text) {
+    while (ends_with_blank(text)) text.remove_suffix(text.ends_with("\u00a0") ? 2 : 1);
+    return text;
+}
+
+inline constexpr std::size_t text_bytes_max = 1024 * 1024;
+
+/// All that a stream holds; throws why it cannot be had.
+inline std::string read_all(std::istream& in) {
+    std::string bytes(text_bytes_max + 1, '\0');
+    errno = 0;
+    in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+    if (in.bad()) throw std::system_error(errno, std::generic_category());
+    bytes.resize(static_cast<std::size_t>(in.gcount()));
+    if (bytes.size() > text_bytes_max) throw std::runtime_error("it has more than 1 MiB");
+    return bytes;
+}
+
+inline std::string read_all(const std::string& path) {
+    errno = 0;
+    std::ifstream in(path, std::ios::binary);
+    if (!in) throw std::system_error(errno, std::generic_category());
+    return read_all(in);
+}
+
+/// Between encodings of Unicode. Nothing if the bytes are not in the first one.
+inline std::optional<std::string> recode(std::string bytes, const char* from, const char* to) {
+    std::string result(2 * bytes.size(), '\0');
+    iconv_t converter = iconv_open(to, from);
+    if (reinterpret_cast<std::intptr_t>(converter) == -1)
+        throw std::system_error(errno, std::generic_category(), "iconv_open");
+    char *in = bytes.data(), *out = result.data();
+    std::size_t left = bytes.size(), room = result.size();
+    iconv(converter, &in, &left, &out, &room);
+    iconv_close(converter);
+    if (left > 0) return std::nullopt;
+    return result.substr(0, result.size() - room);
+}
+
+inline bool is_utf8(const std::string& text) {
+    auto is_ascii = [](unsigned char c) { return c < 128; };
+    return std::all_of(text.begin(), text.end(), is_ascii) || recode(text, "UTF-8", "UTF-16LE");
+}
+
+/// UTF-16 in UTF-8; nothing if it is none. `high` is where the higher byte of each two stands.
+inline std::optional<std::string> from_utf16(std::string_view bytes, std::size_t high) {
+    return recode(std::string(bytes), high == 0 ? "UTF-16BE" : "UTF-16LE", "UTF-8");
+}
+
+/// What a text file says, with lines that end in \n, whichever editor saved it; nothing if it is no
+/// text. UTF-16 becomes UTF-8. Other encodings cannot be told apart, and stay as they are.
+inline std::optional<std::string> to_text(std::string_view bytes) {
+    // Without its mark, UTF-16 can be told as long as each character has a byte of 0.
+    auto has_zeros = [&](std::size_t at) {
+        for (std::size_t i = at; i < bytes.size(); i += 2)
+            if (bytes[i] != '\0') return false;
+        return bytes.size() > at;
+    };
+    std::optional<std::string> text;
+    if (bytes.starts_with("\xff\xfe"))
+        text = from_utf16(bytes.substr(2), 1);
+    else if (bytes.starts_with("\xfe\xff"))
+        text = from_utf16(bytes.substr(2), 0);
+    else if (has_zeros(1) || has_zeros(0))
+        text = from_utf16(bytes, has_zeros(1) ? 1 : 0);
+    else
+        text = bytes.substr(bytes.starts_with("\xef\xbb\xbf") ? 3 : 0);
+    if (!text || text->find('\0') != text->npos) return std::nullopt;
+    for (std::size_t at = 0; (at = text->find('\r', at)) != text->npos; ++at)
+        text->replace(at, text->compare(at, 2, "\r\n") == 0 ? 2 : 1, "\n");
+    return text;
+}
+
+/// Whether it can be text in some encoding: random bytes hardly ever can.
+inline bool is_legible(std::string_view text) {
+    return std::none_of(text.begin(), text.end(), [](unsigned char c) {
+        return (c < ' ' && c != '\n' && c != '\t') || c == 127;
+    });
+}
+
+/// What replicas know each other by, so the same for all, whichever editor saved each one's file.
+/// A secret need not be text; then its bytes count.
+inline std::string to_secret(std::string bytes) {
+    std::optional<std::string> text = to_text(bytes);
+    if (text && is_utf8(*text) && is_legible(*text)) return std::string(trim_back(*text));
+    while (bytes.ends_with('\n') || bytes.ends_with('\r')) bytes.pop_back();
+    return bytes;
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_TEXT_FILE_HPP
