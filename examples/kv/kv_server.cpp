@@ -47,20 +47,10 @@ void limit_clients(kv::Settings& s) {
 int serve(kv::Settings& s) {
     asio::io_context io(1);
     auto forever = asio::make_work_guard(io);
-    // A sync that has ended wakes the loop up, which then asks how it went.
-    kv::Storage storage = kv::open_storage(s.storage(), [&io] { asio::post(io, [] {}); });
-    storage.refuse_unfinished_restore();
-    if (storage.start().address.empty())
-        throw kv::DiskError(
-            s.directory +
-            " is of a replica that has not started yet: either --bootstrap or --join is needed");
-    s.transport.address = kv::Address::parse(storage.start().address).value();
-    s.server.port = s.transport.address.port;
-    s.server.bootstrap = *storage.start().members;
-    auto server = std::make_unique<kv::Server>(io, storage, s.transport, s.server);
+    auto server = std::make_unique<kv::Server>(io, s.storage(), s.transport, s.server);
     spdlog::info("replica {} of cluster '{}': clients at {}:{}, replicas at {}:{}, data in {}",
-                 s.id, s.cluster, s.bind, s.server.port, s.bind, s.transport.address.peer_port,
-                 s.directory);
+                 s.id, s.cluster, s.bind, server->address().port, s.bind,
+                 server->address().peer_port, s.directory);
     if (s.start.members && !s.start.members->empty())
         kv::node::detail::warn_of_second_cluster({kv::log_event}, s.start.members->size(),
                                                  "--bootstrap");

@@ -101,7 +101,7 @@ inline void add_members(CLI::App& app, Settings& s) {
     add_number(app, "--id", s.id, "This replica's id, a number from 1 on that no other ever had")
         ->required()
         ->check(CLI::PositiveNumber);
-    app.add_option("--bootstrap", s.bootstrap,
+    app.add_option("--bootstrap,--members", s.bootstrap,
                    "For the first start of a new cluster: its members as id=address, separated by "
                    "blanks, the same on all of them; it begins when all are there. Later there is "
                    "a log, which knows better")
@@ -205,7 +205,7 @@ inline void add_raft(CLI::App& app, Settings& s) {
                "Writes between two snapshots, at most; large ones make the next one due sooner. 0: "
                "no snapshots")
         ->capture_default_str();
-    add_number(app, "--write-timeout", s.write_timeout_ms,
+    add_number(app, "--write-timeout,--timeout", s.write_timeout_ms,
                "Milliseconds after which a write is answered with -UNKNOWN")
         ->capture_default_str()
         ->check(CLI::Range(std::uint64_t{1}, milliseconds_max));

@@ -63,13 +63,15 @@ class Machine {
             for (const auto& member : *half) store_.use_id(member.id.value);
     }
     bool was_member(ReplicaId id) const { return store_.is_used(id.value); }
+    std::uint64_t next_id() const { return store_.next_id(); }
 
     /// Of the cluster; it counts if the log has none by then. Until it has ended, others are
-    /// ignored.
-    void propose_identity(std::string_view identity) {
-        if (std::exchange(proposes_identity_, true)) return;
+    /// ignored, and this returns false.
+    bool propose_identity(std::string_view identity) {
+        if (std::exchange(proposes_identity_, true)) return false;
         auto body = std::make_shared<const std::string>(pack_command(0, {identity_word, identity}));
         writes_.push_back({{process_, identity_ticket}, std::move(body)});
+        return true;
     }
 
     bool has_pending_writes() const { return !writes_.empty(); }
@@ -151,13 +153,12 @@ class Machine {
         saver_.begin(begin_copy(), {term, index}, membership);
     }
 
-    /// One that has failed never ends, so the log is not cut; see has_failed().
+    /// One that has failed never ends, so the log is not cut.
     std::optional<std::uint64_t> sync_snapshot() {
         auto saved = saver_.take_result();
         if (!saved) return std::nullopt;
         if (!saved->error.empty()) {
-            error_ = saved->error;
-            has_failed_ = true;
+            storage_.fail(saved->error);
             return std::nullopt;
         }
         spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
@@ -177,21 +178,14 @@ class Machine {
 
     void set_snapshot(const Snapshot& snapshot) {
         saver_.give_up();
-        if (!store_.load(snapshot.data)) {
-            error_ = "the snapshot holds what is no state";
-            has_failed_ = true;
-        }
+        if (!store_.load(snapshot.data))
+            return storage_.fail("the snapshot holds what is no state");
         save_identity();
         // At the start it comes from the storage, which need not save it again.
         if (std::exchange(started_, true)) storage_.save_snapshot(snapshot);
     }
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { started_ = true; }
-
-    /// What is wrong with a snapshot; empty: nothing.
-    const std::string& error() const { return error_; }
-    /// A snapshot could not be saved or loaded, so the replica must stop.
-    bool has_failed() const { return has_failed_; }
 
  private:
     /// No client can send it: it is no command that find_command() knows, so version 0.1.0 skips
@@ -245,8 +239,8 @@ class Machine {
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
-    std::string error_;
-    bool started_ = false, has_failed_ = false;
+    std::string error_;  // Why a snapshot could not be read.
+    bool started_ = false;
     bool proposes_identity_ = false;
 };
 

@@ -22,7 +22,6 @@ struct ServerOptions {
     std::uint64_t memory_max = 0;                        ///< Of keys and values; 0: no limit.
     std::chrono::milliseconds write_timeout{5000};       ///< Then a write's outcome is unknown.
     std::chrono::milliseconds change_timeout{60'000};  ///< ... and one of the members is given up.
-    std::vector<little_raft::Member> bootstrap;  ///< Of a new cluster; none: RAFT ADD is awaited.
     little_raft::Options<Machine> raft;
 };
 

@@ -11,8 +11,8 @@ namespace kv {
 struct Changes {
     using Ended = std::function<void(std::string_view error)>;  ///< Empty: it is done.
 
-    node::MemberChanges<Transport, Machine> members;
-    node::Handover<Transport> handover;
+    node::MemberChanges<Transport, Machine>& members;
+    node::Handover<Transport>& transfer;
 
     /// Whether a RAFT command is one of these.
     static bool is_asked(const Words& words) {
@@ -25,7 +25,7 @@ struct Changes {
         if (equals_nocase(words[1], "transfer")) {
             if (words.size() != 3) return ended("ERR usage: RAFT TRANSFER id");
             ReplicaId to = Admin::to_replica(words[2]).value_or(ReplicaId{});
-            return handover.begin(to, now, logged("TRANSFER", to, "begins", ended));
+            return transfer.begin(to, now, logged("TRANSFER", to, "begins", ended));
         }
         bool adds = equals_nocase(words[1], "add");
         bool learner = adds && words.size() == 5 && equals_nocase(words[4], "learner");

@@ -102,7 +102,7 @@ inline void go_on_alone(const node::StorageOptions& options) {
     auto ignore = [](auto...) {};
     Machine machine(storage, 0, ignore, ignore, [](const auto&) { return false; });
     const node::History old = node::replay(storage, machine);
-    if (machine.has_failed()) throw DiskError(machine.error());
+    if (!storage.error().empty()) throw DiskError(storage.error());
     begin_cluster(storage, options.id, old.last, machine.store(),
                   fmt::format("it has.\nIts last write is of {} (entry {}). MAY BE LOST: whatever "
                               "was written later, though it was acknowledged.\n{}",

@@ -1,20 +1,17 @@
-// The server: the event loop, which hands clients' requests to the replica.
+// The server as a program on the node's Driver: it hands clients' requests to the replica.
 //
-// One thread does all but the syncs. Each turn of the loop takes in what has arrived from clients
-// and replicas, polls the replica once (or more often, while it says that more is due), and sends
-// what came of it. So all that arrived in one turn shares one entry in each follower's queue and
-// one sync, and no lock is needed anywhere.
+// One thread does all but the syncs, so no lock is needed anywhere.
 #ifndef KV_SERVER_HPP
 #define KV_SERVER_HPP
 
 #include <asio/signal_set.hpp>
 
+#include "../legacy/raft_db.hpp"
 #include "../machine/backup.hpp"
 #include "../net/connections.hpp"
 #include "../store/transactions.hpp"
 #include "changes.hpp"
-#include "little_raft/node/cluster/bootstrap.hpp"
-#include "little_raft/node/cluster/cluster_id.hpp"
+#include "little_raft/node/cluster/driver.hpp"
 #include "metrics.hpp"
 #include "waiters.hpp"
 
@@ -22,45 +19,31 @@ namespace kv {
 
 class Server {
  public:
-    using Replica = little_raft::Replica<Transport, Machine, Storage>;
-
-    Server(asio::io_context& io, Storage& storage, TransportOptions transport,
+    /// Opens the directory, or throws what prevents that.
+    Server(asio::io_context& io, node::StorageOptions storage, TransportOptions transport,
            ServerOptions options)
         : io_(io),
           options_(std::move(options)),
-          id_(transport.id),
-          storage_(storage),
-          transport_(io, std::move(transport)),
-          machine_(
-              storage, node::random_number(),
-              [this](auto ticket, auto how, auto reply) { end_write(ticket, how, reply); },
-              [this](auto ticket, auto how, auto reply) { end_read(ticket, how, reply); },
-              [this](const auto& read) { return takes_back(read); }),
-          replica_(id_, options_.bootstrap, transport_, machine_, storage, options_.raft),
-          timer_(io) {
-        machine_.started();
-        if (storage_.has_log()) log_recovery();
+          storage_options_(std::move(storage)),
+          transport_options_(std::move(transport)) {
+        options_.port = address().port;
         if (!LuaHeap::fits_easily())
             spdlog::warn(
                 "the address space is too small for scripts (ulimit -v): this replica refuses "
                 "them, and may stop at one that another leader takes");
-        transport_.on_leader = [this] {
-            log_leader();
-            maybe_propose_identity();
-        };
     }
+
+    const Address& address() const { return transport_.address(); }
 
     /// Serves until it is told to stop, or has to. Returns the process' exit status: 0 if it was
     /// told, 1 if a fault ended it.
     int run() {
-        if (!is_sound()) return 1;
         connections_.listen();
-        transport_.listen();
+        driver_.start();
         if (options_.metrics_port > 0)
             metrics_.listen(options_.metrics_bind, options_.metrics_port);
         stop_at_signals();
-        turn();  // Nobody may be there to wake the loop up.
-        while (!ended_) {
+        while (!driver_.has_ended()) {
             io_.run_one();
             take_what_is_ready();
             // Others that wait for this processor may be about to send something, and what is here
@@ -69,14 +52,17 @@ class Server {
                 std::this_thread::yield();
                 take_what_is_ready();
             }
-            turn();
+            driver_.turn();
         }
+        storage_.close();
         return exit_status_;
     }
 
  private:
     using Clock = std::chrono::steady_clock;
-    using FirstStart = node::FirstStart<Transport, Storage>;
+    using Driver = node::detail::Driver<Server, Machine, Address>;
+    friend Driver;
+
     struct KeptRead {
         Waiter waiter;
         Machine::Read read;
@@ -89,10 +75,6 @@ class Server {
         return static_cast<std::uint64_t>(duration_cast<milliseconds>(now).count());
     }
 
-    /// By the clock of the replica and of all that waits here. It is ahead of the system's by what
-    /// nobody had to wait for.
-    Time time() const { return Clock::now() + skipped_; }
-
     // ===== The loop ==============================================================================
 
     /// Up to a limit, so that the replica is polled in time. Large requests and messages take
@@ -103,90 +85,96 @@ class Server {
             if (i % 16 == 0 && Clock::now() >= end) return;
     }
 
-    void turn() {
-        if (ended_) return;
+    void stop_at_signals() {
+        signals_.async_wait([this](std::error_code error, int) {
+            if (error) return;
+            if (driver_.is_stopping()) return driver_.end({});  // Told twice: at once.
+            spdlog::info("told to stop");
+            connections_.stop_listening();
+            driver_.begin_to_stop();
+            stop_at_signals();
+        });
+    }
+
+    // ===== What the driver calls =================================================================
+
+    Storage open_storage(std::function<void()> wake) const {
+        return kv::open_storage(storage_options_, std::move(wake));
+    }
+
+    TransportOptions transport_options(const node::Start& start) {
+        if (start.address.empty())
+            throw DiskError(storage_options_.directory +
+                            " is of a replica that has not started yet: either --bootstrap or "
+                            "--join is needed");
+        transport_options_.address = Address::parse(start.address).value();
+        return transport_options_;
+    }
+
+    Machine make_machine(Storage& storage) {
+        return {storage, node::random_number(),
+                [this](auto ticket, auto how, auto reply) { end_write(ticket, how, reply); },
+                [this](auto ticket, auto how, auto reply) { end_read(ticket, how, reply); },
+                [this](const auto& read) { return takes_back(read); }};
+    }
+
+    static std::string command_at(const Transport::Peer& peer) {
+        return fmt::format("redis-cli -c -h {} -p {} raft", peer.address.host, peer.address.port);
+    }
+
+    /// run() makes a turn after any handler.
+    void post_turn() {
+        asio::post(io_, [] {});
+    }
+
+    void before_poll(Time) {
         if (machine_.store().next_expiry()) propose_time(wall_clock());
         if (std::exchange(kept_reads_due_, false)) take_up_kept_reads();
         connections_.resume_waiting();
-        Time now = time();
-        if (!first_start_.advance(now)) stand_aside(now);
-        for (int polls = 0; takes_part() && is_due(now) && polls < 16; ++polls, now = time()) {
-            news_ = false;
-            due_ = replica_.poll(now);
-            if (!is_sound()) return stop(1);
-            if (may_lead_at_once() && due_ > now) skipped_ += due_ - now;
-            connections_.resume_waiting();
-        }
+        if (!driver_.takes_part()) machine_.refuse_pending_reads();
+        needs_poll_ = false;
+    }
+
+    Time after_poll(Time now) {
+        connections_.resume_waiting();
         expire_waiters(now);
-        news_ = changes_.members.advance(now) || news_;
-        news_ = changes_.handover.advance(now) || news_;
-        maybe_propose_identity();
-        news_ = machine_.saver().advance() || news_;
-        news_ = backup_.advance() || news_;
-        if (stopping_) maybe_stop(now);
-        transport_.flush();
+        needs_poll_ |= machine_.saver().advance();
+        needs_poll_ |= backup_.advance();
         connections_.flush_all();
-        arm_timer(now);
+        return needs_poll_ ? now : now + longest_pause();
     }
 
-    FirstStart::Program program() const {
-        return {[this] { return machine_.store().next_id(); },
-                [](const Transport::Peer& peer) {
-                    return fmt::format("redis-cli -c -h {} -p {} raft", peer.address.host,
-                                       peer.address.port);
-                },
-                "kv_server", "--bootstrap"};
-    }
+    void on_leader() {}
+    bool is_idle() const { return writes_.waiters.empty(); }
 
-    void maybe_propose_identity() {
-        if (auto identity = node::identity_to_propose(id_, transport_, storage_))
-            machine_.propose_identity(*identity);
-    }
-
-    bool takes_part() const { return first_start_.takes_part() && !ended_; }
-
-    /// An election timeout is for others, who may lead; whoever has the only vote waits for nobody.
-    /// A leader that removes itself is left to hand over, or it would never learn the outcome.
-    /// Safety: with leases it may be that the last process has promised another its patience.
-    bool may_lead_at_once() const {
-        return replica_.status().role == little_raft::Role::follower && !transport_.leader() &&
-               transport_.votes_alone() &&
-               options_.raft.lease_reads == (little_raft::Duration::max)();
-    }
-
-    /// While this replica takes no part, nobody is left waiting for it, and nothing is promised.
-    void stand_aside(Time now) {
-        transport_.receive_messages();
-        machine_.refuse_pending_reads();
-        news_ = false;
-        due_ = now + std::chrono::milliseconds(20);
-        if (storage_.error().empty()) return;
-        spdlog::critical("this replica stops: {}", storage_.error());
-        stop(1);
-    }
-
-    /// What the replica did not take in its last poll is no reason for another: it will ask for
-    /// that when it can.
-    bool is_due(Time now) const {
-        return now >= due_ || news_ || transport_.has_received() || storage_.has_ended();
-    }
-
-    /// The loop wakes up when something is due. A timer that fires early does no harm, so it is set
-    /// anew only when it would be late.
-    void arm_timer(Time now) {
-        Time wake = std::min(due_, now + std::chrono::milliseconds(100));
-        if (auto next = machine_.store().next_expiry(); next && is_leader() && !time_proposed_) {
-            std::uint64_t wall = wall_clock();
-            std::uint64_t left = *next > wall ? std::min<std::uint64_t>(*next - wall, 100) : 0;
-            wake = std::min(wake, now + std::chrono::milliseconds(left));
+    /// Nobody is left without an answer: what still waits has an unknown outcome.
+    void on_end(const std::string& fault) {
+        if (!fault.empty()) {
+            spdlog::critical("this replica stops: {}", fault);
+            spdlog::critical(
+                "nothing that was acknowledged is lost while a majority has its disks");
         }
-        if (is_due(now)) wake = now;
-        if (armed_ <= wake && armed_ > now) return;
-        armed_ = wake;
-        timer_.expires_at(wake - skipped_);
-        timer_.async_wait([this](std::error_code cancelled) {
-            if (!cancelled) armed_ = Time::max();
-        });
+        machine_.refuse_pending_writes();
+        changes_.members.give_up();
+        changes_.transfer.give_up();
+        take_up_kept_reads();
+        while (!writes_.waiters.empty()) end_write(writes_.first, Outcome::unknown, {});
+        while (!reads_.waiters.empty()) end_read(reads_.first, Outcome::not_leader, {});
+        connections_.flush_all();
+        backup_.stop();
+        machine_.saver().stop();
+        if (fault.empty()) spdlog::info("stopped");
+        exit_status_ = fault.empty() ? 0 : 1;
+    }
+
+    // ===== Time ==================================================================================
+
+    /// Until deadlines are looked at again, or a key expires.
+    std::chrono::milliseconds longest_pause() const {
+        std::uint64_t pause = 100;
+        if (auto next = machine_.store().next_expiry(); next && is_leader() && !time_proposed_)
+            pause = std::min(pause, *next - std::min(*next, wall_clock()));
+        return std::chrono::milliseconds(pause);
     }
 
     /// The time is a command of its own where no write tells it in time: when a key expires, and
@@ -196,9 +184,9 @@ class Server {
         auto next = machine_.store().next_expiry();
         bool expires = next && *next <= wall, ahead = is_ahead(wall);
         if (!expires && !ahead) return;
-        time_proposed_ = writes_.add({{}, 0, 0, 0, time() + options_.write_timeout});
+        time_proposed_ = writes_.add({{}, 0, 0, 0, driver_.now() + options_.write_timeout});
         machine_.write(*time_proposed_, wall, ahead ? Words{Machine::clock_word} : Words{});
-        news_ = true;
+        needs_poll_ = true;
     }
 
     /// By more than the clocks of replicas differ as a rule. Safety: version 0.1.0 knows no way
@@ -208,86 +196,6 @@ class Server {
     }
 
     bool is_leader() const { return transport_.leader() == id_; }
-
-    /// False once something has stopped the replica for good. It has told all who waited by then.
-    bool is_sound() {
-        auto fault = replica_.status().fault;
-        if (!fault && machine_.has_failed()) fault = "a snapshot could not be saved or loaded";
-        if (!fault && !storage_.error().empty()) fault = "the storage has failed";
-        if (!fault) return true;
-        spdlog::critical("this replica stops: {}", *fault);
-        if (!storage_.error().empty()) spdlog::critical("{}", storage_.error());
-        if (!machine_.error().empty()) spdlog::critical("{}", machine_.error());
-        spdlog::critical("nothing that was acknowledged is lost while a majority has its disks");
-        return false;
-    }
-
-    /// What the log holds besides is done again as soon as there is a leader, who knows how far.
-    void log_recovery() {
-        const little_raft::Status& status = replica_.status();
-        std::chrono::duration<double> took = Clock::now() - storage_.opened();
-        spdlog::info("recovered in {:.1f} s: term {}, snapshot up to entry {}, log up to entry {}",
-                     took.count(), status.term.value, status.snapshot.index.value,
-                     status.last_log_index.value);
-    }
-
-    void log_leader() {
-        auto leader = transport_.leader();
-        std::uint64_t term = replica_.status().term.value;
-        if (leader)
-            spdlog::info("term {}: replica {} leads", term, leader->value);
-        else
-            spdlog::info("term {}: no leader is known", term);
-    }
-
-    // ===== Stopping ==============================================================================
-
-    void stop_at_signals() {
-        signals_.async_wait([this](std::error_code error, int) {
-            if (error) return;
-            if (stopping_) return stop(0);  // Told twice: at once.
-            spdlog::info("told to stop");
-            stopping_ = time() + 2 * options_.raft.election_timeout_range.max;
-            connections_.stop_listening();
-            choose_heir();
-            news_ = true;
-            stop_at_signals();
-        });
-    }
-
-    void choose_heir() {
-        auto heir = is_leader() ? changes_.handover.best_heir(time()) : std::nullopt;
-        if (heir && heir != heir_) spdlog::info("handing over to replica {}", heir->value);
-        heir_ = heir;
-    }
-
-    /// Once another leads, and has told what became of the writes that were under way; or when so
-    /// many others have stopped, too, that nobody ever will.
-    void maybe_stop(Time now) {
-        bool other_leads = transport_.leader() && !is_leader();
-        if (other_leads) machine_.refuse_pending_writes();
-        if (heir_ && !transport_.is_connected(*heir_)) choose_heir();
-        if (heir_ && is_leader()) transport_.transfer_to(*heir_);
-        bool done = writes_.waiters.empty() && (other_leads || !heir_);
-        if (done || !transport_.has_majority() || now >= *stopping_) stop(0);
-    }
-
-    /// Nobody is left without an answer: what still waits has an unknown outcome.
-    void stop(int status) {
-        machine_.refuse_pending_writes();
-        changes_.members.give_up();
-        changes_.handover.give_up();
-        take_up_kept_reads();
-        while (!writes_.waiters.empty()) end_write(writes_.first, Outcome::unknown, {});
-        while (!reads_.waiters.empty()) end_read(reads_.first, Outcome::not_leader, {});
-        connections_.flush_all();
-        transport_.stop();
-        backup_.stop();
-        machine_.saver().stop();
-        if (status == 0) spdlog::info("stopped");
-        exit_status_ = status;
-        ended_ = true;
-    }
 
     // ===== Requests ==============================================================================
 
@@ -377,7 +285,7 @@ class Server {
             connections_.mark_dirty(client);
         };
         std::string_view refusal =
-            backup_.begin(replica_.status(), transport_.membership(), machine_, ended);
+            backup_.begin(driver_.status(), transport_.membership(), machine_, ended);
         if (!refusal.empty()) ended(refusal);
     }
 
@@ -396,8 +304,8 @@ class Server {
             client->fill(slot, reply_);
             connections_.mark_dirty(client);
         };
-        changes_.begin(words, time(), ended);
-        news_ = true;
+        changes_.begin(words, driver_.now(), ended);
+        needs_poll_ = true;
     }
 
     /// A browser that was lured into talking to this port: nothing that it goes on to say counts.
@@ -458,12 +366,12 @@ class Server {
         if (refuses(needs)) return answer_now(client), true;
         std::uint64_t wall = wall_clock();
         if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
-        Time deadline = time() + options_.write_timeout;
+        Time deadline = driver_.now() + options_.write_timeout;
         std::uint64_t ticket =
             writes_.add({client, client->open_slot(), needs.key_slot,
                          bytes_of(words) + needs.growth, deadline, needs.runs_script});
         machine_.write(ticket, wall, words);
-        news_ = true;
+        needs_poll_ = true;
         ++client->writes;
         return true;
     }
@@ -484,7 +392,7 @@ class Server {
             return false;
         machine_.read(reads_.add({client, client->open_slot(), 0, bytes_of(words)}), spec, words);
         ++client->reads;
-        news_ = true;
+        needs_poll_ = true;
         return true;
     }
 
@@ -699,22 +607,25 @@ class Server {
 
     asio::io_context& io_;
     ServerOptions options_;
-    ReplicaId id_;
-    Storage& storage_;
-    Transport transport_;
-    Machine machine_;
-    Replica replica_;
-    asio::steady_timer timer_;
+    node::StorageOptions storage_options_;
+    TransportOptions transport_options_;
+    ReplicaId id_ = transport_options_.id;
+    Driver driver_{*this,
+                   io_,
+                   io_.get_executor(),
+                   {.id = id_,
+                    .raft = options_.raft,
+                    .change_timeout = options_.change_timeout,
+                    .program = "kv_server",
+                    .members_option = "--bootstrap",
+                    .leads_at_once = true}};
+    Storage& storage_ = driver_.storage();
+    Transport& transport_ = driver_.transport();
+    Machine& machine_ = driver_.machine();
     asio::signal_set signals_{io_, SIGTERM, SIGINT};
 
-    little_raft::Duration skipped_{};
-    Time due_ = {};             // When the replica wants to be polled,
-    bool news_ = false;         // ... or sooner, since something was put where it looks.
-    Time armed_ = Time::max();  // When the timer will fire.
+    bool needs_poll_ = false;  // Something was put where the replica looks.
     Time expire_waiters_at_ = {};
-    std::optional<Time> stopping_;   // Told to stop: when that is to end.
-    std::optional<ReplicaId> heir_;  // It led then, and hands over.
-    bool ended_ = false;
     int exit_status_ = 0;
 
     std::vector<KeptRead> kept_reads_;  // Their clients have not read enough.
@@ -725,19 +636,14 @@ class Server {
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return take_request(client, words);
                              },
-                             [this] { kept_reads_due_ = news_ = true; }};
-    Admin admin_{options_,          id_,      transport_, machine_, storage_,
-                 replica_.status(), figures_, reply_};
-    Changes changes_{
-        {id_, transport_, machine_, replica_.status(), options_.change_timeout},
-        {id_, transport_, replica_.status(), options_.raft.election_timeout_range.min}};
-    FirstStart first_start_{id_,      options_.bootstrap, transport_,
-                            storage_, program(),          replica_.status()};
+                             [this] { kept_reads_due_ = needs_poll_ = true; }};
+    Admin admin_{options_, id_, transport_, machine_, storage_, driver_.status(), figures_, reply_};
+    Changes changes_{driver_.administration().members, driver_.administration().transfer};
     Backup backup_{options_.directory};
     Waiters writes_, reads_;
     Metrics metrics_{io_, [this](MetricsText& text) {
                          count_waiters();
-                         write_metrics(text, replica_.status(), transport_, machine_, storage_,
+                         write_metrics(text, driver_.status(), transport_, machine_, storage_,
                                        figures_);
                      }};
     std::optional<std::uint64_t> time_proposed_;

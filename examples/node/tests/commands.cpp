@@ -142,7 +142,9 @@ TEST_CASE("commands_skipped") {
     Opened side;
     side.submit("b");
     side.submit("c");
-    side.machine.before_command = [](const auto& command) { return command.text() != "1.1.2"; };
+    side.machine.applier().before_command = [](const auto& command) {
+        return command.text() != "1.1.2";
+    };
     const Proposal batch = side.next();
     for (int copies = 0; copies < 2; ++copies) side.machine.apply_transition(batch);
     CHECK(side.state == "ac");

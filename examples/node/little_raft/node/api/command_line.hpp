@@ -29,6 +29,7 @@ inline constexpr const char* usage = R"(
   --snapshot-every N          entries of the log (10000)
   --accept-changed-types      open data that this program's types may misread
   --version                   print the version of little_raft
+As in kv_server, --bootstrap stands for --members, and --write-timeout for --timeout.
 
 These work on the data of a replica that does not run, and end:
   --init                      write a new directory from --members or --join; then start without them
@@ -52,9 +53,12 @@ class CommandLine {
                 continue;
             }
             std::string name = word.substr(0, word.find('='));
+            const std::size_t length = name.size();
+            if (name == "--bootstrap") name = "--members";
+            if (name == "--write-timeout") name = "--timeout";
             require(!given_.contains(name) || name == "--skip", name + " is given twice");
             values = &given_[name];
-            if (name != word) values->push_back(word.substr(name.size() + 1));
+            if (length < word.size()) values->push_back(word.substr(length + 1));
         }
     }
 

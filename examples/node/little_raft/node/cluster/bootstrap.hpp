@@ -48,8 +48,7 @@ inline void warn_of_second_cluster(const Logger& log, std::size_t members,
                                    std::string_view members_option) {
     log.warn(
         "with {0}, this command line founds a second, empty cluster if {1} wiped while no other "
-        "replica is "
-        "reachable. Start without {0}; for a new cluster, run it once with --init",
+        "replica is reachable. Start without {0}; for a new cluster, run it once with --init",
         members_option, members == 1 ? "this replica is" : "all those replicas are");
 }
 

@@ -132,10 +132,8 @@ class MemberChanges {
     /// A number of entries says nothing about their size, so this measures rounds [PhD 4.2.1]: how
     /// long the learner takes to get what was committed when the round began.
     bool has_caught_up(Time now) {
-        auto peer = std::find_if(status_.progress.begin(), status_.progress.end(),
-                                 [this](const Progress& each) { return each.id == change_->id; });
-        if (peer == status_.progress.end() || peer->lost || peer->match_index == Index{})
-            return false;
+        const Progress* peer = little_raft::detail::find_peer(status_.progress, change_->id);
+        if (!peer || peer->lost || peer->match_index == Index{}) return false;
         if (peer->match_index < change_->round_target) return false;
         if (change_->round_target > Index{} && now - change_->round_began <= round_max) return true;
         change_->round_target = status_.commit_index;

@@ -6,8 +6,7 @@
 #ifndef LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP
 #define LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP
 
-#include "../cluster/leader_transfer.hpp"
-#include "../cluster/membership_change.hpp"
+#include "../cluster/administration.hpp"
 #include "../transport/transport.hpp"
 #include "machine.hpp"
 
@@ -28,15 +27,21 @@ using NodeTransport = Transport<Proposal, SharedBytes>;
 
 class Wishes {
  public:
-    /// All that it refers to outlives this.
+    using Administration = detail::Administration<NodeTransport, Machine>;
+    /// A leader works on a request for so long unless it is repeated, so that it blocks no later
+    /// one.
+    static constexpr std::chrono::milliseconds attempt_time{2000};
+
+    /// All that it refers to outlives this. Without a driver's Administration it has its own.
     Wishes(NodeTransport& transport, Machine& machine, const Status& status,
-           Duration election_timeout)
+           Duration election_timeout, Administration* of_driver = nullptr)
         : transport_(transport),
           machine_(machine),
           status_(status),
           election_timeout_(election_timeout),
-          changes_(status.id, transport, machine, status, attempt_time),
-          handover_(status.id, transport, status, election_timeout) {
+          leader_(of_driver ? *of_driver
+                            : own_administration_.emplace(transport, machine, status, attempt_time,
+                                                          election_timeout)) {
         transport_.on_membership = [this, tell = transport_.on_membership](
                                        const Membership& membership, MembershipState state) {
             tell(membership, state);
@@ -45,15 +50,14 @@ class Wishes {
     }
 
     bool is_idle() const { return own_.empty(); }
-    std::optional<ReplicaId> best_heir(Time now) const { return handover_.best_heir(now); }
+    std::optional<ReplicaId> best_heir(Time now) const { return leader_.transfer.best_heir(now); }
 
     void add(Call call) { own_.push_back({std::move(call)}); }
 
     /// Called after each poll. True: there is news for the replica.
     bool advance(Time now) {
         advance_own(now);
-        news_ |= changes_.advance(now);
-        news_ |= handover_.advance(now);
+        if (own_administration_) news_ |= own_administration_->advance(now);
         return std::exchange(news_, false);
     }
 
@@ -76,17 +80,17 @@ class Wishes {
         const auto& [id, address, learner] = wish.member;
         news_ = true;
         if (wish.kind == Call::transfer)
-            return id == status_.id ? reply({}) : handover_.begin(id, now, reply);
+            return id == status_.id ? reply({}) : leader_.transfer.begin(id, now, reply);
         if (!is_settled()) return reply({Outcome::try_again});
         const Member* member = transport_.find_member(id);
         if (wish.kind == Call::remove)
-            return is_removed(id) ? reply({}) : changes_.remove(id, now, reply);
+            return is_removed(id) ? reply({}) : leader_.members.remove(id, now, reply);
         auto parsed = Address::parse(address);
         if (wish.kind != Call::add || id.value == 0 || !parsed)
             return reply({Outcome::refused, "a member is an id from 1 on, and host:port"});
         if (member && member->address == parsed->text() && member->learner == learner)
             return reply({});
-        changes_.add(id, *parsed, learner, now, reply);
+        leader_.members.add(id, *parsed, learner, now, reply);
     }
 
     void on(const WishReply& reply) {
@@ -111,8 +115,7 @@ class Wishes {
         Term term = {};                     // In which the last attempt was sent,
         std::optional<Outcome> reply = {};  // ... and what the leader said to that one.
     };
-    /// A leader works on a wish for so long unless it is repeated, so that it blocks no later one.
-    static constexpr std::chrono::milliseconds attempt_time{2000}, repeat_after{100};
+    static constexpr std::chrono::milliseconds repeat_after{100};
 
     /// The membership in force is applied, and no change is under way.
     bool is_settled() const {
@@ -208,8 +211,8 @@ class Wishes {
     Machine& machine_;
     const Status& status_;
     Duration election_timeout_;
-    MemberChanges<NodeTransport, Machine> changes_;
-    Handover<NodeTransport> handover_;
+    std::optional<Administration> own_administration_;
+    Administration& leader_;
     std::deque<Own> own_;
     std::string applied_;  // The membership that was applied last, as bytes.
     bool news_ = false;

@@ -4,13 +4,10 @@
 #define LITTLE_RAFT_NODE_MACHINE_HPP
 
 #include <future>
-#include <set>
 
-#include "../api/command_id.hpp"
-#include "../api/erased_machine.hpp"
 #include "../storage/storage.hpp"
-#include "../util/limits.hpp"
-#include "proposer.hpp"
+#include "applier.hpp"
+#include "read_queue.hpp"
 
 namespace little_raft::node {
 
@@ -25,10 +22,10 @@ class Machine {
 
     /// Storage and commands outlive this.
     Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands, Logger log = {})
-        : service_(std::move(service)),
-          storage_(storage),
+        : storage_(storage),
           commands_(commands),
-          log_(std::move(log)) {}
+          log_(std::move(log)),
+          sessions_(std::in_place, detail::Applier{std::move(service), commands}) {}
     Machine(const Machine&) = delete;
 
     /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
@@ -45,28 +42,27 @@ class Machine {
         proposals_.insert_or_assign(from, std::move(proposal));
     }
 
-    /// Its log may have lost what it was given in an earlier term.
-    void on_leader_change() { in_log_.clear(); }
-
-    /// For recovery. Called before each command; false leaves the command out.
-    std::function<bool(const detail::CommandId&)> before_command;
-
-    std::size_t read_count() const { return reads_.size() + asked_.size(); }
-    void add_read(Call call) { reads_.push_back(std::move(call)); }
-    bool has_reads() const { return !reads_.empty() || !asked_.empty(); }
-    /// Called while a leader is known. True: there is news for the replica.
-    bool ask_for_reads() {
-        if (round_ != Round::none || !has_reads()) return false;
-        for (Call& call : std::exchange(reads_, {})) asked_.push_back(std::move(call));
-        round_ = Round::wanted;
+    /// Once for each leader. False: that was done already.
+    bool propose_identity(const std::string& identity) {
+        if (std::exchange(proposed_identity_, true)) return false;
+        propose({}, {.command = Batch{{}, identity}});
         return true;
     }
-    void expire_reads(Time now, const std::string& why) {
-        for (auto* calls : {&asked_, &reads_}) {
-            fail_overdue(*calls, now, NodeError::not_done, "not done: " + why);
-            std::erase_if(*calls, std::mem_fn(&Call::has_ended));
-        }
+
+    /// Its log may have lost what it was given in an earlier term.
+    void on_leader_change() {
+        in_log_.clear();
+        proposed_identity_ = false;
     }
+
+    detail::Applier& applier() { return sessions_.machine(); }
+
+    /// See ReadQueue.
+    std::size_t read_count() const { return reads_.size(); }
+    void add_read(Call call) { reads_.add(std::move(call)); }
+    bool has_reads() const { return reads_.size() > 0; }
+    bool ask_for_reads() { return reads_.maybe_begin_round(); }
+    void expire_reads(Time now, const std::string& why) { reads_.expire(now, why); }
 
     void note_members(const Membership& membership) {
         for (const auto* half : {&membership.members, &membership.outgoing})
@@ -90,9 +86,8 @@ class Machine {
     /// The whole state: the node's own part, and then the user's. Both steps throw what the user's
     /// machine throws.
     SavedState begin_save() {
-        return [own = to_bytes(sessions_.create_snapshot({}, {})), users = service_.save()] {
-            return own + users();
-        };
+        return [own = to_bytes(sessions_.create_snapshot({}, {})),
+                users = applier().service.save()] { return own + users(); };
     }
     std::string save() { return begin_save()(); }
 
@@ -106,8 +101,9 @@ class Machine {
         return all;
     }
     void apply_transition(const Proposal& proposal) {
-        command_ = {proposal.client.value, proposal.sequence, 0};
+        applier().command = {proposal.client.value, proposal.sequence, 0};
         attempt([&] { sessions_.apply_transition(proposal); });
+        if (proposal.client == ClientId{}) save_identity();
     }
     /// Whoever proposed it repeats it until it is applied, but a slow commit needs no second copy.
     void register_transition_state(const Proposal::Id& id, TransitionState state) {
@@ -117,17 +113,9 @@ class Machine {
             std::erase(in_log_, id);
     }
 
-    std::vector<Read> get_pending_reads() {
-        if (round_ != Round::wanted) return {};
-        round_ = Round::under_way;
-        return {Read{}};
-    }
-    void apply_read(const Read&) {
-        round_ = Round::none;
-        if (!error_.empty()) return;
-        for (Call& call : std::exchange(asked_, {})) call.succeed();
-    }
-    void abandon_read(const Read&) { round_ = Round::none; }
+    std::vector<Read> get_pending_reads() { return std::vector<Read>(reads_.take_round() ? 1 : 0); }
+    void apply_read(const Read&) { error_.empty() ? reads_.serve_round() : reads_.abandon_round(); }
+    void abandon_read(const Read&) { reads_.abandon_round(); }
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
         attempt([&] {
@@ -157,42 +145,16 @@ class Machine {
     void set_snapshot(const Snapshot& snapshot) {
         attempt([&] {
             load(snapshot);
-            if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+            save_identity();
             if (started_) storage_.save_snapshot(snapshot);
             commands_.on_snapshot();
         });
     }
 
  private:
-    enum class Round { none, wanted, under_way };
-    struct ClusterState {
-        std::string identity;
-        std::set<ReplicaId> ids;
-    };
-
-    /// What stands below the sessions.
-    struct Inner {
-        using Transition = Batch;
-        using SnapshotData = std::string;
-        Machine* outer;
-
-        Answers apply_transition(const Batch& batch) { return outer->apply(batch); }
-        void register_answer(const SessionAnswer<Answers>& told) {
-            outer->commands_.on_answer(told);
-        }
-        std::string encode_answer(const Answers& answers) const { return to_bytes(answers); }
-        std::optional<Answers> decode_answer(std::string_view bytes) const {
-            return from_bytes<Answers>(bytes);
-        }
-        std::string create_snapshot(Index, Term) { return to_bytes(outer->cluster_); }
-        void set_snapshot(const little_raft::Snapshot<std::string>& snapshot) {
-            outer->cluster_ = decoded<ClusterState>(snapshot.data, "the snapshot");
-        }
-        // Sessions requires these, but Machine does their work.
-        std::vector<Proposal> get_pending_transitions() { return {}; }
-        void register_transition_state(int, TransitionState) {}
-        std::optional<little_raft::Snapshot<std::string>> get_snapshot() { return std::nullopt; }
-    };
+    void save_identity() {
+        if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+    }
 
     void load(const Snapshot& snapshot) {
         const std::string_view bytes = snapshot.data;
@@ -200,32 +162,7 @@ class Machine {
         sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
         if (in.failed() || sessions_.fault())
             throw std::runtime_error("the snapshot is of another program");
-        service_.load(bytes.substr(bytes.size() - in.remaining()));
-    }
-
-    Answers apply(const Batch& batch) {
-        // The first identity counts. Two leaders may have proposed one each.
-        if (batch.identity.size() == identity_size && cluster_.identity.empty()) {
-            cluster_.identity = batch.identity;
-            storage_.save_identity(batch.identity);
-        }
-        Answers answers;
-        for (Reader in(batch.commands); in.remaining() > 0;)
-            answers.push_back(apply_command(in.bytes()));
-        return answers;
-    }
-
-    Answer apply_command(std::string_view bytes) {
-        ++command_.offset;
-        if (before_command && !before_command(command_)) return {"the command was skipped", true};
-        try {
-            return service_.apply(bytes);
-        } catch (const std::exception& wrong) {
-            throw std::runtime_error(
-                fmt::format("command {0} failed (if it does on every replica, stop them all and "
-                            "run one with --alone --skip {0}): {1}",
-                            command_.text(), wrong.what()));
-        }
+        applier().service.load(bytes.substr(bytes.size() - in.remaining()));
     }
 
     /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
@@ -250,19 +187,16 @@ class Machine {
         if (!error_.empty()) storage_.fail(error_);
     }
 
-    Service service_;
     DiskStorage<Proposal>& storage_;
     Commands& commands_;
     Logger log_;
     std::string logged_;  // Why a snapshot could not be read.
-    ClusterState cluster_;
-    Sessions<Inner> sessions_{std::in_place, Inner{this}};
+    Sessions<detail::Applier> sessions_;
+    detail::ClusterState& cluster_ = applier().cluster;
     std::map<ReplicaId, Proposal> proposals_;
     std::vector<Proposal::Id> in_log_;  // Taken as leader, and not yet applied.
-    detail::CommandId command_;         // The one that is being applied.
-    // Safety: a read joins no round that began before it came.
-    std::vector<Call> reads_, asked_;
-    Round round_ = Round::none;
+    detail::ReadQueue reads_;
+    bool proposed_identity_ = false;
     bool started_ = false;
     std::string error_;
     std::future<std::uint64_t> written_;  // Its destructor waits for the thread.

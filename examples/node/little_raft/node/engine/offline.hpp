@@ -32,7 +32,7 @@ class OfflineReplica {
     History apply_log() {
         std::set<CommandId> to_skip;
         for (const std::string& name : options_.skip) to_skip.insert(*CommandId::parse(name));
-        machine_.before_command = [&](const CommandId& command) {
+        machine_.applier().before_command = [&](const CommandId& command) {
             const bool applies = to_skip.erase(command) == 0;
             if (options_.replay || !applies)
                 Logger{options_.on_event}.info("{} command {}", applies ? "applying" : "skipping",
@@ -40,7 +40,7 @@ class OfflineReplica {
             return applies;
         };
         History history = replay(storage_, machine_);
-        machine_.before_command = nullptr;
+        machine_.applier().before_command = nullptr;
         if (!machine_.error().empty()) throw DiskError(machine_.error());
         if (!to_skip.empty())
             throw DiskError("this replica's log has no command " + to_skip.begin()->text() +

@@ -16,10 +16,12 @@ inline StorageOptions storage_options(const NodeOptions& o) {
             "there is nothing in '" + o.directory +
                 "': if no disk is missing there, this is the first start, and either --members or "
                 "--join is needed");
-    return {o.directory, o.id,
-            o.cluster,   {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
-            o.on_event,  segment_bytes_default,
-            restores};
+    return {.directory = o.directory,
+            .id = o.id,
+            .cluster = o.cluster,
+            .start = {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
+            .on_event = o.on_event,
+            .restores = restores};
 }
 
 inline std::string interface_for(const std::string& host) {

@@ -70,8 +70,11 @@ class DiskStorage {
         thread_ = std::thread([this] { work(); });
     }
 
-    /// Ends when the sync that is on has ended.
-    ~DiskStorage() {
+    ~DiskStorage() { close(); }
+
+    /// Waits for the sync that is on. Nothing may be written afterwards.
+    void close() {
+        if (!thread_.joinable()) return;
         {
             std::lock_guard lock(mutex_);
             stops_ = true;

@@ -33,8 +33,8 @@ struct Introduction {
     bool takes_parts = false;                ///< See Channel. Set when it is read.
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: not said.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.
-    detail::BootstrapMark mark =
-        {};  ///< On its disk; while that is `empty`, the one it would write.
+    /// On its disk; while that is `empty`, the one it would write.
+    detail::BootstrapMark mark = {};
 
     std::string text() const {
         std::string out(magic);

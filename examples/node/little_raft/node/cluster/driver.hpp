@@ -1,0 +1,252 @@
+// One replica at work: its storage, transport, machine and Replica, its first start, its health and
+// its shutdown. Node and kv_server are both programs on this.
+//
+// Whatever happens asks for a turn. A turn takes the program's requests, polls the replica, and
+// sends what came of that. So all that arrives together shares one sync.
+#ifndef LITTLE_RAFT_NODE_DRIVER_HPP
+#define LITTLE_RAFT_NODE_DRIVER_HPP
+
+#include "../storage/storage.hpp"
+#include "../transport/transport.hpp"
+#include "administration.hpp"
+#include "bootstrap.hpp"
+#include "cluster_id.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Machine>
+struct DriverOptions {
+    ReplicaId id;
+    Options<Machine> raft;
+    std::chrono::milliseconds change_timeout;  ///< Of one change of the members.
+    std::string program, members_option;       ///< As on the command line, for advice in the log.
+    bool leads_at_once = false;                ///< The only voter waits for no election timeout.
+};
+
+/// Program has:
+/// - open_storage(wake), transport_options(start), make_machine(storage): called once, in this
+/// order.
+/// - post_turn(): called in any thread. Has turn() called soon, on the loop.
+/// - before_poll(now): gives the machine what is asked of it.
+/// - after_poll(now): returns when it needs the next turn.
+/// - on_leader(): another leader is known, or none.
+/// - is_idle(): whether no request is under way.
+/// - on_end(fault): the replica has stopped. Ends all requests.
+/// - static command_at(peer): see FirstStart::Program.
+///
+/// Besides what Replica and MemberChanges call, Machine has started(), next_id() and
+/// propose_identity(identity), which returns false if one is under way. It reports its faults to
+/// the storage.
+template <class Program, class Machine, class Address = node::Address>
+class Driver {
+ public:
+    using Storage = DiskStorage<typename Machine::Transition>;
+    using Transport =
+        node::Transport<typename Machine::Transition, SharedBytes, Membership, Address>;
+
+    /// Opens the directory, or throws what prevents that. The executor belongs to `io`, and runs
+    /// one handler at a time.
+    Driver(Program& program, asio::io_context& io, const asio::any_io_executor& executor,
+           DriverOptions<Machine> options)
+        : program_(program),
+          options_(std::move(options)),
+          timer_(executor),
+          storage_(program.open_storage([this] { wake(); })),
+          transport_(io, program.transport_options(start_of(storage_)), executor),
+          machine_(program.make_machine(storage_)) {
+        if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
+        machine_.started();
+        transport_.on_news = [this] { wake(); };
+        transport_.on_leader = [this] { on_leader(); };
+        if (storage_.has_log()) log_recovery();
+    }
+    Driver(const Driver&) = delete;
+
+    Storage& storage() { return storage_; }
+    Transport& transport() { return transport_; }
+    Machine& machine() { return machine_; }
+    Administration<Transport, Machine>& administration() { return administration_; }
+    const Status& status() const { return replica_.status(); }
+
+    /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
+    Time now() const { return Clock::now() + skipped_; }
+    bool takes_part() const { return bootstrap_.takes_part(); }
+    bool is_stopping() const { return stop_at_.has_value(); }
+    bool has_ended() const { return !alive_; }
+
+    /// Listens, or throws what prevents that.
+    void start() {
+        transport_.listen();
+        program_.post_turn();
+    }
+
+    /// Asks for a turn. From any thread.
+    void wake() {
+        if (!woken_.exchange(true)) program_.post_turn();
+    }
+
+    void turn() {
+        if (has_ended()) return;
+        woken_ = false;
+        const Time began = now();
+        const bool polls = bootstrap_.advance(began);
+        program_.before_poll(began);
+        if (is_stopping()) hand_over();
+        Time due = polls ? poll() : stand_aside();
+        if (std::string why = fault(); !why.empty()) return end(why);
+        if (administration_.advance(now())) due = began;
+        maybe_propose_identity();
+        due = std::min(due, program_.after_poll(now()));
+        transport_.flush();
+        if (is_stopping() && may_stop()) return end({});
+        wake_at(due);
+    }
+
+    /// Ends when the program is idle and another replica leads, or when waiting is of no use.
+    void begin_to_stop() {
+        if (!stop_at_) stop_at_ = now() + 2 * options_.raft.election_timeout_range.max;
+        wake();
+    }
+
+    /// Stops at once. Called on the loop, or while none runs.
+    void end(const std::string& fault) {
+        if (!std::exchange(alive_, nullptr)) return;
+        timer_.cancel();
+        transport_.stop();
+        program_.on_end(fault);
+    }
+
+    /// For whoever cannot wait for the loop. A leader tells a follower to take over, if that has
+    /// the whole log already. The replica takes in no further message.
+    void hand_over_and_end() {
+        if (!has_ended() && hand_over()) {
+            transport_.receive_messages();
+            replica_.poll(now());
+            transport_.flush();
+        }
+        end({});
+    }
+
+ private:
+    static const Start& start_of(const Storage& storage) {
+        storage.refuse_unfinished_restore();
+        return storage.start();
+    }
+
+    bool leads() const { return status().leader == options_.id; }
+
+    /// Empty: all is well.
+    std::string fault() {
+        std::string error = storage_.error();
+        return error.empty() ? std::string(status().fault.value_or("")) : error;
+    }
+
+    /// Polls that follow each other at once share a turn, as long as they are short.
+    Time poll() {
+        constexpr std::chrono::microseconds repeat_within{200};
+        const Time began = now();
+        for (Time at = began;; at = now()) {
+            const Time due = replica_.poll(at);
+            if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
+            if (due > at || now() - began >= repeat_within) return due;
+        }
+    }
+
+    /// While this replica takes no part, it promises nothing.
+    Time stand_aside() {
+        transport_.receive_messages();
+        return now() + std::chrono::milliseconds(20);
+    }
+
+    /// A leader that removes itself is left to hand over, or it would never learn the outcome.
+    /// Safety: with leases, the last process may have promised another leader to wait.
+    bool may_lead_at_once() const {
+        return options_.leads_at_once && status().role == Role::follower && !status().leader &&
+               transport_.votes_alone() && options_.raft.lease_reads == Duration::max();
+    }
+
+    void wake_at(Time due) {
+        const Time present = Clock::now();
+        due -= skipped_;
+        if (due <= present) return wake();
+        // A timer that fires early does no harm, so it is set anew only if it would be late.
+        if (timer_.expiry() > present && timer_.expiry() <= due) return;
+        timer_.expires_at(due);
+        timer_.async_wait([this, life = std::weak_ptr(alive_)](std::error_code cancelled) {
+            if (!cancelled && !life.expired()) wake();
+        });
+    }
+
+    void on_leader() {
+        if (status().leader)
+            log_.info("term {}: replica {} leads", status().term.value, status().leader->value);
+        else
+            log_.info("term {}: no leader is known", status().term.value);
+        program_.on_leader();
+        maybe_propose_identity();  // Before any request.
+    }
+
+    void maybe_propose_identity() {
+        const auto identity = identity_to_propose(options_.id, transport_, storage_);
+        if (identity && machine_.propose_identity(*identity)) wake();
+    }
+
+    /// True: this replica leads, and asks another one to.
+    bool hand_over() {
+        if (!leads()) return false;
+        const auto successor = administration_.transfer.best_heir(now());
+        if (successor && !hands_over_) log_.info("handing over to replica {}", successor->value);
+        if (successor) transport_.transfer_to(*successor);
+        hands_over_ = successor.has_value();
+        return hands_over_;
+    }
+
+    bool may_stop() {
+        if (now() >= *stop_at_ || !transport_.has_majority()) return true;
+        if (leads()) return !hand_over() && program_.is_idle();
+        // The successor may still need this replica's vote.
+        return program_.is_idle() && (status().leader || !hands_over_);
+    }
+
+    void log_recovery() const {
+        const std::chrono::duration<double> took = Clock::now() - storage_.opened();
+        log_.info("recovered in {:.1f} s: term {}, snapshot up to entry {}, log up to entry {}",
+                  took.count(), status().term.value, status().snapshot.index.value,
+                  status().last_log_index.value);
+    }
+
+    Program& program_;
+    DriverOptions<Machine> options_;
+    // A user's loop may call the timer's handler when this has ended or is gone.
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+    std::atomic<bool> woken_ = true;  // No turn comes before start().
+    asio::steady_timer timer_;
+    Duration skipped_ = {};
+
+    Storage storage_;
+    const std::vector<Member> initial_members_ =
+        storage_.start().members.value_or(std::vector<Member>());
+    Transport transport_;
+    Logger log_ = transport_.logger();
+    Machine machine_;
+    Replica<Transport, Machine, Storage> replica_{options_.id, initial_members_, transport_,
+                                                  machine_,    storage_,         options_.raft};
+    FirstStart<Transport, Storage> bootstrap_{
+        options_.id,
+        initial_members_,
+        transport_,
+        storage_,
+        {[this] { return machine_.next_id(); }, Program::command_at, options_.program,
+         options_.members_option},
+        status()};
+    Administration<Transport, Machine> administration_{transport_, machine_, status(),
+                                                       options_.change_timeout,
+                                                       options_.raft.election_timeout_range.min};
+
+    std::optional<Time> stop_at_;  // It was told to stop, and does so by then.
+    bool hands_over_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DRIVER_HPP
