@@ -7,6 +7,7 @@
 
 #include <asio/executor_work_guard.hpp>
 
+#include "base/log_sink.hpp"
 #include "config/settings.hpp"
 #include "little_raft/node/util/process.hpp"
 #include "server/offline.hpp"
@@ -21,13 +22,15 @@ void prepare_process() {
     kv::node::open_standard_streams();
 }
 
-void start_log(const kv::Settings& s) {
+std::shared_ptr<kv::LogSink> start_log(const kv::Settings& s) {
     auto logger = s.log_file.empty() ? spdlog::stderr_color_mt("kv")
                                      : spdlog::basic_logger_mt("kv", s.log_file);
     spdlog::set_default_logger(logger);
     spdlog::set_pattern("%Y-%m-%d %H:%M:%S.%e " + std::to_string(s.id) + " %^%l%$ %v");
     spdlog::set_level(spdlog::level::from_str(s.log_level));
-    spdlog::flush_on(spdlog::level::info);
+    auto sink = std::make_shared<kv::LogSink>(logger->sinks().front());
+    logger->sinks() = {sink};
+    return sink;
 }
 
 /// Each client takes a file descriptor, and some are left for replicas and files, or a snapshot
@@ -45,6 +48,7 @@ void limit_clients(kv::Settings& s) {
 }
 
 int serve(kv::Settings& s) {
+    limit_clients(s);
     asio::io_context io(1);
     auto forever = asio::make_work_guard(io);
     auto server = std::make_unique<kv::Server>(io, s.storage(), s.transport, s.server);
@@ -76,13 +80,15 @@ int recover(const kv::Settings& s) {
 int main(int argc, char** argv) {
     prepare_process();
     kv::Settings settings = kv::read_settings(argc, argv);
+    std::shared_ptr<kv::LogSink> log;
+    int status = 1;
     try {
-        start_log(settings);
-        if (settings.recovers()) return recover(settings);
-        limit_clients(settings);
-        return serve(settings);
+        log = start_log(settings);
+        status = settings.recovers() ? recover(settings) : serve(settings);
     } catch (const std::exception& error) {
         spdlog::critical("{}", error.what());
-        return 1;
     }
+    std::fflush(stdout);
+    if (log && !log->drain()) std::_Exit(status);  // Its thread holds locks that exit() needs.
+    return status;
 }

@@ -24,6 +24,7 @@
 #include "little_raft/node/api/command_line.hpp"
 #include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft/node/engine/engine.hpp"
+#include "little_raft/node/util/log_thread.hpp"
 #ifndef LITTLE_RAFT_NODE_COMPILED
 #include "little_raft/node/engine/engine_impl.hpp"
 #endif
@@ -200,9 +201,15 @@ class Node {
     };
 
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
-        : options_(std::make_shared<const NodeOptions>(std::move(options))),
+        : options_(prepared(std::move(options))),
           machine_(machine.get()),
           engine_(*options_, node::service_of(*machine), io, machine) {}
+
+    static std::shared_ptr<const NodeOptions> prepared(NodeOptions options) {
+        if (!options.recovers())
+            options.on_event = node::detail::never_stalling(std::move(options.on_event));
+        return std::make_shared<const NodeOptions>(std::move(options));
+    }
 
     /// The working directory may have changed by the time the file is written.
     static std::string absolute(const std::string& file) {

@@ -36,19 +36,21 @@ class Backup {
 
     /// Called in each turn of the loop. True: the next turn should come at once.
     bool advance() {
-        if (auto saved = saver_.take_result()) end(*saved);
+        try {
+            if (auto saved = saver_.take_result()) end(*saved);
+        } catch (const std::runtime_error& error) {
+            spdlog::error("RAFT SNAPSHOT: {}", error.what());
+            std::exchange(ended_, nullptr)(std::string("ERR ") + error.what());
+        }
         return saver_.advance();
     }
 
  private:
     void end(const Saver::Saved& saved) {
-        if (saved.error.empty())
-            spdlog::info("RAFT SNAPSHOT: {:.1f} MB, up to entry {}, in {:.2f} s, are in {}",
-                         static_cast<double>(saved.bytes) / 1e6, saved.index.value, saved.seconds,
-                         path());
-        else
-            spdlog::error("RAFT SNAPSHOT: {}", saved.error);
-        std::exchange(ended_, nullptr)(saved.error.empty() ? "" : "ERR " + saved.error);
+        spdlog::info("RAFT SNAPSHOT: {:.1f} MB, up to entry {}, in {:.2f} s, are in {}",
+                     static_cast<double>(saved.bytes) / 1e6, saved.index.value, saved.seconds,
+                     path());
+        std::exchange(ended_, nullptr)("");
     }
 
     node::SnapshotFile<> file_;

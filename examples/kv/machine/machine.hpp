@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "batches.hpp"
+#include "little_raft/node/cluster/health.hpp"
 #include "saver.hpp"
 
 namespace kv {
@@ -47,6 +48,7 @@ class Machine {
     std::shared_ptr<Store::Copy> begin_copy() { return store_.begin_copy(); }
     /// Of snapshots. The loop advances it, and stops it before the storage ends.
     Saver& saver() { return saver_; }
+    const node::detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
 
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
         auto body = std::make_shared<const std::string>(pack_command(time, words));
@@ -153,18 +155,23 @@ class Machine {
         saver_.begin(begin_copy(), {term, index}, membership);
     }
 
-    /// One that has failed never ends, so the log is not cut.
     std::optional<std::uint64_t> sync_snapshot() {
-        auto saved = saver_.take_result();
-        if (!saved) return std::nullopt;
-        if (!saved->error.empty()) {
-            storage_.fail(saved->error);
+        try {
+            // Safety: g++ 12 drops the first value of a variable that a throwing call is assigned
+            // to.
+            const auto saved = saver_.take_result();
+            if (!saved) return std::nullopt;
+            snapshot_failures_.on_success();
+            spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
+                         static_cast<double>(saved->bytes) / 1e6, saved->index.value,
+                         saved->seconds);
+            return saved->bytes;
+        } catch (const std::exception& error) {
+            snapshot_failures_.add(error, storage_, {log_event});
             return std::nullopt;
         }
-        spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
-                     static_cast<double>(saved->bytes) / 1e6, saved->index.value, saved->seconds);
-        return saved->bytes;
     }
+    bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
 
     /// The library asks again for one that cannot be read just now.
     std::optional<Snapshot> get_snapshot() {
@@ -178,6 +185,7 @@ class Machine {
 
     void set_snapshot(const Snapshot& snapshot) {
         saver_.give_up();
+        snapshot_failures_ = {};
         if (!store_.load(snapshot.data))
             return storage_.fail("the snapshot holds what is no state");
         save_identity();
@@ -235,6 +243,7 @@ class Machine {
     Store store_;
     Batches batches_{store_};
     Saver saver_{[this](const Snapshot& snapshot) { storage_.write_snapshot(snapshot); }};
+    node::detail::SnapshotFailures snapshot_failures_;
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.

@@ -19,7 +19,6 @@ class Saver {
         little_raft::Index index;
         std::uint64_t bytes;
         double seconds;
-        std::string error;  ///< Empty: it is durable.
     };
 
     explicit Saver(Write write) : write_(std::move(write)) {}
@@ -50,12 +49,18 @@ class Saver {
         }
         if (is_writing()) return false;  // One that was given up.
         snapshot_.data = SharedBytes(std::exchange(copy_, nullptr)->finish());
-        written_ = std::async(std::launch::async, &Saver::write, this, std::exchange(snapshot_, {}),
-                              began_);
+        try {
+            written_ = std::async(std::launch::async, &Saver::write, this,
+                                  std::exchange(snapshot_, {}), began_);
+        } catch (const std::system_error&) {
+            std::promise<Saved> no_thread;
+            no_thread.set_exception(std::current_exception());
+            written_ = no_thread.get_future();
+        }
         return false;
     }
 
-    /// Once, when the last one that was begun has ended.
+    /// Once, when the last one that was begun has ended. Throws why it has failed.
     std::optional<Saved> take_result() {
         if (copy_ || !written_.valid() || is_writing()) return std::nullopt;
         return written_.get();
@@ -70,12 +75,8 @@ class Saver {
     }
 
     Saved write(Snapshot snapshot, Clock::time_point began) const {
-        Saved saved{snapshot.last_included.index, snapshot.data.size(), 0, {}};
-        try {
-            write_(snapshot);
-        } catch (const DiskError& error) {
-            saved.error = error.what();
-        }
+        Saved saved{snapshot.last_included.index, snapshot.data.size(), 0};
+        write_(snapshot);
         snapshot.data = {};  // To free it takes time, too, so the loop is spared that.
         saved.seconds = std::chrono::duration<double>(Clock::now() - began).count();
         return saved;

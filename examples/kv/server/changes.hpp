@@ -44,7 +44,7 @@ struct Changes {
                                   const Ended& ended) {
         return [=](const node::Outcome& outcome) {
             static constexpr const char* codes[] = {"", "ERR ", "TRYAGAIN ", "UNKNOWN "};
-            const std::string error = codes[outcome.kind] + outcome.why;
+            const std::string error = codes[outcome.kind] + outcome.why + outcome.obstacle;
             spdlog::info("RAFT {} {}: {}", verb, id.value, error.empty() ? success : error);
             ended(error);
         };

@@ -155,6 +155,17 @@ TEST_CASE("disk_fails") {
     workload.finish_and_check();
 }
 
+TEST_CASE("snapshot_does_not_fit") {
+    Cluster cluster({.replicas = 1, .arguments = many_snapshots});
+    cluster.wait_for_leader();
+    std::filesystem::create_symlink("/dev/full", cluster.directory(0) / "snapshot.new");
+    for (int i = 0; i < 60; ++i) REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
+    // The failure removes that link, so the next snapshot has room.
+    CHECK(wait_until([&] { return log_says(cluster, 0, "snapshot made"); }));
+    CHECK(log_says(cluster, 0, "No space left"));
+    CHECK(std::filesystem::is_regular_file(cluster.directory(0) / "snapshot"));
+}
+
 TEST_CASE("disk_fills") {
     enter_own_namespaces();
     Wire wire(3, settings.seed);

@@ -86,6 +86,7 @@ class Cluster(dict):
         self.network = reserve_network()
         self.all, self.broken_disks, self.proxied = [], False, False
         self.cut, self.overheard = set(), bytearray()
+        self.forgotten_before = 0  # Older connections stay open, and nothing passes on them.
         self.election_timeout = "300"
         self.trust = ["--secret-file", "secret"]
         pathlib.Path("secret").write_text("the secret of this test\n")
@@ -146,11 +147,13 @@ class Cluster(dict):
                 beside(self.carry, source, sink, (int(host.split(".")[3]) - 100, to))
 
     def carry(self, source, sink, link):
+        began = time.monotonic()
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
                 while link in self.cut:
                     time.sleep(0.02)
                 self.overheard += data
-                sink.sendall(data)
+                if began > self.forgotten_before:
+                    sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)

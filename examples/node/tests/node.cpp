@@ -142,16 +142,15 @@ TEST_CASE("node_failed_save_loses_nothing") {
     {
         Node<Own> broken(options(scratch, 1, 1), Own(false));
         CHECK(error_of(broken.submit({"unreadable"})) == NodeError::refused);
-        while (!error_of(broken.submit({"x"}))) REQUIRE((answered += "x").size() < 100);
-        CHECK(broken.wait() == 1);
-        CHECK(broken.status().fault.ends_with("cannot save"));
+        for (; answered.size() < 30; answered += "x") broken.submit({"x"}).get();
+        CHECK(broken.status().raft.first_log_index.value == 1);
     }
-    REQUIRE(!answered.empty());
     for (int start = 0; start < 2; ++start) {
         Node<Own> mended(options(scratch, 1, 1), Own(true));
         CHECK(mended.read(&Own::save).get() == answered);
         mended.submit({"y"}).get();
         answered += "y";
+        CHECK(eventually([&] { return mended.status().raft.snapshot.index.value > 0; }));
     }
     CHECK_THROWS_AS(Node<Length>(options(scratch, 1, 1)), std::runtime_error);
 }

@@ -1,4 +1,6 @@
 // The log on disk: crashes, damage to each byte, files that are missing or another replica's.
+#include <sys/resource.h>
+
 #include "little_raft/node/cluster/recovery.hpp"
 #include "subject.hpp"
 #include "support.hpp"
@@ -154,6 +156,44 @@ TEST_CASE("storage_file_gone") {
         REQUIRE(std::filesystem::remove(scratch.path + "/" + name));
         CHECK_THROWS_AS(append(*disk, 5), DiskError);
     }
+}
+
+TEST_CASE("storage_without_descriptors") {
+    for (int spare = 0; spare <= 2; ++spare) {
+        CAPTURE(spare);
+        Scratch scratch;
+        auto disk = open(scratch.path);
+        for (std::uint64_t index = 1; index <= 6; ++index) append(*disk, index);
+        rlimit usual{};
+        getrlimit(RLIMIT_NOFILE, &usual);
+        const rlimit few{64, usual.rlim_max};
+        REQUIRE(setrlimit(RLIMIT_NOFILE, &few) == 0);
+        std::deque<File> taken;
+        while (node::detail::unless_short_of_descriptors(
+            [&] { taken.emplace_back("/dev/null", O_RDONLY); }))
+            continue;
+        for (int i = 0; i < spare; ++i) taken.pop_back();
+
+        disk->compact({{1}, {5}});
+        for (std::uint64_t index = 7; index <= 12; ++index) append(*disk, index);
+        disk->save_session(7);  // This waits for descriptors.
+        taken.clear();
+        setrlimit(RLIMIT_NOFILE, &usual);
+        append(*disk, 13);
+        CHECK(!files_in(scratch).contains("raft.1"));
+        disk.reset();
+        disk = open(scratch.path);
+        CHECK(disk->load().entries.size() == 8);
+        CHECK(disk->session() == 7);
+    }
+}
+
+TEST_CASE("storage_removes_a_half_written_snapshot") {
+    Scratch scratch;
+    open(scratch.path);
+    File(scratch.path + "/snapshot.new", O_WRONLY | O_CREAT).write("half");
+    open(scratch.path);
+    CHECK(!files_in(scratch).contains("snapshot.new"));
 }
 
 TEST_CASE("storage_lock_error") {

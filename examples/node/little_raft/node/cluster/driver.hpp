@@ -11,6 +11,7 @@
 #include "administration.hpp"
 #include "bootstrap.hpp"
 #include "cluster_id.hpp"
+#include "health.hpp"
 
 namespace little_raft::node::detail {
 
@@ -34,9 +35,9 @@ struct DriverOptions {
 /// - on_end(fault): the replica has stopped. Ends all requests.
 /// - static command_at(peer): see FirstStart::Program.
 ///
-/// Besides what Replica and MemberChanges call, Machine has started(), next_id() and
-/// propose_identity(identity), which returns false if one is under way. It reports its faults to
-/// the storage.
+/// Besides what Replica and MemberChanges call, Machine has started(), next_id(),
+/// snapshot_failures() and propose_identity(identity), which returns false if one is under way. It
+/// reports its faults to the storage.
 template <class Program, class Machine, class Address = node::Address>
 class Driver {
  public:
@@ -56,6 +57,7 @@ class Driver {
           machine_(program.make_machine(storage_)) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         machine_.started();
+        transport_.set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         transport_.on_news = [this] { wake(); };
         transport_.on_leader = [this] { on_leader(); };
         if (storage_.has_log()) log_recovery();
@@ -91,7 +93,9 @@ class Driver {
         const Time began = now();
         const bool polls = bootstrap_.advance(began);
         program_.before_poll(began);
-        if (is_stopping()) hand_over();
+        health_.watch_sync(storage_.waited(), log_);
+        if (is_stopping() || health_.should_hand_over(machine_.snapshot_failures(), leads()))
+            hand_over();
         Time due = polls ? poll() : stand_aside();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
@@ -104,7 +108,9 @@ class Driver {
 
     /// Ends when the program is idle and another replica leads, or when waiting is of no use.
     void begin_to_stop() {
-        if (!stop_at_) stop_at_ = now() + 2 * options_.raft.election_timeout_range.max;
+        if (is_stopping()) return;
+        stop_at_ = now() + 2 * options_.raft.election_timeout_range.max;
+        hands_over_ = false;
         wake();
     }
 
@@ -243,6 +249,7 @@ class Driver {
                                                        options_.change_timeout,
                                                        options_.raft.election_timeout_range.min};
 
+    Health health_;
     std::optional<Time> stop_at_;  // It was told to stop, and does so by then.
     bool hands_over_ = false;
 };

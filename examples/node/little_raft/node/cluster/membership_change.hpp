@@ -44,6 +44,7 @@ class MemberChanges {
     /// Called in each turn of the loop. True: there is news for the replica.
     bool advance(Time now) {
         if (!change_) return false;
+        if (status_.leader == id_) change_->obstacle = find_obstacle(now);
         if (change_->step == Change::catching_up) {
             const Member* member = transport_.find_member(change_->id);
             if (status_.leader == id_ && !member) {
@@ -78,6 +79,7 @@ class MemberChanges {
         bool committed = false;   // ... and will make it.
         Index round_target = {};  // While it catches up: what was committed
         Time round_began = {};    // ... at this time.
+        std::string obstacle = {};
     };
     /// A learner that is no more than this behind holds up no commit for long.
     static constexpr std::chrono::milliseconds round_max{500};
@@ -88,6 +90,22 @@ class MemberChanges {
         if (!change_ || change_->step != Change::catching_up) return false;
         const Time began = change_->deadline - patience_;
         return now >= began + addition_goes_first;
+    }
+
+    /// Names the voters after the change that are silent or lack committed entries.
+    std::string find_obstacle(Time now) const {
+        if (change_->step == Change::catching_up) return {};
+        std::string text;
+        for (const Progress& peer : status_.progress) {
+            const bool will_vote =
+                peer.id == change_->id ? change_->step == Change::as_voter : peer.votes;
+            const bool is_silent = now - peer.responded > round_max;
+            if (will_vote && peer.id != id_ &&
+                (is_silent || peer.match_index < status_.commit_index))
+                text += fmt::format("; replica {} {}", peer.id.value,
+                                    is_silent ? "does not respond" : "lags");
+        }
+        return text;
     }
 
     void time_out() {
@@ -106,7 +124,8 @@ class MemberChanges {
     void begin(Change change, std::string_view refusal) {
         if (change_ || !transport_.membership().outgoing.empty())
             return change.ended({Outcome::try_again,
-                                 "another change of the members is under way; nothing changed"});
+                                 "another change of the members is under way; nothing changed",
+                                 change_ ? change_->obstacle : ""});
         if (!refusal.empty()) return change.ended({Outcome::refused, std::string(refusal)});
         change_ = std::move(change);
     }
@@ -196,8 +215,10 @@ class MemberChanges {
         change_->asked = change_->committed = false;
     }
 
-    void end(const Outcome& outcome) {
+    void end(Outcome outcome) {
         Change change = std::move(*change_);
+        if (outcome.kind == Outcome::try_again || outcome.kind == Outcome::unknown)
+            outcome.obstacle = change.obstacle;
         change_ = std::exchange(suspended_, std::nullopt);
         change.ended(outcome);
     }

@@ -15,6 +15,7 @@ struct Outcome {
         unknown,    ///< It may have been completed, or may be yet.
     } kind = done;
     std::string why = {};
+    std::string obstacle = {};  ///< For whom a change has waited, if anybody. It continues `why`.
 };
 
 /// Called once, and maybe at once.

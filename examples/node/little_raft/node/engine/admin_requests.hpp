@@ -67,7 +67,8 @@ class Wishes {
             if (!own.sent)
                 own.call.fail(NodeError::not_done, "not done: " + why);
             else
-                own.call.fail(NodeError::unknown, "outcome unknown: " + why + progress_of(own));
+                own.call.fail(NodeError::unknown,
+                              "outcome unknown: " + why + progress_of(own) + own.obstacle);
         }
     }
 
@@ -98,6 +99,7 @@ class Wishes {
             const std::uint64_t attempt = reply.number - own.first_number;
             if (attempt >= own.attempts) continue;
             const bool is_done = reply.outcome.kind == Outcome::done;
+            if (!reply.outcome.obstacle.empty()) own.obstacle = reply.outcome.obstacle;
             own.accepted |= is_done;
             own.attempts_without_effect += !is_done;
             if (attempt + 1 == own.attempts) own.reply = reply.outcome;
@@ -111,6 +113,7 @@ class Wishes {
         std::uint64_t attempts = 0, attempts_without_effect = 0;
         bool accepted = false;  // A leader has made the change, or has begun the transfer.
         bool waited_for_learner = false;
+        std::string obstacle = {};  // The last one that a leader has named.
         std::optional<Time> first_sent = {}, sent = {};
         Term term = {};                     // In which the last attempt was sent,
         std::optional<Outcome> reply = {};  // ... and what the leader said to that one.

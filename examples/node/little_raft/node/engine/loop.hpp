@@ -208,6 +208,7 @@ class Loop {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
         if (!driver_.takes_part()) return "this replica waits for all members of a new cluster";
         if (!transport_.find_member(status_.id)) return "this replica is no member";
+        if (transport_.was_removed()) return "this replica was removed from the cluster";
         return status_.leader ? "the time is over" : "no leader is known";
     }
 

@@ -5,6 +5,7 @@
 
 #include <future>
 
+#include "../cluster/health.hpp"
 #include "../storage/storage.hpp"
 #include "applier.hpp"
 #include "read_queue.hpp"
@@ -55,6 +56,7 @@ class Machine {
         proposed_identity_ = false;
     }
 
+    const detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
     detail::Applier& applier() { return sessions_.machine(); }
 
     /// See ReadQueue.
@@ -118,20 +120,20 @@ class Machine {
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
-        attempt([&] {
+        attempt_to_save([&] {
             SavedState state = begin_save();
-            written_ = std::async(std::launch::async, &Machine::write, this, std::move(written_),
+            written_ = std::async(std::launch::async, &Machine::write, this, std::move(given_up_),
                                   Snapshot{{term, index}, {}, membership}, std::move(state));
         });
     }
-    /// One that has failed never ends, so the log is not cut.
     std::optional<std::uint64_t> sync_snapshot() {
         std::optional<std::uint64_t> bytes;
-        attempt([&] {
-            if (written_.wait_for(Duration{}) == std::future_status::ready) bytes = written_.get();
-        });
+        if (written_.valid() && written_.wait_for(Duration{}) == std::future_status::ready)
+            attempt_to_save([&] { bytes = written_.get(); });
+        if (bytes) snapshot_failures_.on_success();
         return bytes;
     }
+    bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
     /// The library asks again for one that cannot be read just now. The storage has already read
     /// the one for the start.
     std::optional<Snapshot> get_snapshot() {
@@ -143,6 +145,9 @@ class Machine {
         }
     }
     void set_snapshot(const Snapshot& snapshot) {
+        // Safety: its result must not be taken for that of a later one.
+        if (written_.valid()) given_up_ = std::move(written_);
+        snapshot_failures_ = {};
         attempt([&] {
             load(snapshot);
             save_identity();
@@ -173,6 +178,17 @@ class Machine {
         return snapshot.data.size();
     }
 
+    /// Saving changes nothing in the state, so the replica can go on without that snapshot.
+    void attempt_to_save(const std::function<void()>& work) {
+        attempt([&] {
+            try {
+                work();
+            } catch (const std::exception& wrong) {
+                snapshot_failures_.add(wrong, storage_, log_);
+            }
+        });
+    }
+
     /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
     template <class Work>
     void attempt(const Work& work) {
@@ -199,7 +215,8 @@ class Machine {
     bool proposed_identity_ = false;
     bool started_ = false;
     std::string error_;
-    std::future<std::uint64_t> written_;  // Its destructor waits for the thread.
+    detail::SnapshotFailures snapshot_failures_;
+    std::future<std::uint64_t> given_up_, written_;  // Their destructors wait for the threads.
 };
 
 }  // namespace little_raft::node

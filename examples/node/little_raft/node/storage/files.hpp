@@ -21,8 +21,11 @@ namespace little_raft::node {
 /// What the disk refused, or what it held that no replica wrote; in words for people.
 struct DiskError : std::runtime_error {
     using runtime_error::runtime_error;
-    static DiskError of_errno(const std::string& what) {
-        return DiskError(what + ": " + std::strerror(errno));
+    static DiskError of_errno(const std::string& what) { return of_code(what, errno); }
+    static DiskError of_code(const std::string& what, int number) {
+        DiskError made(what + ": " + std::strerror(number));
+        made.code = number;
+        return made;
     }
     /// A file is not as it was written.
     static DiskError of_damage(const std::string& what) {
@@ -32,6 +35,13 @@ struct DiskError : std::runtime_error {
         return DiskError(path +
                          " was deleted, moved or replaced while the data directory was in use");
     }
+
+    bool lacks_descriptors() const { return code == EMFILE || code == ENFILE; }
+    bool is_shortage() const {
+        return lacks_descriptors() || code == ENOSPC || code == EDQUOT || code == EFBIG;
+    }
+
+    int code = 0;  ///< As in errno; 0 if nobody should act on it.
 };
 
 /// A file descriptor that closes itself.
@@ -112,6 +122,24 @@ inline void require_present(const std::string& path) {
     if (!std::filesystem::exists(path)) throw DiskError::of_removal(path);
 }
 
+/// Whether a snapshot that failed in this way may be tried again. What is no DiskError comes from
+/// the machine, or from a lack of memory or threads.
+inline bool may_pass(const std::exception& failure) {
+    const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
+    return !of_disk || of_disk->is_shortage();
+}
+
+/// For work that can wait, and changes nothing if it cannot open a file. False: it could not.
+bool unless_short_of_descriptors(const auto& work) {
+    try {
+        work();
+        return true;
+    } catch (const DiskError& error) {
+        if (!error.lacks_descriptors()) throw;
+        return false;
+    }
+}
+
 }  // namespace detail
 
 /// Makes durable which files a directory has.
@@ -182,9 +210,11 @@ struct CheckedFile {
         return value;
     }
 
-    /// After a crash the new content is there, or the old one still is.
+    /// After a crash the new content is there, or the old one still is. After a shortage it is
+    /// the old one.
     void write(std::string_view content, std::string_view more = {}) const {
         const std::string draft = path + ".new";
+        File directory(std::filesystem::absolute(path).parent_path(), O_RDONLY | O_DIRECTORY);
         File file(draft, O_WRONLY | O_CREAT | O_TRUNC);
         try {
             for (std::string_view part : {format, content, more}) file.write(part);
@@ -196,7 +226,12 @@ struct CheckedFile {
             ::unlink(draft.c_str());  // It may be what has filled the disk.
             throw;
         }
-        sync_directory(std::filesystem::absolute(path).parent_path());
+        try {
+            directory.sync();
+        } catch (DiskError& error) {
+            error.code = 0;  // Nobody knows which of the two is durable.
+            throw;
+        }
     }
 };
 

@@ -28,6 +28,7 @@
 namespace little_raft::node {
 
 /// Every member throws DiskError when the disk refuses. After that it must not be used any more.
+/// Appending needs no free descriptor: without one, the last segment grows and old ones stay.
 class Segments {
  public:
     using OnBatch = std::function<void(std::uint64_t segment, std::string_view content)>;
@@ -47,7 +48,7 @@ class Segments {
         index_ = std::move(*stored);
         for (Segment& segment : index_.segments) read(segment, log, on_batch);
         if (access_ == read_only) return;
-        file_.emplace(path_of(last()), O_WRONLY);
+        file_ = std::make_unique<File>(path_of(last()), O_WRONLY);
         seal();
         remove_unlisted();
     }
@@ -59,7 +60,8 @@ class Segments {
 
     /// `write` appends the content to a string. The batch is durable when this returns.
     void append(const std::function<void(std::string&)>& write) {
-        if (index_.segments.back().size >= segment_bytes_) begin_segment(last() + 1);
+        if (index_.segments.back().size >= segment_bytes_)
+            detail::unless_short_of_descriptors([&] { begin_segment(last() + 1); });
         std::uint64_t& end = index_.segments.back().size;
         batch_.assign(marker()).resize(head_size);
         write(batch_);
@@ -75,7 +77,7 @@ class Segments {
         file_->write(batch_);
         file_->sync_data();
         file_->require_in_place();
-        synced_.write(marker(), last(), end);
+        detail::unless_short_of_descriptors([&] { synced_.write(marker(), last(), end); });
         file_size_ = std::max(file_size_, end + batch_.size());
         end += size;
         if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
@@ -83,10 +85,15 @@ class Segments {
 
     /// Precondition: segment <= last().
     void remove_before(std::uint64_t segment) {
-        auto is_before = [&](const Segment& other) { return other.number < segment; };
-        if (std::erase_if(index_.segments, is_before) == 0) return;
-        index_file_.write(to_bytes(index_));
-        remove_unlisted();
+        const std::uint64_t first = index_.segments.front().number;
+        if (first >= segment) return;
+        Contents shorter = index_;
+        std::erase_if(shorter.segments,
+                      [&](const Segment& other) { return other.number < segment; });
+        if (!detail::unless_short_of_descriptors([&] { replace_index(std::move(shorter)); }))
+            return;
+        for (std::uint64_t number = first; number < segment; ++number)
+            std::filesystem::remove(path_of(number));
     }
 
     /// Records that all batches are whole, so that damage to the last one is noticed, too.
@@ -154,15 +161,23 @@ class Segments {
         begin_segment(1);
     }
 
+    void replace_index(Contents next) {
+        index_file_.write(to_bytes(next));
+        index_ = std::move(next);
+    }
+
     void begin_segment(std::uint64_t number) {
         if (file_) {
             file_->require_in_place();
-            file_->truncate(index_.segments.back().size);
+            file_size_ = index_.segments.back().size;
+            file_->truncate(file_size_);
         }
-        file_.emplace(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
+        auto next = std::make_unique<File>(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
         sync_directory(directory_);  // Safety: the index never names a file that a crash can lose.
-        index_.segments.push_back({number, 0});
-        index_file_.write(to_bytes(index_));
+        Contents longer = index_;
+        longer.segments.push_back({number, 0});
+        replace_index(std::move(longer));
+        file_ = std::move(next);
         checksum_ = std::to_string(number);
         file_size_ = 0;
     }
@@ -217,7 +232,7 @@ class Segments {
     detail::SyncedSize synced_{directory_};
     CheckedFile index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
     Contents index_;
-    std::optional<File> file_;     // The last segment,
+    std::unique_ptr<File> file_;   // The last segment,
     std::uint64_t file_size_ = 0;  // ... with its zeros.
     std::string checksum_;         // Of the last batch.
     std::string batch_;            // Kept for its memory.

@@ -66,6 +66,7 @@ class DiskStorage {
         take_start(options);
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
         if (!found || to_bytes(*found) != to_bytes(origin_)) origin_file_.write(to_bytes(origin_));
+        ::unlink((file_.path() + ".new").c_str());  // What a crash has left may fill the disk.
         sync_parents(directory_);
         thread_ = std::thread([this] { work(); });
     }
@@ -121,9 +122,13 @@ class DiskStorage {
     /// newer one is durable. Throws DiskError.
     void write_snapshot(const Snapshot& snapshot) {
         std::unique_lock lock(mutex_);
-        origin_written_.wait(lock, [this] { return origin_is_durable_; });  // See identity().
+        origin_written_.wait(lock, [this] { return origin_is_durable_ || awaits_descriptor_; });
+        // See identity().
+        if (!origin_is_durable_)
+            throw DiskError::of_code("cannot write " + origin_file_.path, EMFILE);
         if (!error_.empty()) throw DiskError(error_);
         lock.unlock();
+        require_room(snapshot.data.size());
         write_unless_older(snapshot);
     }
 
@@ -214,6 +219,8 @@ class DiskStorage {
 
     /// True once a sync has ended of which the replica has not heard yet.
     bool has_ended() const { return busy_ && !works_; }
+    /// For how long the replica has waited for its sync.
+    Duration waited() const { return works_ ? Clock::now() - sync_began_ : Duration{}; }
     /// Why the last sync failed. Empty: it did not.
     std::string error() {
         std::lock_guard lock(mutex_);
@@ -311,6 +318,7 @@ class DiskStorage {
     void begin() {
         job_ = std::exchange(next_, {});
         busy_ = true;
+        sync_began_ = Clock::now();
         {
             std::lock_guard lock(mutex_);
             works_ = true;
@@ -326,7 +334,7 @@ class DiskStorage {
             if (auto origin = std::exchange(next_origin_, std::nullopt)) {
                 attempt(lock, [&] {
                     lock_.require_in_place();
-                    origin_file_.write(to_bytes(*origin));
+                    await_descriptors([&] { origin_file_.write(to_bytes(*origin)); });
                 });
                 if (error_.empty()) {
                     marked_ = origin->marked;
@@ -366,6 +374,27 @@ class DiskStorage {
         if (!error.empty()) error_ = std::move(error);
     }
 
+    /// To the replica this looks like a slow disk.
+    void await_descriptors(const std::function<void()>& write) {
+        while (!detail::unless_short_of_descriptors(write)) {
+            std::unique_lock lock(mutex_);
+            awaits_descriptor_ = true;
+            origin_written_.notify_all();
+            wakes_.wait_for(lock, std::chrono::milliseconds(100), [this] { return stops_; });
+            awaits_descriptor_ = false;
+            if (stops_) throw DiskError::of_code("cannot write to " + directory_, EMFILE);
+        }
+    }
+
+    /// A snapshot that filled the disk, if only for a moment, could make a write of the log fail.
+    void require_room(std::uint64_t bytes) const {
+        std::error_code unknown;
+        const std::filesystem::space_info space = std::filesystem::space(directory_, unknown);
+        const std::uint64_t for_log = std::min(bytes, segment_bytes_default);
+        if (!unknown && space.capacity > 0 && space.available < bytes + for_log)
+            throw DiskError::of_code("cannot write " + file_.path(), ENOSPC);
+    }
+
     /// Safety: the log may be cut up to the newer one already.
     void write_unless_older(const Snapshot& snapshot) {
         std::lock_guard lock(file_mutex_);
@@ -377,7 +406,7 @@ class DiskStorage {
     }
 
     void write() {
-        if (job_.snapshot) write_unless_older(*job_.snapshot);
+        if (job_.snapshot) await_descriptors([this] { write_unless_older(*job_.snapshot); });
         log_->write(job_);
         if (Clock::now() >= next_file_check_) require_files();
     }
@@ -413,12 +442,13 @@ class DiskStorage {
     Job next_;           // What was told since the last sync began.
     Job job_;            // What the thread writes; it is left alone while works_ is set.
     bool busy_ = false;  // The replica waits for a sync.
+    Time sync_began_ = {};
 
     mutable std::mutex mutex_;    // Of those below.
     detail::BootstrapMark mark_;  // As on disk.
     std::condition_variable wakes_, origin_written_;
     std::atomic<bool> works_ = false;
-    bool stops_ = false, origin_is_durable_ = true;
+    bool stops_ = false, origin_is_durable_ = true, awaits_descriptor_ = false;
     std::optional<Origin> next_origin_;  // What is to be written, besides jobs and before them.
     std::string error_;
     Figures figures_;

@@ -24,6 +24,10 @@ using asio::ip::tcp;
 /// A large frame may travel in parts, which are frames of their own: "kv part ", a byte that is 1
 /// in the last one, and some of its bytes. So others need not wait for all of it, and neither side
 /// is busy with it for long at a time.
+///
+/// TCP's own keep-alive ends at a proxy. So a dialer may send pings. From the first one on, the
+/// other side sends a pong whenever bytes have arrived, twice a second at most. It does not wait
+/// for the next ping, which on a narrow link may be far behind.
 class Channel : public std::enable_shared_from_this<Channel> {
  public:
     static constexpr std::size_t tag_size = 16;
@@ -72,6 +76,14 @@ class Channel : public std::enable_shared_from_this<Channel> {
     void authenticated(std::string key, std::size_t frame_max) {
         key_ = tls_ ? std::string() : std::move(key);
         frame_max_ = frame_max;
+        is_authenticated_ = true;
+    }
+
+    /// Returns how many were sent since the last pong.
+    int ping() {
+        send([](std::string& out) { out += ping_frame; });
+        flush();
+        return ++unanswered_pings_;
     }
 
     using Write = std::function<void(std::string&)>;  ///< Appends a frame to a string.
@@ -157,11 +169,26 @@ class Channel : public std::enable_shared_from_this<Channel> {
 
     /// False: close it. Safety: a frame in parts may be no longer than another one.
     bool take_frame(const OnFrame& on_frame, std::string_view frame) {
+        if (is_authenticated_ && take_ping_or_pong(frame)) return true;
         if (!frame.starts_with(part_magic)) return on_frame(frame);
         frame.remove_prefix(part_magic.size());
         if (frame.empty() || joined_.size() + frame.size() > frame_max_) return false;
         joined_ += frame.substr(1);
         return frame[0] == '\0' || on_frame(std::exchange(joined_, {}));
+    }
+
+    bool take_ping_or_pong(std::string_view frame) {
+        if (frame == ping_frame) is_pinged_ = true;
+        if (frame == pong_frame) unanswered_pings_ = 0;
+        return frame == ping_frame || frame == pong_frame;
+    }
+
+    void maybe_pong() {
+        const auto now = std::chrono::steady_clock::now();
+        if (!is_pinged_ || now < next_pong_ || queued() > 0) return;
+        next_pong_ = now + std::chrono::milliseconds(500);
+        send([](std::string& out) { out += pong_frame; });
+        flush();
     }
 
     /// That a connection breaks is no news; what TLS finds wrong is. A dialer hears only when it
@@ -190,6 +217,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
                     if (error || !self->open_) return self->fail(error);
                     self->filled_ += count;
                     if (!self->take_frames()) return self->close();
+                    self->maybe_pong();
                     self->read();
                 });
         });
@@ -231,10 +259,14 @@ class Channel : public std::enable_shared_from_this<Channel> {
     }
 
     static constexpr std::size_t chunk = 64 * 1024;
-    static constexpr std::string_view part_magic = "kv part ";
+    static constexpr std::string_view part_magic = "kv part ", ping_frame = "ping",
+                                      pong_frame = "pong";
 
     asio::ssl::stream<tcp::socket> stream_;
     bool tls_, tls_ready_ = false, open_ = false;
+    bool is_authenticated_ = false, is_pinged_ = false;
+    int unanswered_pings_ = 0;
+    std::chrono::steady_clock::time_point next_pong_ = {};
     std::size_t frame_max_ = 0;
     OnFrame on_frame_;
     OnEnd ended_;

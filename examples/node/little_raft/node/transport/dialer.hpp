@@ -30,6 +30,8 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
     bool lost = false;  ///< The other side has lost its disk, and is sent no messages.
 
     const Address& address() const { return address_; }
+    /// The other side has refused this replica as one that was removed.
+    bool says_removed() const { return says_removed_; }
     bool is_welcomed() const { return welcomed_; }
     // These three hold while it is welcomed.
     bool knows_introductions() const { return other_.has_value(); }
@@ -150,6 +152,7 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         std::string_view proof = reader.bytes();
         std::string_view refusal = reader.bytes();
         if (!reader.complete()) return false;
+        says_removed_ = refusal == detail::refusal_of_removed(said_.from);
         if (!equals_secret(proof, said_.proof(home_.options.secret, "acceptor"))) {
             complain(refusal.empty() ? "it does not know the secret"
                                      : "it says: " + printable(refusal));
@@ -163,9 +166,23 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         complaint_.clear();
         ++home_.counters.connects;
         home_.log.info("connected to replica {} at {}", id_.value, address_.text());
+        if (other_ && other_->answers_pings) keep_pinging();
         tell();  // It may have changed since the hello.
         on_welcome_();
         return true;
+    }
+
+    /// It counts pings, not time, so that a pause of this process breaks no connection.
+    void keep_pinging() {
+        constexpr int unanswered_max = 10;
+        if (channel_->ping() > unanswered_max) {
+            complain("nothing passes on the connection");
+            return give_up();
+        }
+        timer_.expires_after(std::chrono::seconds(1));
+        timer_.async_wait([this, self = hold(), pinged = channel_](std::error_code cancelled) {
+            if (!cancelled && !stopped_ && welcomed_ && pinged == channel_) keep_pinging();
+        });
     }
 
     void hear_of_twin(std::string_view frame) {
@@ -209,6 +226,7 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
     Handshake said_;
     std::optional<Introduction> other_;  // From its challenge.
     std::string told_;                   // The last introduction that was sent.
+    bool says_removed_ = false;
     bool welcomed_ = false, stopped_ = false;
     bool waits_ = false;  // Until it is dialled again.
     std::chrono::milliseconds backoff_ = backoff_min;

@@ -35,6 +35,7 @@ struct Introduction {
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.
     /// On its disk; while that is `empty`, the one it would write.
     detail::BootstrapMark mark = {};
+    bool answers_pings = false;  ///< See Channel. Set when it is read.
 
     std::string text() const {
         std::string out(magic);
@@ -49,7 +50,8 @@ struct Introduction {
             .number(process)
             .number(founders)
             .number(mark.number)
-            .bytes(mark.identity);
+            .bytes(mark.identity)
+            .number(true);  // It answers pings.
         return out;
     }
 
@@ -69,6 +71,7 @@ struct Introduction {
         said.founders = reader.remaining() > 0 ? reader.number() : 0;
         if (reader.remaining() > 0)
             said.mark = {reader.number(), std::string(reader.bytes(identity_size))};
+        said.answers_pings = reader.remaining() > 0 && reader.number() == 1;
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }
@@ -82,6 +85,12 @@ struct Introduction {
     static constexpr std::string_view magic = "kv introduction ";
     static constexpr std::size_t random_size = 32;
 };
+
+namespace detail {
+inline std::string refusal_of_removed(std::uint64_t id) {
+    return "replica " + std::to_string(id) + " was removed";
+}
+}  // namespace detail
 
 /// What both ends of a connection say about it, and what follows from that.
 struct Handshake {

@@ -164,9 +164,9 @@ class Listener {
         auto introduction = Introduction::parse_nonce(said.dialer_nonce);
         if (std::string why = home_.refusal_of(introduction); !why.empty())
             return refuse(session, home_.counters.refused_cluster, why);
-        if (roster_.removed().contains({said.from}))
+        if (roster_.is_removed({said.from}))
             return refuse(session, home_.counters.refused_unknown,
-                          "replica " + std::to_string(said.from) + " was removed");
+                          detail::refusal_of_removed(said.from));
         session.channel->send([&](std::string& out) {
             Writer(out).bytes(said.proof(home_.options.secret, "acceptor")).bytes({});
         });

@@ -45,15 +45,11 @@ class Lookup {
         std::error_code is_name;
         auto address = asio::ip::make_address(host, is_name);
         if (!is_name) return end(number, {}, {{address, port}});
-        // Safety: the thread may outlive this and the loop, so it holds nothing that needs them.
-        std::thread([home = home_, number, host, port] {
-            asio::io_context own;
-            std::error_code error;
-            auto results = tcp::resolver(own).resolve(host, std::to_string(port), error);
-            Endpoints endpoints(results.begin(), results.end());
-            std::lock_guard lock(home->mutex);
-            if (home->lookup) home->lookup->end(number, error, std::move(endpoints));
-        }).detach();
+        try {
+            std::thread(resolve, home_, number, host, port).detach();
+        } catch (const std::system_error& no_thread) {
+            end(number, no_thread.code(), {});
+        }
     }
 
  private:
@@ -61,6 +57,17 @@ class Lookup {
         std::mutex mutex;
         Lookup* lookup;  // None: it has stopped.
     };
+
+    /// Safety: its thread may outlive this and the loop, so it holds nothing that needs them.
+    static void resolve(const std::shared_ptr<Home>& home, std::uint64_t number,
+                        const std::string& host, std::uint16_t port) {
+        asio::io_context own;
+        std::error_code error;
+        auto results = tcp::resolver(own).resolve(host, std::to_string(port), error);
+        Endpoints endpoints(results.begin(), results.end());
+        std::lock_guard lock(home->mutex);
+        if (home->lookup) home->lookup->end(number, error, std::move(endpoints));
+    }
 
     void end(std::uint64_t number, std::error_code error, Endpoints endpoints) {
         asio::post(executor_,

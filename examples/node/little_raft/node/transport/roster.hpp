@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_ROSTER_HPP
 #define LITTLE_RAFT_NODE_ROSTER_HPP
 
+#include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -48,9 +50,17 @@ class Roster {
     bool is_stranger(ReplicaId id) const { return !members_.empty() && !members_.contains(id); }
     const std::set<ReplicaId>& removed() const { return removed_; }
 
+    /// Whether an applied membership has ever named it. Unlike removed(), that outlives snapshots.
+    std::function<bool(ReplicaId)> was_member = [](ReplicaId) { return false; };
+    /// Liveness: not while its removal may be overruled, because its vote may be needed then.
+    bool is_removed(ReplicaId id) const {
+        return removed_.contains(id) || (is_settled_ && is_stranger(id) && was_member(id));
+    }
+
     /// This one is in force from now on.
     void enter(const Membership& membership) {
         membership_ = membership;
+        is_settled_ = false;
         members_.clear();
         for (const auto* half : {&membership.outgoing, &membership.members})
             for (const Member& member : *half) {
@@ -63,6 +73,9 @@ class Roster {
     /// This can no longer be lost, so whom it removes is let in no more.
     void settle(const Membership& membership) {
         for (const auto& member : membership.outgoing) leaving_.insert(member.id);
+        auto stays = [this](const Member& member) { return members_.contains(member.id); };
+        is_settled_ = membership.outgoing.empty() &&
+                      std::all_of(membership.members.begin(), membership.members.end(), stays);
         if (!membership.outgoing.empty()) return;
         // Liveness: what is in force may have gone on from here, and come to nothing.
         for (const auto& member : membership.members) leaving_.erase(member.id);
@@ -75,6 +88,7 @@ class Roster {
     std::map<ReplicaId, Address> members_;  // ... and who that is.
     // Those that go out when what is under way is settled, and those that have gone.
     std::set<ReplicaId> leaving_, removed_;
+    bool is_settled_ = false;  // The one in force names all of the last one that was applied.
 };
 
 }  // namespace little_raft::node

@@ -69,6 +69,15 @@ class Transport {
     const std::map<ReplicaId, Address>& members() const { return roster_.members(); }
     const Membership& membership() const { return roster_.membership(); }
     const Member* find_member(ReplicaId id) const { return roster_.find_member(id); }
+    void set_former_members(std::function<bool(ReplicaId)> was_member) {
+        roster_.was_member = std::move(was_member);
+    }
+    /// Whether this replica knows of its own removal, from its log or from another replica.
+    bool was_removed() const {
+        return roster_.removed().contains(home_.options.id) ||
+               std::any_of(links_.begin(), links_.end(),
+                           [](const auto& link) { return link.second->says_removed(); });
+    }
     /// Called when a change of the members can begin: who shall be members, if there is a wish.
     std::function<std::optional<Membership>()> on_change_possible = [] { return std::nullopt; };
     /// Called in a poll, with what became of a membership.
@@ -253,7 +262,8 @@ class Transport {
         removal_timer_.async_wait([this, stopped = stopped_](std::error_code cancelled) {
             if (cancelled || *stopped) return;
             bool removed = roster_.removed().contains(home_.options.id);
-            for (ReplicaId id : roster_.removed()) listener_.hang_up_on(id);
+            for (const Peer& peer : peers())
+                if (roster_.is_removed(peer.id)) listener_.hang_up_on(peer.id);
             for (const auto& [id, link] : std::map(links_))
                 if (removed || !is_of_interest(id)) forget(id);
         });

@@ -1,0 +1,117 @@
+// Writes a log whose reader or disk may stall, without stopping the loop that logs.
+#ifndef LITTLE_RAFT_NODE_LOG_THREAD_HPP
+#define LITTLE_RAFT_NODE_LOG_THREAD_HPP
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <condition_variable>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "logger.hpp"
+
+namespace little_raft::node::detail {
+
+/// While the log keeps up, each line is waited for, so that a crash loses none. Otherwise lines
+/// queue up to a limit, and later ones are dropped.
+class LogThread {
+ public:
+    using Write = std::function<void()>;
+
+    /// It and each Write are called in the thread, which outlives this if the log stalls.
+    explicit LogThread(std::function<void(const std::string& line)> report_gap)
+        : thread_(work, shared_, std::move(report_gap)) {}
+    ~LogThread() {
+        const bool is_drained = drain();
+        std::unique_lock lock(shared_->mutex);
+        shared_->stops = true;
+        shared_->changed.notify_all();
+        lock.unlock();
+        is_drained ? thread_.join() : thread_.detach();
+    }
+
+    void add(Write write) {
+        std::unique_lock lock(shared_->mutex);
+        auto& lines = shared_->lines;
+        if (lines.size() >= lines_max) {
+            ++lines.back().dropped_after;
+            return;
+        }
+        lines.push_back({std::move(write)});
+        shared_->changed.notify_all();
+        if (lines.size() == 1)
+            shared_->changed.wait_for(lock, wait_max, [&] { return lines.empty(); });
+    }
+
+    /// False: the log still stalls after a second.
+    bool drain() {
+        std::unique_lock lock(shared_->mutex);
+        return shared_->changed.wait_for(lock, std::chrono::seconds(1),
+                                         [this] { return shared_->lines.empty(); });
+    }
+
+ private:
+    static constexpr std::size_t lines_max = 4096;
+    static constexpr std::chrono::milliseconds wait_max{10};
+
+    struct Line {
+        Write write;
+        std::uint64_t dropped_after = 0;
+    };
+    struct Shared {
+        std::mutex mutex;
+        std::condition_variable changed;
+        std::deque<Line> lines;  // The first one stays while it is written.
+        bool stops = false;
+    };
+
+    static void work(const std::shared_ptr<Shared>& shared,
+                     const std::function<void(const std::string&)>& report_gap) {
+        for (std::unique_lock lock(shared->mutex);;) {
+            shared->changed.wait(lock, [&] { return shared->stops || !shared->lines.empty(); });
+            if (shared->stops) return;
+            const Line line = std::move(shared->lines.front());
+            lock.unlock();
+            line.write();
+            if (line.dropped_after > 0)
+                report_gap(fmt::format("{} lines are missing here, because the log stalled",
+                                       line.dropped_after));
+            lock.lock();
+            shared->lines.pop_front();
+            shared->changed.notify_all();
+        }
+    }
+
+    std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
+    std::thread thread_;
+};
+
+/// Without stdio, whose lock a stalled thread would hold while the process exits.
+inline void write_to_standard_error(std::string_view text) {
+    while (!text.empty()) {
+        const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
+        if (written < 0 && errno != EINTR) return;
+        if (written > 0) text.remove_prefix(static_cast<std::size_t>(written));
+    }
+}
+
+/// Replaces print_event by a hook that prints through a LogThread. Any other keeps its thread.
+inline EventHook never_stalling(EventHook hook) {
+    const auto* function = hook.target<void (*)(const Event&)>();
+    if (!function || *function != print_event) return hook;
+    auto thread = std::make_shared<LogThread>([](const std::string& line) {
+        write_to_standard_error(event_line({Event::warning, line}));
+    });
+    return [thread](const Event& event) {
+        if (event.level != Event::debug)
+            thread->add([line = event_line(event)] { write_to_standard_error(line); });
+    };
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_LOG_THREAD_HPP
