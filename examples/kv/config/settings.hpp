@@ -415,8 +415,6 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (s.server.memory_max > 0)
         raft.log_bytes_max =
             std::clamp<std::uint64_t>(s.server.memory_max / 4, 4 << 20, raft.log_bytes_max);
-    // A tenth less would be the same entry where values are large.
-    raft.log_bytes_max -= raft.log_bytes_max / 3 * (s.id % 3);
     s.server.write_timeout = milliseconds(s.write_timeout_ms);
     s.server.change_timeout = milliseconds(s.change_timeout_ms);
 }

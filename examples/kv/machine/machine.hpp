@@ -152,6 +152,7 @@ class Machine {
 
     void create_snapshot(little_raft::Index index, little_raft::Term term,
                          const Membership& membership) {
+        snapshot_failures_.on_begin(little_raft::Clock::now());
         saver_.begin(begin_copy(), {term, index}, membership);
     }
 

@@ -21,6 +21,9 @@ inline void reply_not_leader(std::string& reply, ReplicaId id, const Transport& 
     auto member = leader ? transport.members().find(*leader) : transport.members().end();
     if (leader == id)
         reply_error(reply, "TRYAGAIN the leader changed; nothing was written, try again");
+    else if (!leader && transport.was_removed())
+        reply_error(reply,
+                    "CLUSTERDOWN this replica was removed; nothing was written, ask another");
     else if (member == transport.members().end())
         reply_error(reply, "CLUSTERDOWN no leader is known; nothing was written, try again");
     else

@@ -5,6 +5,7 @@
 #define KV_SERVER_HPP
 
 #include <asio/signal_set.hpp>
+#include <csignal>
 
 #include "../legacy/raft_db.hpp"
 #include "../machine/backup.hpp"
@@ -88,12 +89,23 @@ class Server {
     void stop_at_signals() {
         signals_.async_wait([this](std::error_code error, int) {
             if (error) return;
-            if (driver_.is_stopping()) return driver_.end({});  // Told twice: at once.
+            if (driver_.is_stopping()) {
+                ::alarm(1);  // Told twice: at once, also if the disk hangs.
+                return driver_.end({});
+            }
             spdlog::info("told to stop");
             connections_.stop_listening();
             driver_.begin_to_stop();
             stop_at_signals();
         });
+    }
+
+    /// The loop has ended, and what is left may wait for the disk.
+    template <int status>
+    void exit_at_signals() {
+        exit_status_ = status;
+        for (int number : {SIGTERM, SIGINT, SIGALRM})
+            std::signal(number, [](int) { std::_Exit(status); });
     }
 
     // ===== What the driver calls =================================================================
@@ -161,18 +173,22 @@ class Server {
         while (!writes_.waiters.empty()) end_write(writes_.first, Outcome::unknown, {});
         while (!reads_.waiters.empty()) end_read(reads_.first, Outcome::not_leader, {});
         connections_.flush_all();
+        fault.empty() ? exit_at_signals<0>() : exit_at_signals<1>();
         backup_.stop();
         machine_.saver().stop();
         if (fault.empty()) spdlog::info("stopped");
-        exit_status_ = fault.empty() ? 0 : 1;
     }
 
     // ===== Time ==================================================================================
 
+    bool may_propose_time() const {
+        return is_leader() && !time_proposed_ && driver_.now() >= retry_time_at_;
+    }
+
     /// Until deadlines are looked at again, or a key expires.
     std::chrono::milliseconds longest_pause() const {
         std::uint64_t pause = 100;
-        if (auto next = machine_.store().next_expiry(); next && is_leader() && !time_proposed_)
+        if (auto next = machine_.store().next_expiry(); next && may_propose_time())
             pause = std::min(pause, *next - std::min(*next, wall_clock()));
         return std::chrono::milliseconds(pause);
     }
@@ -180,7 +196,7 @@ class Server {
     /// The time is a command of its own where no write tells it in time: when a key expires, and
     /// when the store's clock is ahead, because that of a leader was.
     void propose_time(std::uint64_t wall) {
-        if (time_proposed_ || !is_leader()) return;
+        if (!may_propose_time()) return;
         auto next = machine_.store().next_expiry();
         bool expires = next && *next <= wall, ahead = is_ahead(wall);
         if (!expires && !ahead) return;
@@ -440,7 +456,11 @@ class Server {
     void end_write(std::uint64_t ticket, Outcome how, std::string_view reply) {
         auto waiter = writes_.take(ticket);
         if (!waiter) return;
-        if (ticket == time_proposed_) time_proposed_.reset();
+        if (ticket == time_proposed_) {
+            time_proposed_.reset();
+            if (how == Outcome::overloaded)
+                retry_time_at_ = driver_.now() + std::chrono::milliseconds(100);
+        }
         if (!waiter->client || !waiter->client->is_open) return;
         --waiter->client->writes;
         ++figures_.writes_ended[static_cast<std::size_t>(how)];
@@ -462,7 +482,10 @@ class Server {
         ++(how == Outcome::done ? figures_.reads_done : figures_.reads_abandoned);
         reply_.clear();
         if (how != Outcome::done)
-            reply_error(reply_, "CLUSTERDOWN no leader is known; nothing was read, try again");
+            reply_error(reply_,
+                        transport_.was_removed()
+                            ? "CLUSTERDOWN this replica was removed; nothing was read, ask another"
+                            : "CLUSTERDOWN no leader is known; nothing was read, try again");
         answer(*waiter, how == Outcome::done ? reply : reply_);
     }
 
@@ -647,6 +670,7 @@ class Server {
                                        figures_);
                      }};
     std::optional<std::uint64_t> time_proposed_;
+    Time retry_time_at_ = {};
 };
 
 }  // namespace kv

@@ -108,6 +108,16 @@ TEST_CASE("syncs") {
               .is("$again"));
 }
 
+TEST_CASE("second_signal_beside_a_hung_disk") {
+    Cluster cluster({.replicas = 1, .broken_disks = true});
+    REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
+    cluster.disk(0).hang();
+    cluster.process(0).signal(SIGTERM);
+    REQUIRE(wait_until([&] { return log_says(cluster, 0, "info stopped"); }));
+    cluster.process(0).signal(SIGTERM);
+    CHECK(cluster.process(0).reap(patience));
+}
+
 TEST_CASE("start_syncs") {
     // Nothing is written after the start, since no election comes.
     Cluster cluster({.replicas = 1, .broken_disks = true});

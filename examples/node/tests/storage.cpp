@@ -174,9 +174,10 @@ TEST_CASE("storage_without_descriptors") {
             continue;
         for (int i = 0; i < spare; ++i) taken.pop_back();
 
+        disk->save_session(7);
         disk->compact({{1}, {5}});
         for (std::uint64_t index = 7; index <= 12; ++index) append(*disk, index);
-        disk->save_session(7);  // This waits for descriptors.
+        disk->save_mark(true);  // This waits for descriptors.
         taken.clear();
         setrlimit(RLIMIT_NOFILE, &usual);
         append(*disk, 13);

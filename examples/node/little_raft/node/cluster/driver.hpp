@@ -73,7 +73,7 @@ class Driver {
     /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
     Time now() const { return Clock::now() + skipped_; }
     bool takes_part() const { return bootstrap_.takes_part(); }
-    bool is_stopping() const { return stop_at_.has_value(); }
+    bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
 
     /// Listens, or throws what prevents that.
@@ -94,23 +94,21 @@ class Driver {
         const bool polls = bootstrap_.advance(began);
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
-        if (is_stopping() || health_.should_hand_over(machine_.snapshot_failures(), leads()))
-            hand_over();
+        if (health_.watch_snapshots(machine_.snapshot_failures(), Clock::now(), log_)) hand_over();
         Time due = polls ? poll() : stand_aside();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
         maybe_propose_identity();
         due = std::min(due, program_.after_poll(now()));
         transport_.flush();
-        if (is_stopping() && may_stop()) return end({});
+        if (is_stopping() && go_on_stopping()) return end({});
         wake_at(due);
     }
 
     /// Ends when the program is idle and another replica leads, or when waiting is of no use.
     void begin_to_stop() {
         if (is_stopping()) return;
-        stop_at_ = now() + 2 * options_.raft.election_timeout_range.max;
-        hands_over_ = false;
+        stop_asked_ = now();
         wake();
     }
 
@@ -197,21 +195,28 @@ class Driver {
         if (identity && machine_.propose_identity(*identity)) wake();
     }
 
-    /// True: this replica leads, and asks another one to.
-    bool hand_over() {
-        if (!leads()) return false;
-        const auto successor = administration_.transfer.best_heir(now());
-        if (successor && !hands_over_) log_.info("handing over to replica {}", successor->value);
-        if (successor) transport_.transfer_to(*successor);
-        hands_over_ = successor.has_value();
-        return hands_over_;
+    /// True: this replica leads, and there is a successor. That is asked to take over if it has
+    /// heard a message that was sent after `since`.
+    bool hand_over(Time since = {}) {
+        const auto successor = leads() ? administration_.transfer.best_heir(now()) : std::nullopt;
+        if (!successor) return false;
+        if (little_raft::detail::find_peer(status().progress, *successor)->last_contact < since)
+            return true;
+        transport_.transfer_to(*successor);
+        if (std::exchange(handed_over_in_, status().term) != status().term) {
+            log_.info("handing over to replica {}", successor->value);
+            wake();
+        }
+        return true;
     }
 
-    bool may_stop() {
-        if (now() >= *stop_at_ || !transport_.has_majority()) return true;
-        if (leads()) return !hand_over() && program_.is_idle();
+    /// True: it is time to end.
+    bool go_on_stopping() {
+        const bool is_late = now() >= *stop_asked_ + 2 * options_.raft.election_timeout_range.max;
+        if (is_late || !transport_.has_majority()) return true;
+        if (leads()) hands_over_ = hand_over(*stop_asked_);
         // The successor may still need this replica's vote.
-        return program_.is_idle() && (status().leader || !hands_over_);
+        return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
     }
 
     void log_recovery() const {
@@ -250,8 +255,9 @@ class Driver {
                                                        options_.raft.election_timeout_range.min};
 
     Health health_;
-    std::optional<Time> stop_at_;  // It was told to stop, and does so by then.
-    bool hands_over_ = false;
+    Term handed_over_in_;
+    std::optional<Time> stop_asked_;
+    bool hands_over_ = false;  // In order to stop.
 };
 
 }  // namespace little_raft::node::detail

@@ -1,4 +1,4 @@
-// What a replica does about a disk that hangs, and about snapshots that fail.
+// What a replica does about a disk that hangs, and about snapshots that fail or hang.
 #ifndef LITTLE_RAFT_NODE_HEALTH_HPP
 #define LITTLE_RAFT_NODE_HEALTH_HPP
 
@@ -13,18 +13,23 @@ class SnapshotFailures {
  public:
     /// What cannot pass stops the storage, and with it the replica.
     void add(const std::exception& failure, auto& storage, const Logger& log) {
+        began_.reset();
         if (!may_pass(failure)) return storage.fail(failure.what());
         log.warn("a snapshot failed, so the log grows until another succeeds: {}", failure.what());
         is_new_ = true;
         ++in_a_row_;
     }
-    void on_success() { in_a_row_ = 0; }
+    void on_begin(Time now) { began_ = now; }
+    void on_success() { *this = {}; }
 
     /// True once after each failure.
     bool take() { return std::exchange(is_new_, false); }
     std::uint64_t in_a_row() const { return in_a_row_; }
+    /// Of the one under way.
+    Duration age(Time now) const { return now - began_.value_or(now); }
 
  private:
+    std::optional<Time> began_;
     bool is_new_ = false;
     std::uint64_t in_a_row_ = 0;
 };
@@ -42,19 +47,24 @@ class Health {
         warn_after_ = waited + std::chrono::minutes(1);
     }
 
-    /// A leader whose snapshots keep failing will have to refuse commands. It hands over, but only
-    /// once, because the others may be no better.
-    bool should_hand_over(const SnapshotFailures& failures, bool leads) {
+    /// A leader whose snapshots fail or hang will have to refuse commands. True: it should hand
+    /// over now. That comes with each further failure or minute, because the others may be no
+    /// better.
+    bool watch_snapshots(const SnapshotFailures& failures, Time now, const Logger& log) {
         constexpr std::uint64_t tolerated = 2;
-        if (failures.in_a_row() == 0) has_handed_over_ = false;
-        return leads && failures.in_a_row() > tolerated && !std::exchange(has_handed_over_, true);
+        const std::int64_t minutes = failures.age(now) / std::chrono::minutes(1);
+        const bool hangs = std::exchange(minutes_, minutes) < minutes;
+        if (hangs) log.warn("a snapshot has not ended after {} min, and the log grows", minutes);
+        const bool failed = std::exchange(failures_, failures.in_a_row()) < failures.in_a_row();
+        return hangs || (failed && failures_ > tolerated);
     }
 
  private:
     static constexpr Duration first_warning = std::chrono::seconds(5);
 
     Duration warn_after_ = first_warning;
-    bool has_handed_over_ = false;
+    std::uint64_t failures_ = 0;
+    std::int64_t minutes_ = 0;
 };
 
 }  // namespace little_raft::node::detail

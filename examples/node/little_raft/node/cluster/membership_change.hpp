@@ -95,7 +95,7 @@ class MemberChanges {
     /// Names the voters after the change that are silent or lack committed entries.
     std::string find_obstacle(Time now) const {
         if (change_->step == Change::catching_up) return {};
-        std::string text;
+        std::string text = earlier_waits_ ? "; an earlier change still waits" : "";
         for (const Progress& peer : status_.progress) {
             const bool will_vote =
                 peer.id == change_->id ? change_->step == Change::as_voter : peer.votes;
@@ -112,7 +112,10 @@ class MemberChanges {
         if (change_->committed)
             return end({Outcome::unknown,
                         "when the members change is unknown; it is certain that they will"});
-        if (change_->asked) return end({Outcome::unknown, "whether the members change is unknown"});
+        if (change_->asked) {
+            earlier_waits_ = true;
+            return end({Outcome::unknown, "whether the members change is unknown"});
+        }
         if (change_->step == Change::catching_up)
             return end(
                 {Outcome::try_again, "the replica has not caught up; it is a learner so far"});
@@ -162,6 +165,7 @@ class MemberChanges {
 
     /// The members of now, and what the change's step makes of them.
     std::optional<Membership> hand_over() {
+        earlier_waits_ = false;
         if (!change_ || change_->asked || change_->step == Change::catching_up) return std::nullopt;
         // Safety: whoever had it may have voted or acknowledged what another does not know. All
         // that was committed before is applied by now.
@@ -252,6 +256,7 @@ class MemberChanges {
     std::chrono::milliseconds patience_;
     std::optional<Change> change_;
     std::optional<Change> suspended_;  // An addition that catches up while change_ is a removal.
+    bool earlier_waits_ = false;       // The library still has a change that has timed out here.
     bool was_member_ = false;
     std::string logged_;  // The members that were logged last.
 };

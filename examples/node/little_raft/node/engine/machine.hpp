@@ -120,6 +120,7 @@ class Machine {
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
+        snapshot_failures_.on_begin(Clock::now());
         attempt_to_save([&] {
             SavedState state = begin_save();
             written_ = std::async(std::launch::async, &Machine::write, this, std::move(given_up_),
@@ -172,7 +173,11 @@ class Machine {
 
     /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
     std::uint64_t write(std::future<std::uint64_t> given_up, Snapshot snapshot, SavedState state) {
-        if (given_up.valid()) given_up.get();
+        try {
+            if (given_up.valid()) given_up.get();
+        } catch (const std::exception& wrong) {
+            if (!detail::may_pass(wrong)) throw;
+        }
         snapshot.data = SharedBytes(state());
         storage_.write_snapshot(snapshot);
         return snapshot.data.size();

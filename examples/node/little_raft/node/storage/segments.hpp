@@ -167,16 +167,14 @@ class Segments {
     }
 
     void begin_segment(std::uint64_t number) {
-        if (file_) {
-            file_->require_in_place();
-            file_size_ = index_.segments.back().size;
-            file_->truncate(file_size_);
-        }
+        if (file_) file_->require_in_place();
         auto next = std::make_unique<File>(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
         sync_directory(directory_);  // Safety: the index never names a file that a crash can lose.
+        const std::uint64_t used = file_ ? index_.segments.back().size : 0;
         Contents longer = index_;
         longer.segments.push_back({number, 0});
         replace_index(std::move(longer));
+        if (file_) file_->truncate(used);
         file_ = std::move(next);
         checksum_ = std::to_string(number);
         file_size_ = 0;

@@ -212,7 +212,10 @@ class DiskStorage {
     /// See Origin::session.
     std::uint64_t session() const { return origin_.session; }
     void save_session(std::uint64_t session) {
-        if (std::exchange(origin_.session, session) != session) save_origin();
+        if (std::exchange(origin_.session, session) == session) return;
+        std::lock_guard lock(mutex_);
+        next_origin_ = origin_;  // Only a hint, so nothing waits for it; see write_origin().
+        wakes_.notify_one();
     }
 
     // ----- What the loop asks --------------------------------------------------------------------
@@ -312,6 +315,7 @@ class DiskStorage {
         std::lock_guard lock(mutex_);
         next_origin_ = origin_;
         origin_is_durable_ = false;
+        origin_is_needed_ = true;
         wakes_.notify_one();
     }
 
@@ -332,16 +336,7 @@ class DiskStorage {
         for (std::unique_lock lock(mutex_);;) {
             wakes_.wait(lock, [this] { return works_ || stops_ || next_origin_; });
             if (auto origin = std::exchange(next_origin_, std::nullopt)) {
-                attempt(lock, [&] {
-                    lock_.require_in_place();
-                    await_descriptors([&] { origin_file_.write(to_bytes(*origin)); });
-                });
-                if (error_.empty()) {
-                    marked_ = origin->marked;
-                    mark_ = origin->mark;
-                }
-                origin_is_durable_ = !next_origin_;
-                origin_written_.notify_all();
+                write_origin(lock, *origin);
                 ended_();
                 continue;
             }
@@ -357,6 +352,25 @@ class DiskStorage {
             ended_();
             lock.lock();
         }
+    }
+
+    /// Without descriptors, one that only has another session is dropped.
+    void write_origin(std::unique_lock<std::mutex>& lock, const Origin& origin) {
+        const bool is_needed = std::exchange(origin_is_needed_, false);
+        auto write_file = [&] {
+            lock_.require_in_place();
+            origin_file_.write(to_bytes(origin));
+        };
+        attempt(lock, [&] {
+            if (!detail::unless_short_of_descriptors(write_file) && is_needed)
+                await_descriptors(write_file);
+        });
+        if (error_.empty()) {
+            marked_ = origin.marked;
+            mark_ = origin.mark;
+        }
+        origin_is_durable_ = !origin_is_needed_;
+        origin_written_.notify_all();
     }
 
     /// After a failure nobody knows what the disk holds, so nothing that is written later may
@@ -390,8 +404,7 @@ class DiskStorage {
     void require_room(std::uint64_t bytes) const {
         std::error_code unknown;
         const std::filesystem::space_info space = std::filesystem::space(directory_, unknown);
-        const std::uint64_t for_log = std::min(bytes, segment_bytes_default);
-        if (!unknown && space.capacity > 0 && space.available < bytes + for_log)
+        if (!unknown && space.capacity > 0 && space.available < bytes)
             throw DiskError::of_code("cannot write " + file_.path(), ENOSPC);
     }
 
@@ -450,6 +463,7 @@ class DiskStorage {
     std::atomic<bool> works_ = false;
     bool stops_ = false, origin_is_durable_ = true, awaits_descriptor_ = false;
     std::optional<Origin> next_origin_;  // What is to be written, besides jobs and before them.
+    bool origin_is_needed_ = false;      // It has more news than the session.
     std::string error_;
     Figures figures_;
     std::thread thread_;

@@ -95,8 +95,7 @@ class Listener {
                 tcp::socket socket(home_.executor);
                 if (!error) error = detail::accept_socket(acceptor_, socket);
                 if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
-                if (error)
-                    home_.log.warn("cannot accept a replica's connection: {}", error.message());
+                if (error) warn("cannot accept a replica's connection: " + error.message());
                 // Out of file descriptors, most likely: to try at once would only burn the
                 // processor.
                 if (!error) return accept();

@@ -43,8 +43,14 @@ class LogThread {
         }
         lines.push_back({std::move(write)});
         shared_->changed.notify_all();
-        if (lines.size() == 1)
-            shared_->changed.wait_for(lock, wait_max, [&] { return lines.empty(); });
+        const auto now = Clock::now();
+        if (now - second_began_ >= std::chrono::seconds(1)) {
+            second_began_ = now;
+            waited_ = {};
+        }
+        if (lines.size() > 1 || waited_ >= wait_max) return;
+        shared_->changed.wait_for(lock, wait_max - waited_, [&] { return lines.empty(); });
+        waited_ += Clock::now() - now;
     }
 
     /// False: the log still stalls after a second.
@@ -55,8 +61,9 @@ class LogThread {
     }
 
  private:
+    using Clock = std::chrono::steady_clock;
     static constexpr std::size_t lines_max = 4096;
-    static constexpr std::chrono::milliseconds wait_max{10};
+    static constexpr std::chrono::milliseconds wait_max{20};  // In a second.
 
     struct Line {
         Write write;
@@ -87,6 +94,8 @@ class LogThread {
     }
 
     std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
+    Clock::time_point second_began_;
+    Clock::duration waited_ = {};
     std::thread thread_;
 };
 
@@ -103,9 +112,14 @@ inline void write_to_standard_error(std::string_view text) {
 inline EventHook never_stalling(EventHook hook) {
     const auto* function = hook.target<void (*)(const Event&)>();
     if (!function || *function != print_event) return hook;
-    auto thread = std::make_shared<LogThread>([](const std::string& line) {
-        write_to_standard_error(event_line({Event::warning, line}));
-    });
+    std::shared_ptr<LogThread> thread;
+    try {
+        thread = std::make_shared<LogThread>([](const std::string& line) {
+            write_to_standard_error(event_line({Event::warning, line}));
+        });
+    } catch (const std::system_error&) {
+        return hook;  // The node needs threads, too, and will say so.
+    }
     return [thread](const Event& event) {
         if (event.level != Event::debug)
             thread->add([line = event_line(event)] { write_to_standard_error(line); });
