@@ -230,3 +230,27 @@ TEST_CASE("a leader gives way soon if only its own disk stays hung after a stall
     group.run(7s, 1);
     CHECK(group.leader() > 1);
 }
+
+TEST_CASE("a candidate allows for a slow voter only while no majority has responded") {
+    Node node;
+    auto campaign = [&] {
+        node.advance(5s);
+        node.poll({node.from(2, node.status().term.value, lr::RequestVoteResponse{true, true})});
+        node.poll();
+        REQUIRE(node.status().role == Role::candidate);
+    };
+    node.poll();
+    campaign();
+    campaign();
+    node.advance(15s);
+    node.poll({node.from(2, 2, lr::RequestVoteResponse{false, true})});
+    campaign();
+    node.advance(5s);
+    REQUIRE(node.status().role == Role::candidate);
+    SUBCASE("the vote is split") { node.poll({node.from(2, 3, lr::RequestVoteResponse{})}); }
+    SUBCASE("it was lost, and the voter asks for votes itself") {
+        node.poll({node.from(2, 3, lr::RequestVote{true, {}})});
+    }
+    node.advance(1s);
+    CHECK(node.status().role == Role::pre_candidate);
+}

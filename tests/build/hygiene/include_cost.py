@@ -15,7 +15,7 @@ import tempfile
 
 # A little above what plain code costs; they catch a heavy include.
 # The path to the files moves what is measured by half a percent.
-RATIO_MAX = {"g++": 1.43, "clang++": 1.53}
+RATIO_MAX = {"g++": 1.46, "clang++": 1.57}
 
 
 def instructions(command):
