@@ -135,12 +135,13 @@ with_sanitizer_reports() { # COMMAND...
     return "$status"
 }
 
-# The pattern of kv's tests that cannot hold with a sanitizer. All sanitizers need terabytes of address space, and
+# The pattern of tests that cannot hold with a sanitizer. All sanitizers need terabytes of address space, and
 # ThreadSanitizer multiplies the memory that some tests bound. The control brings its own server.
+# UndefinedBehaviorSanitizer probes memory through a pipe, so without a free descriptor it reports valid objects.
 unfit_for_sanitizer() {
     case $sanitize in
         *thread*) echo '^kv.(control|script_address_limit|limit_reads|limit_output|overwrites|traitor)$' ;;
-        ?*) echo '^kv.(control|script_address_limit)$' ;;
+        ?*) echo '^kv.(control|script_address_limit)$|^node.*_without_descriptors$' ;;
     esac
 }
 

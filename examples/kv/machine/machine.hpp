@@ -158,8 +158,8 @@ class Machine {
 
     std::optional<std::uint64_t> sync_snapshot() {
         try {
-            // Safety: g++ 12 drops the first value of a variable that a throwing call is assigned
-            // to.
+            // Safety: declared in here. If it were assigned instead, g++ 12 would optimize its
+            // initial value away, and a snapshot that failed could count as saved.
             const auto saved = saver_.take_result();
             if (!saved) return std::nullopt;
             snapshot_failures_.on_success();

@@ -25,8 +25,7 @@ struct DriverOptions {
 };
 
 /// Program has:
-/// - open_storage(wake), transport_options(start), make_machine(storage): called once, in this
-/// order.
+/// - open_storage(wake), transport_options(start), make_machine(storage): called once, in order.
 /// - post_turn(): called in any thread. Has turn() called soon, on the loop.
 /// - before_poll(now): gives the machine what is asked of it.
 /// - after_poll(now): returns when it needs the next turn.

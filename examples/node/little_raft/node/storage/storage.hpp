@@ -123,8 +123,7 @@ class DiskStorage {
     void write_snapshot(const Snapshot& snapshot) {
         std::unique_lock lock(mutex_);
         origin_written_.wait(lock, [this] { return origin_is_durable_ || awaits_descriptor_; });
-        // See identity().
-        if (!origin_is_durable_)
+        if (!origin_is_durable_)  // See identity().
             throw DiskError::of_code("cannot write " + origin_file_.path, EMFILE);
         if (!error_.empty()) throw DiskError(error_);
         lock.unlock();
