@@ -89,6 +89,36 @@ TEST_CASE("types_unsafe_changes") {
     CHECK(!misreading<std::variant<Deposit, Withdrawal>, std::variant<Withdrawal>>().empty());
 }
 
+TEST_CASE("types_own_encoding_removed") {
+    struct Digits {
+        std::string encode() const { return std::to_string(amount); }
+        int amount = 12;
+    };
+    CHECK(node::from_bytes<Deposit>(node::to_bytes(Digits())).value().amount != 12);
+    CHECK(misreading<Digits, Deposit>().starts_with("it was a class with encode"));
+    CHECK(misreading<Deposit, Digits>().empty());  // Its decode may know the earlier bytes.
+}
+
+template <class Base>
+struct WithOwnClear : private Base {
+    using typename Base::value_type;
+    void clear() { *this = {}; }
+    int version = 0;
+};
+
+template <class Base>
+bool is_found_as_private_base() {
+    return node::detail::size_of_standard_container<WithOwnClear<Base>>() == sizeof(Base);
+}
+
+TEST_CASE("types_private_container_with_own_clear") {
+    CHECK(is_found_as_private_base<std::string>());
+    CHECK(is_found_as_private_base<std::deque<int>>());
+    CHECK(is_found_as_private_base<std::vector<std::pair<int, int>>>());
+    CHECK(is_found_as_private_base<std::unordered_map<int, Deposit>>());
+    CHECK(!is_found_as_private_base<boost::container::flat_map<int, int>>());
+}
+
 TEST_CASE("types_name_at_another_position") {
     using node::detail::ShapeBuilder, node::detail::ShapeChange;
     CHECK(

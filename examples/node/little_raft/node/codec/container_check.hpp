@@ -42,13 +42,37 @@ std::type_identity<Owner> owner_of(void (Owner::*)() noexcept) {
     return {};
 }
 
-/// A private base shows in the members that T has made public by `using`.
+template <class T, class Base>
+constexpr std::size_t size_if_base() {
+    if constexpr (std::is_base_of_v<Base, T>)
+        return sizeof(Base);
+    else
+        return 0;
+}
+
+template <class T, class... Base>
+inline constexpr std::size_t size_among = std::max({size_if_base<T, Base>()...});
+
+/// Of a base, public or not, that is a standard container of T's items with default arguments.
+template <class T, class Item = typename T::value_type>
+inline constexpr std::size_t size_of_default_container =
+    size_among<T, std::basic_string<Item>, std::vector<Item>, std::deque<Item>, std::list<Item>,
+               std::set<Item>, std::multiset<Item>, std::unordered_set<Item>,
+               std::unordered_multiset<Item>>;
+template <class T, class Key, class Value>
+inline constexpr std::size_t size_of_default_container<T, std::pair<const Key, Value>> =
+    size_among<T, std::map<Key, Value>, std::multimap<Key, Value>, std::unordered_map<Key, Value>,
+               std::unordered_multimap<Key, Value>>;
+
+/// A private base with other arguments shows only in a member that T has made public by `using`.
 template <class T>
 constexpr std::size_t size_of_standard_container() {
-    if constexpr (size_of_public_container<T> == 0 && requires { detail::owner_of(&T::clear); })
+    constexpr std::size_t found =
+        std::max(size_of_public_container<T>, size_of_default_container<T>);
+    if constexpr (found == 0 && requires { detail::owner_of(&T::clear); })
         return size_of_public_container<typename decltype(detail::owner_of(&T::clear))::type>;
     else
-        return size_of_public_container<T>;
+        return found;
 }
 
 template <class T>

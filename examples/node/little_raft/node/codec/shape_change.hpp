@@ -41,8 +41,9 @@ class ShapeChange {
     /// Apart from their children.
     static bool reads(const ShapePart& was, const ShapePart& is) {
         if (was.kind == saved_by_user || is.kind == saved_by_user) return true;
-        if (was.kind == encoded_by_user || is.kind == encoded_by_user)
-            return is_bytes(was) && is_bytes(is);
+        if (is.kind == encoded_by_user) return is_bytes(was);
+        // Any text passes for a struct's members, because each ASCII byte is a number.
+        if (was.kind == encoded_by_user) return is.kind == string;
         if (!is_counted(was) || !is_counted(is))
             return was.kind == is.kind && agree(was.unit, is.unit) && agree(was.clock, is.clock);
         if (has_length(was) && has_length(is)) return was.length == is.length;
