@@ -2,8 +2,6 @@
 // arrow for each message, and beside it the state of all replicas at the step one points to. The
 // picture is plain SVG, so it tells its story with scripts off too; they add the state of steps
 // other than the last, keys and highlights. Nothing is fetched from anywhere.
-//
-// All text of a record may come from a user's types, so all of it is escaped, whatever its bytes.
 #pragma once
 
 #include <algorithm>
@@ -20,110 +18,25 @@
 // Before record.hpp: the namespace little_raft::testing is declared in the library's inline one.
 #include "little_raft.hpp"
 #include "record.hpp"
+#include "timeline_script.hpp"
+#include "timeline_style.hpp"
+#include "timeline_text.hpp"
 
 namespace little_raft::testing {
 
 // A file stays of a size that a browser can open, however long the run was: it shows the last
 // steps, since there it went wrong, and of a step, a text or a log so much. A step takes 1 to 5 kB
 // as a rule, so 1,000 of them a few megabytes. The replay alone is never cut.
-inline constexpr std::size_t timeline_steps = 1000;   ///< Shown, at most; those before are counted.
-inline constexpr std::size_t timeline_lines = 30;     ///< Lines of one step in the picture.
-inline constexpr std::size_t timeline_events = 100;   ///< Events of one step in the panel.
-inline constexpr std::size_t timeline_letters = 400;  ///< Of one text.
-inline constexpr std::size_t timeline_entries = 64;   ///< The newest of each log.
+inline constexpr std::size_t timeline_steps = 1000;  ///< Shown, at most; those before are counted.
+inline constexpr std::size_t timeline_lines = 30;    ///< Lines of one step in the picture.
+inline constexpr std::size_t timeline_events = 100;  ///< Events of one step in the panel.
+inline constexpr std::size_t timeline_entries = 64;  ///< The newest of each log.
 
 namespace timeline {
 
 using What = Record::What;
 using State = Record::State;
 using Event = Record::Event;
-
-inline const char* style();  // The two long texts stand at the end.
-inline const char* script();
-
-/// Puts strings and numbers together.
-template <class... Parts>
-std::string text_of(const Parts&... parts) {
-    std::string text;
-    auto add = [&text](const auto& part) {
-        if constexpr (std::is_arithmetic_v<std::remove_cvref_t<decltype(part)>>) {
-            text += std::to_string(part);
-        } else {
-            text += part;
-        }
-    };
-    (add(parts), ...);
-    return text;
-}
-
-/// How many bytes the UTF-8 character there has, 0 if it is none that HTML and XML may hold.
-inline std::size_t character_at(std::string_view text, std::size_t at) {
-    auto byte = [&](std::size_t i) -> unsigned {
-        return at + i < text.size() ? static_cast<unsigned char>(text[at + i]) : 0U;
-    };
-    const unsigned first = byte(0);
-    if (first < 0x80) return (first >= 0x20 && first != 0x7f) || first == '\n' ? 1 : 0;
-    if (first < 0xc2 || first > 0xf4) return 0;
-    const std::size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    unsigned code = first & (0x7fU >> length);
-    for (std::size_t i = 1; i < length; ++i) {
-        if ((byte(i) & 0xc0) != 0x80) return 0;
-        code = code << 6 | (byte(i) & 0x3f);
-    }
-    const bool too_long = code < (length == 4 ? 0x10000U : length == 3 ? 0x800U : 0x80U);
-    const bool surrogate = code >= 0xd800 && code <= 0xdfff;
-    const bool control = code < 0xa0 || (code & 0xfffe) == 0xfffe;
-    return too_long || surrogate || control || code > 0x10ffff ? 0 : length;
-}
-
-/// For element content and for attributes, in HTML and in XML. Text of more than `most` characters
-/// ends in an ellipsis.
-inline std::string escaped(std::string_view text, std::size_t most = timeline_letters) {
-    static constexpr std::string_view special = "&<>\"'";
-    static constexpr const char* instead[] = {"&amp;", "&lt;", "&gt;", "&#34;", "&#39;"};
-    std::string result;
-    std::size_t count = 0;
-    for (std::size_t at = 0; at < text.size(); ++count) {
-        const std::size_t length = character_at(text, at);
-        if (count + 1 >= most && at + std::max<std::size_t>(length, 1) < text.size()) {
-            return result + "&#8230;";
-        }
-        const std::size_t which = special.find(text[at]);
-        if (length == 0) {
-            result += "&#65533;";
-        } else if (which != std::string_view::npos) {
-            result += instead[which];
-        } else {
-            result += text.substr(at, length);
-        }
-        at += std::max<std::size_t>(length, 1);
-    }
-    return result;
-}
-
-/// The characters of a text, for its width.
-inline std::size_t letters(std::string_view text) {
-    auto begins = [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; };
-    return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), begins));
-}
-
-/// Breaks a text between words, if need be within them, into a few lines.
-inline std::vector<std::string> wrapped(std::string_view text, std::size_t width,
-                                        std::size_t most) {
-    std::vector<std::string> lines;
-    while (!text.empty() && lines.size() + 1 < most && letters(text) > width) {
-        std::size_t end = 0;
-        for (std::size_t count = 0; end < text.size() && count < width; ++count) {
-            end += std::max<std::size_t>(character_at(text, end), 1);
-        }
-        const std::size_t space = text.rfind(' ', end);
-        if (space != std::string_view::npos && space > end / 2) end = space;
-        lines.push_back(escaped(text.substr(0, end)));
-        text.remove_prefix((std::min)(text.size(), end + (end < text.size() && text[end] == ' ')));
-    }
-    if (!text.empty()) lines.push_back(escaped(text, width));
-    return lines;
-}
 
 /// "AppendEntriesResponse" is "AER" on an arrow.
 inline std::string abbreviation(std::string_view kind) {
@@ -892,150 +805,6 @@ class Page {
     std::uint64_t first_index_ = 1;
     std::uint64_t index_count_ = 0;
 };
-
-inline const char* style() {
-    return R"(
-:root{color-scheme:light dark;--bg:#fff;--fg:#1c2128;--dim:#59636e;--edge:#d0d7de;--row:#f6f8fa;--now:#dcecff;--bad:#b8002e;
---badbg:#ffe3ea;--card:#fff}
-.t0{--f:#b5bdc6;--k:#000;--l:#737d88}.t1{--f:#0072b2;--k:#fff;--l:#0072b2}.t2{--f:#e69f00;--k:#000;--l:#a87300}
-.t3{--f:#cc79a7;--k:#000;--l:#a8477d}.t4{--f:#009e73;--k:#000;--l:#007d5a}.t5{--f:#56b4e9;--k:#000;--l:#2a83b6}
-.t6{--f:#f0e442;--k:#000;--l:#857c00}
-@media screen and (prefers-color-scheme:dark){:root{--bg:#12161c;--fg:#e6edf3;--dim:#9aa5b1;--edge:#343c46;--row:#191f27;--now:#1d3557;
---bad:#ff7b95;--badbg:#47101f;--card:#171c23}
-.t0{--l:#8b95a1}.t1{--f:#2f6fd0;--l:#5c93f5}.t2{--l:#e69f00}.t3{--l:#dc8cb9}.t4{--l:#1fbd92}.t5{--l:#8fd6ff}.t6{--l:#f0e442}}
-*{box-sizing:border-box}
-body{margin:0;height:100vh;display:flex;flex-direction:column;background:var(--bg);color:var(--fg);font:13px/1.45 system-ui,sans-serif}
-header{flex:none;max-height:45vh;overflow:auto;padding:10px 16px;border-bottom:1px solid var(--edge)}
-header.bad{border-left:8px solid var(--bad);background:var(--badbg)}
-h1{margin:0;font-size:20px}header.bad h1{color:var(--bad)}h1 small{font-size:15px;font-weight:600}h1 a{color:inherit}
-header p{margin:3px 0}header .law{font-size:15px}cite{font-style:normal;color:var(--dim)}.dim{color:var(--dim)}
-details{display:inline-block;vertical-align:top;margin-right:20px}details[open]{display:block}summary{cursor:pointer}
-pre{margin:4px 0;padding:8px;max-height:30vh;background:var(--card);border:1px solid var(--edge);overflow:auto;user-select:all}
-main{flex:1;min-height:0;display:grid;grid-template-columns:minmax(0,1fr) minmax(300px,33%)}
-#run{overflow:auto;outline-offset:-2px}#names{position:sticky;top:0;width:max-content;min-width:100%;background:var(--bg);
-border-bottom:1px solid var(--edge);z-index:1}
-svg{display:block;font:12px system-ui,sans-serif}svg text{fill:var(--fg)}
-.row{cursor:pointer}.row rect{fill:var(--bg);stroke:var(--edge);stroke-width:.5}.row:nth-child(even) rect{fill:var(--row)}
-.row:target rect,.row.now rect{fill:var(--now)}.row.wrong rect,.row.wrong.now rect{fill:var(--badbg)}.row:hover rect{stroke:var(--fg);stroke-width:1}
-.row .n{text-anchor:end;fill:var(--dim)}.row.now .n{font-weight:700;fill:var(--fg)}.healing{stroke:#009e73;stroke-width:4}
-.name{text-anchor:middle;font-weight:700}.name.bad{fill:var(--bad)}
-#wrong{pointer-events:none}#wrong rect{fill:none;stroke:var(--bad);stroke-width:3}
-#wrong circle{fill:none;stroke:var(--bad);stroke-width:3}#wrong .law{fill:var(--bad);font-weight:700}
-.lane{stroke:var(--l);stroke-width:2;fill:none;pointer-events:none}.lane.leader{stroke:var(--f);stroke-width:14}
-.lane.candidate{stroke-width:7;stroke-dasharray:5 3}.lane.pre_candidate{stroke-width:5;stroke-dasharray:2 4}
-.lane.paused{opacity:.3}.lane.dead{stroke:none}.of{text-anchor:middle;font-size:10px;font-weight:700;pointer-events:none}
-svg .of.leader{fill:var(--k)}
-.m path{stroke:var(--l);fill:none;stroke-width:1.4;opacity:.8}.m path.hit{stroke-width:9;opacity:0}.m .head{fill:var(--l);stroke:none}
-.m .end{stroke-width:2.6;opacity:1}.m.wait path{stroke-dasharray:1 4}.m.copy path{stroke-dasharray:6 3}.m.way path{stroke-width:1}
-.m text{text-anchor:start;font-size:11px;stroke:var(--bg);stroke-width:3px;paint-order:stroke;stroke-linejoin:round}
-.m text.to{text-anchor:end}.m tspan{font-weight:700;fill:var(--l)}.m{cursor:pointer}
-.m.on path:not(.hit),.m:hover path:not(.hit){stroke-width:2.6;opacity:1}.m.on text,.m:hover text{font-weight:700}
-.chip{pointer-events:none}.chip rect{fill:var(--card);stroke:var(--l,var(--dim));stroke-width:1.2}
-svg .chip text{text-anchor:middle;font-size:11px;fill:var(--fg)}.chip.full rect{fill:var(--f)}svg .chip.full text{fill:var(--k)}
-svg .chip.cut text{text-decoration:line-through}.chip.cut rect{stroke-dasharray:3 2}.chip.commit rect{stroke:var(--fg);stroke-width:1.6}
-svg .chip.commit text{font-weight:700}.chip.bad rect{fill:var(--bad);stroke:var(--bad)}svg .chip.bad text{fill:var(--bg);font-weight:700}
-#panel{overflow:auto;padding:10px 14px;border-left:1px solid var(--edge);background:var(--card)}
-#panel h2{margin:0;font-size:16px}#panel h3{margin:14px 0 2px;font-size:13px}#panel h2.bad,li.bad{color:var(--bad)}#panel p{margin:3px 0}
-#what .law{border-left:4px solid var(--bad);padding:2px 8px;background:var(--badbg)}
-#what ol{margin:4px 0;padding:0;list-style:none;max-height:32vh;overflow:auto}#what li{padding:0 4px}#what li b{display:inline-block;min-width:1.1em}
-#what li i{color:var(--dim);font-style:normal}#what li[data-m]:hover{background:var(--now)}
-#states{overflow-x:auto;margin:8px 0;padding-bottom:4px}
-.state{border-left:4px solid transparent;padding-left:6px;margin-top:5px;width:calc(var(--w)*30px + 12px);min-width:100%}
-#panel .state p{position:sticky;left:6px;width:max-content;max-width:calc(33vw - 60px)}.state.bad{border-color:var(--bad);background:var(--badbg)}.state.gone{opacity:.7}
-.state em{font-style:normal}.fresh .new{outline:2px solid var(--fg)}.fresh em{font-weight:700;text-decoration:underline 2px;text-underline-offset:2px}.state span,.state em{margin-right:4px;white-space:nowrap}
-.role{display:inline-block;padding:0 6px;border-radius:4px;border:1.5px solid var(--l)}.role.full{background:var(--f);color:var(--k);font-weight:700}
-.log{position:relative;height:31px}.log.index{height:16px;color:var(--dim);margin-left:10px}
-.log i{position:absolute;left:calc((var(--i) - var(--b))*30px)}.log i,.sample i{width:28px;height:29px;font:700 12px/15px system-ui,sans-serif;
-text-align:center;background:var(--f);color:var(--k);border-bottom:4px solid transparent;background-clip:padding-box;overflow:hidden}
-.sample i{display:inline-block;vertical-align:middle}.log.index i,.log .before{background:none;color:var(--dim);font-weight:400;height:16px}
-.log small,.sample small{display:block;font:400 9px/10px system-ui,sans-serif;white-space:nowrap}
-i.c{border-bottom-color:var(--fg)!important}
-i.u{background-image:repeating-linear-gradient(45deg,transparent 0 3px,var(--card) 3px 4.5px)}
-#message{min-height:1.5em;font-weight:600}.legend{margin:0;padding-left:16px;color:var(--dim)}.legend i{font-style:normal}
-:focus-visible{outline:2px solid #0072b2}
-@media (max-width:1000px){main{display:block;overflow:auto}#panel{border-left:0;border-top:1px solid var(--edge)}#run{max-height:60vh}#panel .state p{max-width:90vw}}
-@media print{#run{break-before:page}:root{color-scheme:light}main{display:flex;flex-direction:column}#panel{order:-1;border:0}body,header{display:block;height:auto;max-height:none;overflow:visible}
-main{overflow:visible}#run,#panel,#what ol{overflow:visible;max-height:none}#names{position:static}svg{max-width:100%;height:auto}#keys,#message{display:none}
-*{print-color-adjust:exact;-webkit-print-color-adjust:exact}}
-)";
-}
-
-inline const char* script() {
-    return R"(
-'use strict';
-(() => {
-const all = (what, where = document) => [...where.querySelectorAll(what)];
-const id = (name) => document.getElementById(name);
-const rows = all('.row'), marks = all('.m'), run = id('run'), states = id('states');
-const sections = [...id('steps').content.children];
-if (!rows.length) return;
-const first = +rows[0].id.slice(1), versions = {};
-let now = 0;
-sections.forEach((section, at) => all('[data-r]', section).forEach((node) => {
-    (versions[node.dataset.r] ||= []).push([at, node]);
-}));
-const stepOf = (hash) => /^#s[0-9]+$/.test(hash) ? +hash.slice(2) - first : NaN;
-function show(at, focus) {
-    at = Math.max(0, Math.min(rows.length - 1, at));
-    rows[now].classList.remove('now');
-    rows[now].tabIndex = -1;
-    now = at;
-    rows[at].classList.add('now');
-    rows[at].tabIndex = 0;
-    if (focus) rows[at].focus({preventScroll: true});
-    id('what').replaceWith(sections[at].querySelector('#what').cloneNode(true));
-    for (const row in versions) {
-        let shown = null;
-        for (const version of versions[row]) if (version[0] <= at) shown = version;
-        const copy = shown[1].cloneNode(true);
-        if (shown[0] === at) copy.classList.add('fresh');
-        for (const name of ['b', 'w']) if (copy.dataset[name]) states.style.setProperty('--' + name, copy.dataset[name]);
-        const old = states.querySelector('[data-r="' + row + '"]');
-        if (old) old.replaceWith(copy);
-    }
-    states.scrollLeft = states.scrollWidth;
-    const step = String(at + first);
-    marks.forEach((mark) => mark.classList.toggle('on', mark.dataset.s.split(' ').includes(step)));
-    const box = rows[at].querySelector('rect'), y = +rows[at].dataset.y, height = +box.getAttribute('height');
-    const names = id('names').offsetHeight;
-    if (y < run.scrollTop) run.scrollTop = y;
-    const low = y + height + names + 8 - run.clientHeight;
-    if (low > run.scrollTop) run.scrollTop = low;
-}
-function tell(number, on) {
-    marks.forEach((mark) => { if (mark.dataset.m === number) mark.classList.toggle('on', on); });
-    const mark = marks.find((other) => other.dataset.m === number);
-    id('message').textContent = mark ? mark.querySelector('title').textContent : '';
-}
-run.addEventListener('click', (event) => {
-    const row = event.target.closest('.row'), mark = event.target.closest('.m');
-    if (row) { event.preventDefault(); show(rows.indexOf(row), true); }
-    if (mark) { show(+mark.dataset.s.split(' ')[1] - first, true); tell(mark.dataset.m, true); }
-});
-run.addEventListener('mouseover', (event) => {
-    const mark = event.target.closest('.m');
-    if (mark) id('message').textContent = mark.querySelector('title').textContent;
-});
-for (const [name, on] of [['mouseover', true], ['mouseout', false]]) {
-    id('panel').addEventListener(name, (event) => {
-        const item = event.target.closest('li[data-m]');
-        if (item) { tell(item.dataset.m, on); if (!on) show(now, false); }
-    });
-}
-document.addEventListener('keydown', (event) => {
-    const by = {ArrowUp: -1, ArrowDown: 1, PageUp: -10, PageDown: 10, Home: -rows.length, End: rows.length}[event.key];
-    if (by === undefined || event.ctrlKey || event.altKey || event.metaKey || event.target.closest('header,#panel')) return;
-    event.preventDefault();
-    show(now + by, true);
-});
-addEventListener('hashchange', () => { const at = stepOf(location.hash); if (at >= 0) show(at, true); });
-rows.forEach((row) => { row.tabIndex = -1; });
-id('keys').hidden = false;
-const asked = stepOf(location.hash);
-show(asked >= 0 ? asked : rows.length - 1, false);
-})();
-)";
-}
 
 }  // namespace timeline
 
