@@ -14,7 +14,8 @@ struct SteppingMachine : Machine {
     using Read = std::uint64_t;
 
     lr::RaftApplyStep apply_transition(const Command& command) {
-        if (blocked) return lr::RaftApplyStep::not_now;
+        if (blocked || calls_left == 0) return lr::RaftApplyStep::not_now;
+        --calls_left;
         *clock += 1ms;
         if (++step < command.payload) return lr::RaftApplyStep::partly;
         step = 0;
@@ -38,6 +39,7 @@ struct SteppingMachine : Machine {
 
     lr::Time* clock = nullptr;
     bool blocked = false;
+    std::uint64_t calls_left = UINT64_MAX;
     std::uint64_t step = 0;
     Ids reads, seen;
 };
@@ -165,5 +167,21 @@ TEST_CASE("a leader whose machine stays blocked hands over, if another one's is 
         group[1].machine.pending = {{1, 1}};
         REQUIRE(group.advance(20s));
         CHECK(group.leader() == (healthy == 0 ? 1 : healthy));
+    }
+}
+
+TEST_CASE("a leader stays if its machine often says not_now, but keeps applying") {
+    for (std::uint64_t steps : {1U, 100U}) {
+        GroupOf<Stepper<>> group(3);
+        REQUIRE(group.elect(1));
+        std::uint64_t proposed = 0;
+        for (int ticks = 0; ticks < 600; ++ticks) {
+            if (proposed < group[1].machine.applied.size() + 2)
+                for (int i = 0; i < 2; ++i) group[1].machine.pending.push_back({++proposed, steps});
+            for (auto& node : group.nodes) node.machine.calls_left = node.id.value;
+            REQUIRE(group.advance(20ms));
+        }
+        CHECK(group.leader() == 1);
+        CHECK(group[1].machine.applied.size() == 600 / steps);
     }
 }
