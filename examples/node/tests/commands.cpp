@@ -29,9 +29,12 @@ struct Side {
     }
     void submit(const std::string& bytes) { commands.add(call(Call::submit, bytes)); }
     Proposal next() { return commands.next(now += 1min).value(); }
-    void step() { machine.apply_transition(next()); }
+    void apply(const Proposal& entry) {
+        while (machine.apply_transition(entry) != RaftApplyStep::done) continue;
+    }
+    void step() { apply(next()); }
     void copy(Side& from) { machine.set_snapshot({{}, SharedBytes(from.machine.save())}); }
-    void expire_sessions() { machine.apply_transition({{}, 0, 0, OpenSession{1, 1}}); }
+    void expire_sessions() { apply({{}, 0, 0, OpenSession{1, 1}}); }
 };
 
 /// "a" waits, and the session is open.
@@ -39,7 +42,7 @@ struct Opened : Side {
     Opened() {
         submit("a");
         Proposal open = next();
-        for (int i = 0; i < 2; ++i) machine.apply_transition(open);
+        for (int i = 0; i < 2; ++i) apply(open);
     }
 };
 
@@ -52,7 +55,7 @@ TEST_CASE("commands_repeated") {
     CHECK(!side.commands.next(side.now));
     for (int i = 0; i < 2; ++i) {
         side.step();
-        side.machine.apply_transition(first);
+        side.apply(first);
     }
     CHECK(side.heard == "a;ab;");
     CHECK(side.state == "ab");
@@ -68,7 +71,7 @@ TEST_CASE("commands_given_up") {
     side.submit("c");
     side.submit("d");
     side.step();
-    side.machine.apply_transition(late);
+    side.apply(late);
     CHECK(side.heard == "no;maybe;no;c;cd;");
     CHECK(side.state == "cd");
 }
@@ -78,7 +81,7 @@ TEST_CASE("commands_in_a_snapshot") {
         Opened side;
         Side leader;
         leader.copy(side);
-        leader.machine.apply_transition(side.next());
+        leader.apply(side.next());
         if (expires) leader.expire_sessions();
         side.copy(leader);
         side.step();
@@ -93,7 +96,7 @@ TEST_CASE("commands_after_expiry") {
     side.expire_sessions();
     Proposal old = side.next();
     for (int i = 0; i < 3; ++i) side.step();
-    side.machine.apply_transition(old);
+    side.apply(old);
     CHECK(side.heard == "a;");
     CHECK(side.state == "a");
 }
@@ -120,7 +123,7 @@ TEST_CASE("commands_release_large_answers") {
     Opened side;
     side.state.assign(10'000, 'x');
     const Proposal batch = side.next();
-    side.machine.apply_transition(batch);
+    side.apply(batch);
     REQUIRE(side.machine.save().size() > 20'000);
 
     Side after_a_kill;
@@ -128,11 +131,11 @@ TEST_CASE("commands_release_large_answers") {
     after_a_kill.commands.close_first(side.commands.session_to_close());
     for (Side* each : {&after_a_kill, static_cast<Side*>(&side)}) {
         const Proposal release = each->next();
-        each->machine.apply_transition(release);
+        each->apply(release);
         CHECK(each->machine.save().size() < 11'000);
         CHECK(!each->commands.next(each->now += 1min));
         each->submit("b");
-        for (const Proposal& late : {batch, release}) each->machine.apply_transition(late);
+        for (const Proposal& late : {batch, release}) each->apply(late);
         while (!each->commands.is_idle()) each->step();
         CHECK(each->state.ends_with("xab"));
     }
@@ -142,11 +145,11 @@ TEST_CASE("commands_skipped") {
     Opened side;
     side.submit("b");
     side.submit("c");
-    side.machine.applier().before_command = [](const auto& command) {
+    side.machine.state().before_command = [](const auto& command) {
         return command.text() != "1.1.2";
     };
     const Proposal batch = side.next();
-    for (int copies = 0; copies < 2; ++copies) side.machine.apply_transition(batch);
+    for (int copies = 0; copies < 2; ++copies) side.apply(batch);
     CHECK(side.state == "ac");
 }
 

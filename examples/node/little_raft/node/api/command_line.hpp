@@ -26,8 +26,10 @@ inline constexpr const char* usage = R"(
   --change-timeout MS         of a change of the members, or a backup (60000)
   --heartbeat MS              (50)
   --election-timeout MS       (500)
+  --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
   --snapshot-every N          entries of the log (10000)
   --accept-changed-types      open data that this program's types may misread
+  --cluster-version-max N     hold the cluster at this version, so that you can go back
   --version                   print the version of little_raft
 As in kv_server, --bootstrap stands for --members, and --write-timeout for --timeout.
 
@@ -87,6 +89,9 @@ class CommandLine {
         take(name, milliseconds);
         require(milliseconds <= 86'400'000, name + " takes milliseconds, a day at most");
         if (milliseconds > 0) duration = std::chrono::milliseconds(milliseconds);
+    }
+    void take(const std::string& name, std::optional<Duration>& duration) {
+        if (given_.contains(name)) take(name, duration.emplace());
     }
     void take(const std::string& name, std::vector<std::string>& words) {
         auto option = given_.extract(name);
@@ -149,6 +154,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--change-timeout", options.change_timeout);
     line.take("--heartbeat", options.heartbeat);
     line.take("--election-timeout", options.election_timeout);
+    line.take("--lease-drift", options.lease_drift);
     line.take("--snapshot-every", options.snapshot_every);
     line.take("--restore", options.restore);
     line.take("--alone", options.alone);
@@ -158,6 +164,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--replay", options.replay);
     line.take("--skip", options.skip);
     line.take("--accept-changed-types", options.accept_changed_types);
+    line.take("--cluster-version-max", options.cluster_version_max);
     line.take("--secret-file", secret_file);
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);

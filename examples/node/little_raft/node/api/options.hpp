@@ -53,6 +53,12 @@ struct NodeOptions {
     /// Opens data that was written with other types, although they may be misread.
     bool accept_changed_types = false;
 
+    /// The cluster stays at this version, so that an earlier program can still replace this one.
+    std::uint64_t cluster_version_max = UINT64_MAX;
+    /// With a value, a leader confirms reads by its lease, without asking the others. Safety:
+    /// within an election timeout, no two replicas' clocks may drift apart by more than this.
+    std::optional<Duration> lease_drift = {};
+
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
     }
@@ -125,6 +131,9 @@ inline NodeOptions checked(NodeOptions o) {
             "--tls-ca, --tls-cert and --tls-key go together");
     require(std::min({o.timeout, o.change_timeout, o.heartbeat}) > Duration{},
             "a timeout must be above 0");
+    require(o.cluster_version_max > 0, "--cluster-version-max takes a number from 1 on");
+    require(!o.lease_drift || (*o.lease_drift >= Duration{} && *o.lease_drift < o.election_timeout),
+            "--lease-drift must be below --election-timeout");
     require(o.heartbeat < o.election_timeout, "--heartbeat must be below --election-timeout");
     return o;
 }

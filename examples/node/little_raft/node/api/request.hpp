@@ -32,6 +32,8 @@ struct NodeStatus {
     bool lost_disk = false;
     bool stopped = false;
     std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
+    /// Rises once all members run a program that knows a later one.
+    std::uint64_t cluster_version = node::detail::first_cluster_version;
 };
 
 namespace node {

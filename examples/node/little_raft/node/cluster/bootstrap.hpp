@@ -55,7 +55,7 @@ inline void warn_of_second_cluster(const Logger& log, std::size_t members,
 }  // namespace detail
 
 /// Transport and Storage are those beside this file; the tests have others.
-template <class Transport, class Storage>
+template <class Transport, class Storage, class Host = detail::SystemHost>
 class FirstStart {
  public:
     using Peer = typename Transport::Peer;
@@ -330,11 +330,11 @@ class FirstStart {
     Time listens_until_ = {};  // Before that, nobody that was not heard is taken for absent.
     // Others repeat the number of the last question that they have heard. Random, since a process
     // before this one may have asked, too.
-    std::uint64_t question_ = random_number();
+    std::uint64_t question_ = Host::random_number();
     bool asked_twice_ = false;
     std::optional<Mark> mark_ = read_mark();  // On disk.
     std::optional<Mark> saved_mark_ = mark_;  // On disk, or on its way there.
-    Mark new_mark_{detail::KeepsBootstrapMark<Storage> ? random_number() | 1 : 0};
+    Mark new_mark_{detail::KeepsBootstrapMark<Storage> ? Host::random_number() | 1 : 0};
     std::string logged_;
 };
 

@@ -16,6 +16,7 @@ namespace little_raft::node {
 /// leads later, it proposes what the others say, so that there is never a second one.
 ///
 /// Ask whenever the leader changes, and in each turn of the loop. Nothing: none is due.
+template <class Host = detail::SystemHost>
 std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transport,
                                                const auto& storage) {
     if (!storage.identity().empty() || transport.leader() != id) return std::nullopt;
@@ -25,7 +26,7 @@ std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transpo
         if (peer.said && !peer.said->identity.empty()) return peer.said->identity;
     if (const std::string& marked = transport.introduction().mark.identity; !marked.empty())
         return marked;
-    return random_bytes(identity_size);
+    return Host::random_bytes(identity_size);
 }
 
 }  // namespace little_raft::node

@@ -11,7 +11,9 @@
 #include "administration.hpp"
 #include "bootstrap.hpp"
 #include "cluster_id.hpp"
+#include "environment.hpp"
 #include "health.hpp"
+#include "version_gate.hpp"
 
 namespace little_raft::node::detail {
 
@@ -36,18 +38,22 @@ struct DriverOptions {
 ///
 /// Besides what Replica and MemberChanges call, Machine has started(), next_id(),
 /// snapshot_failures() and propose_identity(identity), which returns false if one is under way. It
-/// reports its faults to the storage.
-template <class Program, class Machine, class Address = node::Address>
+/// reports its faults to the storage. One that knows several cluster versions also has
+/// cluster_version() and propose_cluster_version(version).
+template <class Program, class Machine, class Address = node::Address,
+          Environment Env = SystemEnvironment>
 class Driver {
+    using Network = typename Env::Network;
+    using Transition = typename Machine::Transition;
+
  public:
-    using Storage = DiskStorage<typename Machine::Transition>;
-    using Transport =
-        node::Transport<typename Machine::Transition, SharedBytes, Membership, Address>;
+    using Storage = DiskStorage<Transition, Membership, typename Env::Disk>;
+    using Transport = node::Transport<Transition, SharedBytes, Membership, Address, Network>;
 
     /// Opens the directory, or throws what prevents that. The executor belongs to `io`, and runs
     /// one handler at a time.
-    Driver(Program& program, asio::io_context& io, const asio::any_io_executor& executor,
-           DriverOptions<Machine> options)
+    Driver(Program& program, typename Network::Context& io,
+           const typename Network::Executor& executor, DriverOptions<Machine> options)
         : program_(program),
           options_(std::move(options)),
           timer_(executor),
@@ -56,6 +62,7 @@ class Driver {
           machine_(program.make_machine(storage_)) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         machine_.started();
+        transport_.require_cluster_version(storage_.cluster_version());
         transport_.set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         transport_.on_news = [this] { wake(); };
         transport_.on_leader = [this] { on_leader(); };
@@ -70,7 +77,7 @@ class Driver {
     const Status& status() const { return replica_.status(); }
 
     /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
-    Time now() const { return Clock::now() + skipped_; }
+    Time now() const { return Env::now() + skipped_; }
     bool takes_part() const { return bootstrap_.takes_part(); }
     bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
@@ -93,11 +100,12 @@ class Driver {
         const bool polls = bootstrap_.advance(began);
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
-        if (health_.watch_snapshots(machine_.snapshot_failures(), Clock::now(), log_)) hand_over();
+        if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
         Time due = polls ? poll() : stand_aside();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
         maybe_propose_identity();
+        advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
         transport_.flush();
         if (is_stopping() && go_on_stopping()) return end({});
@@ -169,7 +177,7 @@ class Driver {
     }
 
     void wake_at(Time due) {
-        const Time present = Clock::now();
+        const Time present = Env::now();
         due -= skipped_;
         if (due <= present) return wake();
         // A timer that fires early does no harm, so it is set anew only if it would be late.
@@ -190,8 +198,17 @@ class Driver {
     }
 
     void maybe_propose_identity() {
-        const auto identity = identity_to_propose(options_.id, transport_, storage_);
+        const auto identity = identity_to_propose<Env>(options_.id, transport_, storage_);
         if (identity && machine_.propose_identity(*identity)) wake();
+    }
+
+    void advance_cluster_version() {
+        transport_.require_cluster_version(storage_.cluster_version());
+        if constexpr (requires { machine_.cluster_version(); }) {
+            if (!leads()) return;
+            if (auto version = cluster_version_to_propose(machine_.cluster_version(), transport_))
+                machine_.propose_cluster_version(*version);
+        }
     }
 
     /// True: this replica leads, and there is a successor. That is asked to take over if it has
@@ -219,7 +236,7 @@ class Driver {
     }
 
     void log_recovery() const {
-        const std::chrono::duration<double> took = Clock::now() - storage_.opened();
+        const std::chrono::duration<double> took = Env::now() - storage_.opened();
         log_.info("recovered in {:.1f} s: term {}, snapshot up to entry {}, log up to entry {}",
                   took.count(), status().term.value, status().snapshot.index.value,
                   status().last_log_index.value);
@@ -230,7 +247,7 @@ class Driver {
     // A user's loop may call the timer's handler when this has ended or is gone.
     std::shared_ptr<bool> alive_ = std::make_shared<bool>();
     std::atomic<bool> woken_ = true;  // No turn comes before start().
-    asio::steady_timer timer_;
+    typename Network::Timer timer_;
     Duration skipped_ = {};
 
     Storage storage_;
@@ -241,7 +258,7 @@ class Driver {
     Machine machine_;
     Replica<Transport, Machine, Storage> replica_{options_.id, initial_members_, transport_,
                                                   machine_,    storage_,         options_.raft};
-    FirstStart<Transport, Storage> bootstrap_{
+    FirstStart<Transport, Storage, Env> bootstrap_{
         options_.id,
         initial_members_,
         transport_,

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_HEALTH_HPP
 #define LITTLE_RAFT_NODE_HEALTH_HPP
 
-#include "../storage/files.hpp"
+#include "../storage/disk_error.hpp"
 #include "../util/logger.hpp"
 #include "little_raft.hpp"
 

@@ -7,20 +7,20 @@
 namespace little_raft::node::detail {
 
 /// T is the transition in the log.
-template <class T>
+template <class T, class Disk = PosixDisk>
 class Inspection {
  public:
     /// Throws DiskError if there is no data, or if a replica uses it.
     explicit Inspection(const std::string& directory) {
-        if (!has_data(directory) && !std::filesystem::exists(directory + "/raft.index"))
+        if (!has_data<Disk>(directory) && !Disk::exists(directory + "/raft.index"))
             throw DiskError("there is no data in " + directory);
-        std::optional<File> lock;
-        if (std::filesystem::exists(directory + "/lock") &&
+        std::optional<typename Disk::File> lock;
+        if (Disk::exists(directory + "/lock") &&
             !lock.emplace(directory + "/lock", O_RDONLY).lock(LOCK_SH))
             throw DiskError(directory + " is in use by another process");
         has_origin_ = attempt([&] { read_origin(directory); });
-        has_read_snapshot_ =
-            attempt([&] { snapshot_ = SnapshotFile<>(directory + "/snapshot").read(); });
+        has_read_snapshot_ = attempt(
+            [&] { snapshot_ = SnapshotFile<Membership, Disk>(directory + "/snapshot").read(); });
         attempt([&] { read_log(directory); });
     }
 
@@ -52,8 +52,8 @@ class Inspection {
 
  private:
     void read_origin(const std::string& directory) {
-        const CheckedFile file = Origin::file_in(directory);
-        auto origin = file.read_value<Origin>();
+        const auto file = Origin::file_in<Disk>(directory);
+        auto origin = file.template read_value<Origin>();
         if (!origin) throw DiskError::of_damage(file.path + " is missing");
         origin_ = std::move(*origin);
     }
@@ -63,7 +63,8 @@ class Inspection {
             if (event.level >= Event::warning)
                 notes_ += fmt::format("at the next start: {}\n", event.text);
         }};
-        LogFiles<T, Membership> log(directory, notes, segment_bytes_default, Segments::read_only);
+        LogFiles<T, Membership, Disk> log(directory, notes, segment_bytes_default,
+                                          LogAccess::read_only);
         if (has_origin_ && origin_.log_marker != log.marker())
             throw DiskError::of_damage("the log in " + directory + " is that of another replica");
         if (!has_read_snapshot_) return;

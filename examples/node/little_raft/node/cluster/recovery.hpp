@@ -13,11 +13,12 @@ namespace little_raft::node {
 namespace detail {
 
 /// Whether a restore would destroy something. What an unfinished one has left does not count.
-inline bool has_history(const std::string& directory) {
-    if (!has_data(directory)) return false;
-    if (Segments::has_batches(directory)) return true;
-    if (!std::filesystem::exists(directory + "/snapshot")) return false;
-    const auto origin = Origin::file_in(directory).read_value<Origin>();
+template <class Disk = PosixDisk>
+bool has_history(const std::string& directory) {
+    if (!has_data<Disk>(directory)) return false;
+    if (BasicSegments<Disk>::has_batches(directory)) return true;
+    if (!Disk::exists(directory + "/snapshot")) return false;
+    const auto origin = Origin::read_from<Disk>(directory);
     return !origin || origin->next_identity.empty() || !origin->identity.empty();
 }
 
@@ -29,19 +30,20 @@ inline void require_no_gap(const auto& snapshot, const auto& stored) {
 }  // namespace detail
 
 /// Reads a backup that is to be restored to this directory.
-inline Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
-                                                     const std::string& directory) {
-    if (detail::has_history(directory))
+template <class Disk = detail::PosixDisk>
+Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
+                                              const std::string& directory) {
+    if (detail::has_history<Disk>(directory))
         throw DiskError("there is data in " + directory +
                         ": a backup is restored to a directory without");
-    auto snapshot = SnapshotFile<>(file).read();
+    auto snapshot = SnapshotFile<Membership, Disk>(file).read();
     if (!snapshot) throw DiskError("there is no file " + file);
     return std::move(*snapshot);
 }
 
 /// Gives the machine all that is stored, whether it was committed or not.
-template <class T>
-History replay(DiskStorage<T>& storage, auto& machine) {
+template <class T, class Disk>
+History replay(DiskStorage<T, Membership, Disk>& storage, auto& machine) {
     if (!storage.has_log()) throw DiskError("this replica has no log: choose one that has");
     auto snapshot = storage.snapshot();
     const auto stored = storage.load();
@@ -50,8 +52,12 @@ History replay(DiskStorage<T>& storage, auto& machine) {
         machine.set_snapshot(*snapshot);
         snapshot->data = {};
     }
-    History history = detail::follow_log(
-        snapshot, stored, [&](const T& transition) { machine.apply_transition(transition); });
+    History history = detail::follow_log(snapshot, stored, [&](const T& transition) {
+        if constexpr (std::is_same_v<decltype(machine.apply_transition(transition)), RaftApplyStep>)
+            while (machine.apply_transition(transition) != RaftApplyStep::done) continue;
+        else
+            machine.apply_transition(transition);
+    });
     history.last.term = std::max(history.last.term, stored.term);
     return history;
 }
@@ -62,9 +68,10 @@ History replay(DiskStorage<T>& storage, auto& machine) {
 /// Safety: the new identity keeps the replicas of the old cluster away. The snapshot is of a later
 /// term than the log, so it replaces the log as a whole, as one from a leader would. Until it is
 /// there, nothing has changed.
-template <class T>
-void begin_anew(DiskStorage<T>& storage, ReplicaId id, LogPosition last, const auto& save) {
-    const std::string identity = random_bytes(identity_size);
+template <class T, class Disk>
+void begin_anew(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosition last,
+                const auto& save) {
+    const std::string identity = Disk::random_bytes(identity_size);
     storage.expect_identity(identity);
     storage.expect_move();
     const LogPosition at{{last.term.value + 1}, last.index + 1};
@@ -95,8 +102,8 @@ inline std::string warn_of_old_members(const Membership& old, ReplicaId id) {
 
 /// Gives members new addresses, in the snapshot and the log. False: they had these already.
 /// Only the last membership is in force, so the write that changes that one decides.
-template <class T>
-bool move_members(DiskStorage<T>& storage, const std::vector<Member>& moves) {
+template <class T, class Disk>
+bool move_members(DiskStorage<T, Membership, Disk>& storage, const std::vector<Member>& moves) {
     std::map<ReplicaId, std::string> addresses;
     for (const Member& move : moves) addresses[move.id] = move.address;
     auto unknown = addresses;

@@ -12,29 +12,37 @@
 
 namespace little_raft::node {
 
-struct Wish {
+namespace detail {
+
+struct AdminRequest {
     std::uint64_t number;
     Call::Kind kind;
     Member member;
 };
-struct WishReply {
+struct AdminReply {
     std::uint64_t number;
     Outcome outcome;
 };
 /// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
-using Note = std::variant<Proposal, Wish, WishReply>;
-using NodeTransport = Transport<Proposal, SharedBytes>;
+using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply>;
+template <Environment Env>
+using TransportOfNode =
+    Transport<Proposal, SharedBytes, Membership, Address, typename Env::Network>;
 
-class Wishes {
+template <Environment Env>
+class AdminRequests {
+    using Machine = BasicMachine<Env>;
+    using Transport = TransportOfNode<Env>;
+
  public:
-    using Administration = detail::Administration<NodeTransport, Machine>;
+    using Administration = detail::Administration<Transport, Machine>;
     /// A leader works on a request for so long unless it is repeated, so that it blocks no later
     /// one.
     static constexpr std::chrono::milliseconds attempt_time{2000};
 
     /// All that it refers to outlives this. Without a driver's Administration it has its own.
-    Wishes(NodeTransport& transport, Machine& machine, const Status& status,
-           Duration election_timeout, Administration* of_driver = nullptr)
+    AdminRequests(Transport& transport, Machine& machine, const Status& status,
+                  Duration election_timeout, Administration* of_driver = nullptr)
         : transport_(transport),
           machine_(machine),
           status_(status),
@@ -72,29 +80,29 @@ class Wishes {
         }
     }
 
-    void on(ReplicaId from, const Wish& wish, Time now) {
+    void on(ReplicaId from, const AdminRequest& request, Time now) {
         if (status_.leader != status_.id) return;
-        auto reply = [this, from, number = wish.number](const Outcome& outcome) {
+        auto reply = [this, from, number = request.number](const Outcome& outcome) {
             if (from == status_.id) return on({number, outcome});
-            transport_.send_note(from, to_bytes(Note(WishReply{number, outcome})));
+            transport_.send_note(from, to_bytes(PeerMessage(AdminReply{number, outcome})));
         };
-        const auto& [id, address, learner] = wish.member;
+        const auto& [id, address, learner] = request.member;
         news_ = true;
-        if (wish.kind == Call::transfer)
+        if (request.kind == Call::transfer)
             return id == status_.id ? reply({}) : leader_.transfer.begin(id, now, reply);
         if (!is_settled()) return reply({Outcome::try_again});
         const Member* member = transport_.find_member(id);
-        if (wish.kind == Call::remove)
+        if (request.kind == Call::remove)
             return is_removed(id) ? reply({}) : leader_.members.remove(id, now, reply);
         auto parsed = Address::parse(address);
-        if (wish.kind != Call::add || id.value == 0 || !parsed)
+        if (request.kind != Call::add || id.value == 0 || !parsed)
             return reply({Outcome::refused, "a member is an id from 1 on, and host:port"});
         if (member && member->address == parsed->text() && member->learner == learner)
             return reply({});
         leader_.members.add(id, *parsed, learner, now, reply);
     }
 
-    void on(const WishReply& reply) {
+    void on(const AdminReply& reply) {
         for (Own& own : own_) {
             const std::uint64_t attempt = reply.number - own.first_number;
             if (attempt >= own.attempts) continue;
@@ -109,7 +117,7 @@ class Wishes {
  private:
     struct Own {
         Call call;
-        std::uint64_t first_number = random_number();
+        std::uint64_t first_number = Env::random_number();
         std::uint64_t attempts = 0, attempts_without_effect = 0;
         bool accepted = false;  // A leader has made the change, or has begun the transfer.
         bool waited_for_learner = false;
@@ -203,14 +211,15 @@ class Wishes {
         own.first_sent = own.first_sent.value_or(now);
         own.term = status_.term;
         own.reply.reset();
-        const Wish wish{own.first_number + own.attempts++, own.call.kind, own.call.member};
+        const AdminRequest request{own.first_number + own.attempts++, own.call.kind,
+                                   own.call.member};
         if (leads)
-            on(status_.id, wish, now);
+            on(status_.id, request, now);
         else
-            transport_.send_note(*status_.leader, to_bytes(Note(wish)));
+            transport_.send_note(*status_.leader, to_bytes(PeerMessage(request)));
     }
 
-    NodeTransport& transport_;
+    Transport& transport_;
     Machine& machine_;
     const Status& status_;
     Duration election_timeout_;
@@ -220,6 +229,15 @@ class Wishes {
     std::string applied_;  // The membership that was applied last, as bytes.
     bool news_ = false;
 };
+
+}  // namespace detail
+
+// The names of version 0.1.0.
+using Wish = detail::AdminRequest;
+using WishReply = detail::AdminReply;
+using Note = detail::PeerMessage;
+using Wishes = detail::AdminRequests<detail::SystemEnvironment>;
+using NodeTransport = detail::TransportOfNode<detail::SystemEnvironment>;
 
 }  // namespace little_raft::node
 

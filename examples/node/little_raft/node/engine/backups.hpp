@@ -9,11 +9,18 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// One at a time. The state is taken as a linearizable read.
-class Backups {
+template <Environment Env>
+class BasicBackups {
+    using Disk = typename Env::Disk;
+    using Machine = BasicMachine<Env>;
+
  public:
     /// Machine and status outlive this.
-    Backups(Machine& machine, const Status& status, std::string directory, std::string shape = {})
+    BasicBackups(Machine& machine, const Status& status, std::string directory,
+                 std::string shape = {})
         : machine_(machine),
           status_(status),
           directory_(std::move(directory)),
@@ -24,9 +31,7 @@ class Backups {
     void add(Call call) {
         if (!is_idle())
             return call.fail(NodeError::not_done, "not done: another backup is being written");
-        std::error_code absent;
-        if (std::filesystem::equivalent(std::filesystem::absolute(call.bytes, absent).parent_path(),
-                                        directory_, absent))
+        if (Disk::is_in(call.bytes, directory_))
             return call.fail(NodeError::refused,
                              "a backup belongs outside the replica's directory");
         call_ = std::move(call);
@@ -59,12 +64,12 @@ class Backups {
         reads_ = false;
         if (error) return call_.fail(error->kind, error->what());
         try {
-            auto work = [path = call_.bytes, shape = shape_,
-                         at = LogPosition{status_.term, status_.last_applied}](SavedState state) {
-                SnapshotFile<>(path).write({at, SharedBytes(state())});
-                detail::StoredTypes::record_backup(path, shape);
-            };
-            written_ = std::async(std::launch::async, work, machine_.begin_save());
+            written_ =
+                Env::async([path = call_.bytes, shape = shape_, state = machine_.begin_save(),
+                            at = LogPosition{status_.term, status_.last_applied}] {
+                    SnapshotFile<Membership, Disk>(path).write({at, SharedBytes(state())});
+                    StoredTypes<Disk>::record_backup(path, shape);
+                });
         } catch (const std::exception& wrong) {
             call_.fail(NodeError::refused, wrong.what());
         }
@@ -77,6 +82,10 @@ class Backups {
     bool reads_ = false;
     std::future<void> written_;
 };
+
+}  // namespace detail
+
+using Backups = detail::BasicBackups<detail::SystemEnvironment>;
 
 }  // namespace little_raft::node
 

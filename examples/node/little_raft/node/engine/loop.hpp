@@ -7,16 +7,22 @@
 #include "admin_requests.hpp"
 #include "backups.hpp"
 #include "setup.hpp"
-#include "watchdog.hpp"
 
 namespace little_raft::node {
 
-class Loop {
+namespace detail {
+
+template <Environment Env>
+class BasicLoop {
+    using Disk = typename Env::Disk;
+    using Context = typename Env::Network::Context;
+    using Executor = typename Env::Network::Executor;
+
  public:
     /// Throws what prevents a start. `on_end` is called on the loop when the replica has stopped.
     /// The executor belongs to `io`, and runs one handler at a time.
-    Loop(asio::io_context& io, asio::any_io_executor executor, NodeOptions options, Service service,
-         std::function<void()> on_end)
+    BasicLoop(Context& io, Executor executor, NodeOptions options, Service service,
+              std::function<void()> on_end)
         : io_(io),
           executor_(std::move(executor)),
           options_(std::move(options)),
@@ -29,12 +35,13 @@ class Loop {
         log_.info("replica {} of cluster '{}' is at {}, with its data in {}", options_.id.value,
                   options_.cluster, transport_.address().text(), options_.directory);
         if (!options_.members.empty())
-            detail::warn_of_second_cluster(log_, options_.members.size(), "--members");
+            warn_of_second_cluster(log_, options_.members.size(), "--members");
         publish();
     }
-    Loop(asio::io_context& io, NodeOptions options, Service service, std::function<void()> on_end)
-        : Loop(io, io.get_executor(), std::move(options), std::move(service), std::move(on_end)) {}
-    Loop(const Loop&) = delete;
+    BasicLoop(Context& io, NodeOptions options, Service service, std::function<void()> on_end)
+        : BasicLoop(io, io.get_executor(), std::move(options), std::move(service),
+                    std::move(on_end)) {}
+    BasicLoop(const BasicLoop&) = delete;
 
     /// From any thread, like status().
     void ask(Call call) {
@@ -65,7 +72,10 @@ class Loop {
     }
 
  private:
-    using Driver = detail::Driver<Loop, Machine>;
+    using Machine = BasicMachine<Env>;
+    using Driver = detail::Driver<BasicLoop, Machine, Address, Env>;
+    using Storage = typename Driver::Storage;
+    using Transport = typename Driver::Transport;
     friend Driver;
 
     /// Deadlines and repetitions are looked at this often.
@@ -87,22 +97,22 @@ class Loop {
 
     // ----- What the driver calls -----------------------------------------------------------------
 
-    DiskStorage<Proposal> open_storage(std::function<void()> wake) const {
-        return {storage_options(options_), std::move(wake)};
+    Storage open_storage(std::function<void()> wake) const {
+        return {storage_options<Disk>(options_), std::move(wake)};
     }
     TransportOptions<> transport_options(const Start& start) const {
         return node::transport_options(options_, start);
     }
-    Machine make_machine(DiskStorage<Proposal>& storage) {
+    Machine make_machine(Storage& storage) {
         types_.emplace(storage, options_, service_.shape);
         return {std::move(service_), storage, commands_, log_};
     }
-    static std::string command_at(const NodeTransport::Peer& peer) {
+    static std::string command_at(const typename Transport::Peer& peer) {
         return fmt::format("on replica {}:", peer.id.value);
     }
 
     void post_turn() {
-        asio::post(executor_, [this, life = std::weak_ptr(alive_)] {
+        Env::Network::post(executor_, [this, life = std::weak_ptr(alive_)] {
             if (!life.expired()) driver_.turn();
         });
     }
@@ -175,22 +185,23 @@ class Loop {
         if (leader != status_.id && !transport_.is_connected(leader)) return news;
         const std::pair way(status_.term, transport_.counters().connects);
         if (std::exchange(way_, way) != way) commands_.propose_at_once();
-        auto proposal = commands_.next(now);
-        if (!proposal) return news;
-        if (leader == status_.id)
-            machine_.propose(leader, std::move(*proposal));
-        else
-            transport_.send_note(leader, to_bytes(Note(std::move(*proposal))));
-        return news || leader == status_.id;
+        while (auto proposal = commands_.next(now)) {
+            if (leader == status_.id)
+                machine_.propose(leader, std::move(*proposal));
+            else
+                transport_.send_note(leader, to_bytes(PeerMessage(std::move(*proposal))));
+            news |= leader == status_.id;
+        }
+        return news;
     }
 
     void on_note(ReplicaId from, std::string_view bytes) {
-        auto note = from_bytes<Note>(bytes);
+        auto note = from_bytes<PeerMessage>(bytes);
         if (!note) return;
-        if (const auto* reply = std::get_if<WishReply>(&*note)) admin_requests_.on(*reply);
+        if (const auto* reply = std::get_if<AdminReply>(&*note)) admin_requests_.on(*reply);
         if (!transport_.members().contains(from)) return;
-        if (const auto* wish = std::get_if<Wish>(&*note))
-            admin_requests_.on(from, *wish, Clock::now());
+        if (const auto* request = std::get_if<AdminRequest>(&*note))
+            admin_requests_.on(from, *request, Env::now());
         if (auto* proposal = std::get_if<Proposal>(&*note))
             machine_.propose(from, std::move(*proposal));
     }
@@ -217,6 +228,7 @@ class Loop {
         published_.raft = status_;
         published_.membership = transport_.membership();
         if (published_.identity.empty()) published_.identity = to_hex(storage_.identity());
+        published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
         published_.lost_disk = has_lost_disk();
     }
@@ -230,8 +242,8 @@ class Loop {
         published_.raft.leader.reset();
     }
 
-    asio::io_context& io_;
-    asio::any_io_executor executor_;
+    Context& io_;
+    Executor executor_;
     NodeOptions options_;
     Logger log_{options_.on_event};
     std::function<void()> on_end_;
@@ -241,28 +253,33 @@ class Loop {
     std::atomic<std::size_t> mailbox_bytes_ = 0;
 
     Service service_;  // Until the machine takes it.
-    std::optional<detail::StoredTypes> types_;
-    Commands commands_{options_.waiting_bytes_max, options_.election_timeout};
-    Driver driver_{
-        *this,
-        io_,
-        executor_,
-        {options_.id, raft_options(options_), Wishes::attempt_time, options_.program, "--members"}};
-    DiskStorage<Proposal>& storage_ = driver_.storage();
-    NodeTransport& transport_ = driver_.transport();
+    std::optional<StoredTypes<Disk>> types_;
+    Commands commands_{options_.waiting_bytes_max, options_.election_timeout, Env::random_number,
+                       Env::tuning()};
+    Driver driver_{*this,
+                   io_,
+                   executor_,
+                   {options_.id, raft_options<Env>(options_), AdminRequests<Env>::attempt_time,
+                    options_.program, "--members"}};
+    Storage& storage_ = driver_.storage();
+    Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();
     const Status& status_ = driver_.status();
-    Wishes admin_requests_{transport_, machine_, status_, options_.election_timeout,
-                           &driver_.administration()};
-    Backups backups_{machine_, status_, storage_.directory(), types_->shape()};
+    AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
+                                       &driver_.administration()};
+    BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape()};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {};
 
     std::mutex mutex_;  // Of published_.
     NodeStatus published_;
-    detail::Watchdog watchdog_{options_.id};
+    typename Env::Watchdog watchdog_{options_.id};
 };
+
+}  // namespace detail
+
+using Loop = detail::BasicLoop<detail::SystemEnvironment>;
 
 }  // namespace little_raft::node
 

@@ -1,20 +1,26 @@
-// The user's machine as a Replica sees it: with sessions, the cluster's identity, and the ids that
-// were used.
+// A Node's replicated state as a Replica sees it: proposals, reads and snapshots.
 #ifndef LITTLE_RAFT_NODE_MACHINE_HPP
 #define LITTLE_RAFT_NODE_MACHINE_HPP
 
 #include <future>
 
+#include "../cluster/environment.hpp"
 #include "../cluster/health.hpp"
 #include "../storage/storage.hpp"
-#include "applier.hpp"
+#include "proposal_queue.hpp"
+#include "proposer.hpp"
 #include "read_queue.hpp"
+#include "replicated_state.hpp"
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// Satisfies StateMachine, BackgroundSnapshots and LinearizableReads.
-class Machine {
+template <Environment Env>
+class BasicMachine {
  public:
+    using Storage = DiskStorage<Proposal, Membership, typename Env::Disk>;
     using Transition = Proposal;
     using SnapshotData = SharedBytes;
     using Snapshot = little_raft::Snapshot<SharedBytes, Membership>;
@@ -22,12 +28,13 @@ class Machine {
     struct Read {};
 
     /// Storage and commands outlive this.
-    Machine(Service service, DiskStorage<Proposal>& storage, Commands& commands, Logger log = {})
+    BasicMachine(Service service, Storage& storage, Commands& commands, Logger log = {})
         : storage_(storage),
           commands_(commands),
           log_(std::move(log)),
-          sessions_(std::in_place, detail::Applier{std::move(service), commands}) {}
-    Machine(const Machine&) = delete;
+          state_(std::move(service),
+                 [&commands](const SessionReply& reply) { commands.on_reply(reply); }) {}
+    BasicMachine(const BasicMachine&) = delete;
 
     /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
     /// more.
@@ -38,10 +45,7 @@ class Machine {
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { started_ = true; }
 
-    /// Each replica has one proposal under way, so a later one replaces it.
-    void propose(ReplicaId from, Proposal proposal) {
-        proposals_.insert_or_assign(from, std::move(proposal));
-    }
+    void propose(ReplicaId from, Proposal proposal) { proposals_.add(from, std::move(proposal)); }
 
     /// Once for each leader. False: that was done already.
     bool propose_identity(const std::string& identity) {
@@ -50,14 +54,18 @@ class Machine {
         return true;
     }
 
-    /// Its log may have lost what it was given in an earlier term.
+    std::uint64_t cluster_version() const { return cluster_.version; }
+    void propose_cluster_version(std::uint64_t version) {
+        propose({}, {.sequence = version, .command = RaiseClusterVersion{version}});
+    }
+
     void on_leader_change() {
-        in_log_.clear();
+        proposals_.on_leader_change();
         proposed_identity_ = false;
     }
 
-    const detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
-    detail::Applier& applier() { return sessions_.machine(); }
+    const SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
+    ReplicatedState& state() { return state_; }
 
     /// See ReadQueue.
     std::size_t read_count() const { return reads_.size(); }
@@ -75,44 +83,27 @@ class Machine {
         return cluster_.ids.empty() ? 0 : cluster_.ids.rbegin()->value + 1;
     }
 
-    /// The state becomes that of another cluster, which has had this replica alone.
-    void begin_anew(const std::string& identity, ReplicaId id) {
-        cluster_ = {identity, {id}};
-        for (const auto& session : sessions_.sessions().sessions)
-            sessions_.apply_transition({session.client, 0, 0, CloseSession{}});
-    }
     /// Takes the state, and tells the storage nothing of the cluster that it comes from.
     void load_backup(const Snapshot& backup) {
-        attempt([&] { load(backup); });
+        attempt([&] { state_.load(backup.data); });
     }
-    /// The whole state: the node's own part, and then the user's. Both steps throw what the user's
-    /// machine throws.
-    SavedState begin_save() {
-        return [own = to_bytes(sessions_.create_snapshot({}, {})),
-                users = applier().service.save()] { return own + users(); };
-    }
+    /// Both steps throw what the user's machine throws.
+    SavedState begin_save() { return state_.save(); }
     std::string save() { return begin_save()(); }
 
     // ----- What the library calls ----------------------------------------------------------------
 
-    std::vector<Proposal> get_pending_transitions() {
-        std::vector<Proposal> all;
-        for (auto& [from, proposal] : std::exchange(proposals_, {}))
-            if (std::find(in_log_.begin(), in_log_.end(), proposal.get_id()) == in_log_.end())
-                all.push_back(std::move(proposal));
-        return all;
+    std::vector<Proposal> get_pending_transitions() { return proposals_.take(); }
+    /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
+    RaftApplyStep apply_transition(const Proposal& proposal) {
+        const Time pause_at = Env::now() + step_time;
+        bool is_done = true;
+        attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
+        if (proposal.client == ClientId{}) on_cluster_state();
+        return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }
-    void apply_transition(const Proposal& proposal) {
-        applier().command = {proposal.client.value, proposal.sequence, 0};
-        attempt([&] { sessions_.apply_transition(proposal); });
-        if (proposal.client == ClientId{}) save_identity();
-    }
-    /// Whoever proposed it repeats it until it is applied, but a slow commit needs no second copy.
     void register_transition_state(const Proposal::Id& id, TransitionState state) {
-        if (state == TransitionState::queued)
-            in_log_.push_back(id);
-        else if (state != TransitionState::committed)
-            std::erase(in_log_, id);
+        proposals_.on_state(id, state);
     }
 
     std::vector<Read> get_pending_reads() { return std::vector<Read>(reads_.take_round() ? 1 : 0); }
@@ -120,11 +111,12 @@ class Machine {
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
-        snapshot_failures_.on_begin(Clock::now());
+        snapshot_failures_.on_begin(Env::now());
         attempt_to_save([&] {
-            SavedState state = begin_save();
-            written_ = std::async(std::launch::async, &Machine::write, this, std::move(given_up_),
-                                  Snapshot{{term, index}, {}, membership}, std::move(state));
+            written_ = Env::async([this, state = begin_save(), given_up = std::move(given_up_),
+                                   snapshot = Snapshot{{term, index}, {}, membership}]() mutable {
+                return write(std::move(given_up), std::move(snapshot), std::move(state));
+            });
         });
     }
     std::optional<std::uint64_t> sync_snapshot() {
@@ -150,25 +142,20 @@ class Machine {
         if (written_.valid()) given_up_ = std::move(written_);
         snapshot_failures_ = {};
         attempt([&] {
-            load(snapshot);
-            save_identity();
+            state_.load(snapshot.data);
+            on_cluster_state();
             if (started_) storage_.save_snapshot(snapshot);
             commands_.on_snapshot();
         });
     }
 
  private:
-    void save_identity() {
-        if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
-    }
+    static constexpr std::chrono::milliseconds step_time{2};
 
-    void load(const Snapshot& snapshot) {
-        const std::string_view bytes = snapshot.data;
-        Reader in(bytes);
-        sessions_.set_snapshot({snapshot.last_included, std::string(in.bytes())});
-        if (in.failed() || sessions_.fault())
-            throw std::runtime_error("the snapshot is of another program");
-        applier().service.load(bytes.substr(bytes.size() - in.remaining()));
+    void on_cluster_state() {
+        if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+        storage_.raise_cluster_version(cluster_.version);
+        commands_.set_cluster_version(cluster_.version);
     }
 
     /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
@@ -176,7 +163,7 @@ class Machine {
         try {
             if (given_up.valid()) given_up.get();
         } catch (const std::exception& wrong) {
-            if (!detail::may_pass(wrong)) throw;
+            if (!may_pass(wrong)) throw;
         }
         snapshot.data = SharedBytes(state());
         storage_.write_snapshot(snapshot);
@@ -208,21 +195,24 @@ class Machine {
         if (!error_.empty()) storage_.fail(error_);
     }
 
-    DiskStorage<Proposal>& storage_;
+    Storage& storage_;
     Commands& commands_;
     Logger log_;
     std::string logged_;  // Why a snapshot could not be read.
-    Sessions<detail::Applier> sessions_;
-    detail::ClusterState& cluster_ = applier().cluster;
-    std::map<ReplicaId, Proposal> proposals_;
-    std::vector<Proposal::Id> in_log_;  // Taken as leader, and not yet applied.
-    detail::ReadQueue reads_;
+    ReplicatedState state_;
+    ClusterState& cluster_ = state_.cluster;
+    ProposalQueue proposals_;
+    ReadQueue reads_;
     bool proposed_identity_ = false;
     bool started_ = false;
     std::string error_;
-    detail::SnapshotFailures snapshot_failures_;
+    SnapshotFailures snapshot_failures_;
     std::future<std::uint64_t> given_up_, written_;  // Their destructors wait for the threads.
 };
+
+}  // namespace detail
+
+using Machine = detail::BasicMachine<detail::SystemEnvironment>;
 
 }  // namespace little_raft::node
 

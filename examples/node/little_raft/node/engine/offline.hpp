@@ -8,14 +8,19 @@
 
 namespace little_raft::node::detail {
 
-inline DiskStorage<Proposal> open_offline(const NodeOptions& o) {
-    if (o.restore.empty() && !has_data(o.directory))
+template <class Disk>
+DiskStorage<Proposal, Membership, Disk> open_offline(const NodeOptions& o) {
+    if (o.restore.empty() && !has_data<Disk>(o.directory))
         throw DiskError("there is no data in " + o.directory);
-    return {storage_options(o), [] {}};
+    return {storage_options<Disk>(o), [] {}};
 }
 
 /// The user's machine on a directory, without a Replica.
+template <Environment Env>
 class OfflineReplica {
+    using Disk = typename Env::Disk;
+    using Machine = BasicMachine<Env>;
+
  public:
     /// The options outlive this.
     OfflineReplica(const NodeOptions& options, const Service& service)
@@ -23,7 +28,7 @@ class OfflineReplica {
           types_(storage_, options, service.shape),
           machine_(service, storage_, no_commands_) {}
 
-    History load(const Machine::Snapshot& backup) {
+    History load(const typename Machine::Snapshot& backup) {
         machine_.load_backup(backup);
         if (!machine_.error().empty()) throw DiskError(machine_.error());
         return {backup.last_included, {}};
@@ -32,7 +37,7 @@ class OfflineReplica {
     History apply_log() {
         std::set<CommandId> to_skip;
         for (const std::string& name : options_.skip) to_skip.insert(*CommandId::parse(name));
-        machine_.applier().before_command = [&](const CommandId& command) {
+        machine_.state().before_command = [&](const CommandId& command) {
             const bool applies = to_skip.erase(command) == 0;
             if (options_.replay || !applies)
                 Logger{options_.on_event}.info("{} command {}", applies ? "applying" : "skipping",
@@ -40,7 +45,7 @@ class OfflineReplica {
             return applies;
         };
         History history = replay(storage_, machine_);
-        machine_.applier().before_command = nullptr;
+        machine_.state().before_command = nullptr;
         if (!machine_.error().empty()) throw DiskError(machine_.error());
         if (!to_skip.empty())
             throw DiskError("this replica's log has no command " + to_skip.begin()->text() +
@@ -52,7 +57,7 @@ class OfflineReplica {
         const ReplicaId id = options_.id;
         storage_.save_session(0);
         begin_anew(storage_, id, old.last, [&](const std::string& identity) {
-            machine_.begin_anew(identity, id);
+            machine_.state().force_new_cluster(identity, id);
             std::string state = machine_.save();
             types_.record();
             return state;
@@ -67,24 +72,28 @@ class OfflineReplica {
 
  private:
     const NodeOptions& options_;
-    DiskStorage<Proposal> storage_ = open_offline(options_);
-    StoredTypes types_;
-    Commands no_commands_{0, {}};
+    typename Machine::Storage storage_ = open_offline<Disk>(options_);
+    StoredTypes<Disk> types_;
+    Commands no_commands_{0, {}, Env::random_number};
     Machine machine_;
 };
 
-inline std::string initialize(const NodeOptions& o) {
-    if (has_history(o.directory))
+template <class Disk>
+std::string initialize(const NodeOptions& o) {
+    if (has_history<Disk>(o.directory))
         throw DiskError("there is data in " + o.directory + ": --init is only for a new replica");
-    DiskStorage<Proposal>(storage_options(o), [] {}).refuse_unfinished_restore();
+    DiskStorage<Proposal, Membership, Disk>(storage_options<Disk>(o), [] {
+    }).refuse_unfinished_restore();
     return fmt::format(
         "Replica {} is initialized. Start it without --init, --members and --join.\n", o.id.value);
 }
 
-inline std::string restore_backup(const NodeOptions& o, const Service& service) {
-    const Machine::Snapshot backup = read_backup(o.restore, o.directory);
-    if (!o.accept_changed_types) StoredTypes::check_backup(o.restore, service.shape);
-    OfflineReplica replica(o, service);
+template <Environment Env>
+std::string restore_backup(const NodeOptions& o, const Service& service) {
+    using Disk = typename Env::Disk;
+    const auto backup = read_backup<Disk>(o.restore, o.directory);
+    if (!o.accept_changed_types) StoredTypes<Disk>::check_backup(o.restore, service.shape);
+    OfflineReplica<Env> replica(o, service);
     return replica.begin_cluster(replica.load(backup));
 }
 
@@ -94,25 +103,27 @@ struct OfflineResult {
 };
 
 /// Throws what prevents it.
-inline OfflineResult run_offline(const NodeOptions& given, const Service& service) {
+template <Environment Env = SystemEnvironment>
+OfflineResult run_offline(const NodeOptions& given, const Service& service) {
+    using Disk = typename Env::Disk;
     const NodeOptions o = checked(given);
     require(o.recovers(),
             "one of --init, --inspect, --replay, --restore, --alone and --move is needed");
-    if (o.init) return {initialize(o)};
-    if (!o.restore.empty()) return {restore_backup(o, service)};
+    if (o.init) return {initialize<Disk>(o)};
+    if (!o.restore.empty()) return {restore_backup<Env>(o, service)};
     if (o.inspect) {
-        Inspection<Proposal> inspection(o.directory);
-        inspection.attempt([&] { StoredTypes::check_file(o.directory); });
+        Inspection<Proposal, Disk> inspection(o.directory);
+        inspection.attempt([&] { StoredTypes<Disk>::check_file(o.directory); });
         return {inspection.text(), inspection.found_damage()};
     }
     if (!o.moves.empty()) {
-        auto storage = open_offline(o);
+        auto storage = open_offline<Disk>(o);
         move_members(storage, o.moves);
         return {
             "This replica knows the new addresses. Tell all others before you start one of "
             "them.\n"};
     }
-    OfflineReplica replica(o, service);
+    OfflineReplica<Env> replica(o, service);
     const History history = replica.apply_log();
     if (o.alone) return {replica.begin_cluster(history)};
     return {fmt::format("The log applies up to its last entry, {}.\n", history.last.index.value)};

@@ -1,41 +1,34 @@
 // The commands that were submitted on this replica, from there to their answers.
 //
-// The process is one client with one session. It proposes all that waits as one batch, repeats that
-// until it sees the answers in its own machine, and only then proposes the next. So commands take
-// effect once, and in the order in which they were submitted.
+// The process is one client with one session. It proposes what waits as a batch, and repeats that
+// until it sees the answers in its own machine. Several batches may be in flight, because the
+// session applies each only after its predecessor. So commands take effect once, and in the order
+// in which they were submitted. In the first cluster version, one batch is in flight at a time.
 //
-// The session keeps the answers of its last batch in the state of every replica. The next batch
-// releases them. If they are large and none follows, a proposal without commands does.
+// A session keeps answers in the state of every replica, until a later proposal says that they have
+// arrived. If they are large and no batch follows, a proposal without commands says so.
 #ifndef LITTLE_RAFT_NODE_PROPOSER_HPP
 #define LITTLE_RAFT_NODE_PROPOSER_HPP
 
 #include <algorithm>
 #include <deque>
 
-#include "../../../little_raft_node/sessions.hpp"
-#include "../api/request.hpp"
-#include "../codec/codec.hpp"
 #include "../util/crypto.hpp"
+#include "session_table.hpp"
 
 namespace little_raft::node {
 
-struct Batch {
-    SharedBytes commands = {};  ///< Written one after the other by Writer::bytes.
-    std::string identity = {};  ///< Of the cluster, in its first batch.
-
-    int get_id() const { return 0; }  // Session and sequence tell batches apart.
-    std::uint64_t get_size() const { return commands.size(); }
-};
-using Proposal = Sessioned<Batch>;
-using Answers = std::vector<Answer>;
-
 class Commands {
  public:
-    /// A proposal is repeated after `patience`, and then less and less often.
-    Commands(std::size_t bytes_max, Duration patience)
-        : bytes_max_(bytes_max), patience_(patience) {}
+    /// Without progress, proposals are repeated after `timeout`, and then less and less often.
+    Commands(std::size_t bytes_max, Duration timeout,
+             std::function<std::uint64_t()> draw_nonce = random_number, detail::Tuning tuning = {})
+        : bytes_max_(bytes_max),
+          timeout_(timeout),
+          draw_nonce_(std::move(draw_nonce)),
+          tuning_(tuning) {}
 
-    bool is_idle() const { return waiting_.empty() && proposed_.empty(); }
+    bool is_idle() const { return waiting_.empty() && in_flight_.empty(); }
 
     /// Whether the state holds large answers for this process.
     bool has_kept_answers() const { return has_kept_answers_; }
@@ -43,142 +36,215 @@ class Commands {
     ClientId session_to_close() const { return to_close_; }
     /// Closes an earlier process's session, and with it drops its answers.
     void close_first(ClientId session) { to_close_ = session; }
+    /// The one that this replica has applied.
+    void set_cluster_version(std::uint64_t version) {
+        pipelines_ = version >= detail::version_of_ordered_batches;
+    }
 
     void add(Call call) {
         if (call.bytes.size() > command_bytes_max)
             return call.fail(NodeError::refused, "the command takes over 16 MiB");
-        if (!waiting_.empty() && bytes_ + call.size() > bytes_max_)
+        if (!waiting_.empty() && waiting_bytes_ + call.size() > bytes_max_)
             return call.fail(NodeError::not_done, "not done: too many commands wait");
-        if (is_idle() && has_kept_answers_) propose_at_once();  // It need not wait for a release.
-        bytes_ += call.size();
+        if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
+        waiting_bytes_ += call.size();
         waiting_.push_back(std::move(call));
     }
 
-    /// What is to go to the leader now. Called only while one is known.
+    /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
     std::optional<Proposal> next(Time now) {
         if (!is_idle()) busy_at_ = now;
-        const bool closes = session_ == ClientId{} && to_close_ != ClientId{};
-        const bool releases = has_kept_answers_ && now >= busy_at_ + release_after;
-        if ((is_idle() && !closes && !releases) || now < repeat_at_) return std::nullopt;
-        repeat_at_ = now + patience_ * (1 << std::min(repeats_++, 3));
-        if (closes) return Proposal{to_close_, 0, 0, CloseSession{}};
-        if (is_idle()) return Proposal{session_, sequence_, sequence_ + 1, Batch{}};
-        if (session_ == ClientId{}) return Proposal{{}, nonce_, 0, OpenSession{sessions_max, 1}};
-        if (proposed_.empty()) make_batch();
-        // Safety: once this is applied, no earlier batch can be, so one that was given up never
-        // overtakes it.
-        return Proposal{session_, sequence_, sequence_, batch_};
+        if (session_ == ClientId{} || is_idle()) return next_for_session(now);
+        if (proposed_ > 0 && repeat_at_ && now >= *repeat_at_) {
+            back_off(now);
+            if (proposed_ > 1) return probe();
+            proposed_ = 0;
+        }
+        if (!repeat_at_) back_off(now);
+        if (proposed_ == in_flight_.size() && !maybe_make_batch()) return std::nullopt;
+        const Flight& flight = in_flight_[proposed_++];
+        // Safety: once this is applied, no batch before the first in flight can be, so one that
+        // was given up never overtakes it.
+        Proposal proposal{session_, flight.sequence, in_flight_.front().sequence};
+        if (pipelines_)
+            proposal.command = detail::OrderedBatch{flight.commands};
+        else
+            proposal.command = Batch{flight.commands};
+        return proposal;
     }
 
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
-        repeat_at_ = {};
-        repeats_ = 0;
+        proposed_ = 0;
+        probed_up_to_ = 0;
+        restart_timer();
     }
 
-    /// The snapshot may hold the batch. The session then answers when that is repeated.
+    /// The snapshot may hold batches. The session then answers when they are repeated.
     void on_snapshot() {
-        saw_all_ = false;
+        for (Flight& flight : in_flight_) flight.may_be_applied = true;
         propose_at_once();
     }
 
-    void on_answer(const SessionAnswer<Answers>& told) {
-        if (told.outcome == SessionOutcome::opened) {
-            if (session_ != ClientId{} || told.sequence != nonce_) return;
-            session_ = told.client;
+    void on_reply(const detail::SessionReply& reply) {
+        if (reply.outcome == SessionOutcome::opened) {
+            if (session_ != ClientId{} || reply.sequence != nonce_) return;
+            session_ = reply.client;
             return propose_at_once();
         }
-        if (told.outcome == SessionOutcome::closed) {
-            if (told.client != to_close_) return;
+        if (reply.outcome == SessionOutcome::closed) {
+            if (reply.client != to_close_) return;
             to_close_ = {};
             return propose_at_once();
         }
-        if (told.client != session_ || told.sequence != sequence_) return;
-        has_kept_answers_ = told.answer && are_large(*told.answer);
+        if (reply.client != session_) return;
+        has_kept_answers_ = reply.keeps_large_answers;
         if (has_kept_answers_) to_close_ = session_;
-        if (told.outcome == SessionOutcome::expired) return on_expired();
-        if (proposed_.empty()) return propose_at_once();
-        if (!told.answer || told.answer->size() != proposed_.size()) return;
-        for (std::size_t i = 0; i < proposed_.size(); ++i) {
-            const auto& [bytes, threw] = (*told.answer)[i];
-            if (threw)
-                proposed_[i].fail(NodeError::threw, bytes);
-            else
-                proposed_[i].succeed(bytes);
-        }
-        forget_batch();
+        if (reply.outcome == SessionOutcome::expired) return on_expired();
+        if (reply.outcome == SessionOutcome::acknowledged) return on_probe();
+        if (reply.answers) on_answers(reply.sequence, *reply.answers);
     }
 
     /// Ends the calls whose deadline is `now` or earlier.
     void expire(Time now, const std::string& why) {
-        fail_overdue(proposed_, now, NodeError::unknown, "outcome unknown: " + why);
-        if (!proposed_.empty() &&
-            std::all_of(proposed_.begin(), proposed_.end(), std::mem_fn(&Call::has_ended)))
-            forget_batch();
+        const std::string unknown = "outcome unknown: " + why;
+        for (Flight& flight : in_flight_)
+            fail_overdue(flight.calls, now, NodeError::unknown, unknown);
+        while (!in_flight_.empty() && in_flight_.front().is_given_up()) {
+            forget_first_batch();
+            if (proposed_ > 0) repeat_at_ = Time{};  // If it was lost, the others were refused.
+        }
         fail_overdue(waiting_, now, NodeError::not_done, "not done: " + why);
         for (const Call& call : waiting_)
-            if (call.has_ended()) bytes_ -= call.size();
+            if (call.has_ended()) waiting_bytes_ -= call.size();
         std::erase_if(waiting_, std::mem_fn(&Call::has_ended));
     }
 
  private:
-    /// More than there can be members. Sessions of processes that have ended expire first.
-    static constexpr std::uint64_t sessions_max = 256;
-    static constexpr std::size_t batch_bytes = std::size_t{256} << 10;
-    /// Smaller answers are not worth an entry: all sessions together keep 256 KiB of them at most.
-    static constexpr std::size_t kept_bytes_max = 1024;
+    struct Flight {
+        std::uint64_t sequence;
+        SharedBytes commands;
+        std::vector<Call> calls;
+        std::size_t bytes;            // As its calls counted while they waited.
+        bool may_be_applied = false;  // Although this process has not taken its answers.
+
+        bool is_given_up() const {
+            return std::all_of(calls.begin(), calls.end(), std::mem_fn(&Call::has_ended));
+        }
+    };
+
     static constexpr std::chrono::milliseconds release_after{100};
 
-    static bool are_large(const Answers& answers) {
+    void restart_timer() {
+        repeat_at_.reset();
+        repeats_ = 0;
+    }
+    void back_off(Time now) {
+        repeat_at_ = now + timeout_ * (1 << repeats_);
+        repeats_ = std::min(repeats_ + 1, 3);
+    }
+
+    /// Closes the last session, opens a new one, or releases answers.
+    std::optional<Proposal> next_for_session(Time now) {
+        const bool closes = session_ == ClientId{} && to_close_ != ClientId{};
+        const bool releases = has_kept_answers_ && now >= busy_at_ + release_after;
+        if ((is_idle() && !closes && !releases) || now < repeat_at_) return std::nullopt;
+        back_off(now);
+        if (closes) return Proposal{to_close_, 0, 0, CloseSession{}};
+        if (is_idle()) return release_before(sequence_ + 1);
+        return Proposal{{}, nonce_, 0, OpenSession{tuning_.sessions_max, 1}};
+    }
+
+    /// It applies nothing, and its outcome is `acknowledged`.
+    Proposal release_before(std::uint64_t sequence) const {
+        return {session_, sequence - 1, sequence, Batch{}};
+    }
+
+    /// To repeat all batches after each timeout would flood a link that is only slow. So a small
+    /// entry follows them, and those that it overtakes were lost.
+    Proposal probe() {
+        probed_up_to_ = in_flight_[proposed_ - 1].sequence;
+        return release_before(in_flight_.front().sequence);
+    }
+    void on_probe() {
+        if (!in_flight_.empty() && in_flight_.front().sequence <= probed_up_to_) propose_at_once();
+    }
+
+    bool maybe_make_batch() {
+        const bool has_room = pipelines_ && in_flight_.size() < tuning_.in_flight_max &&
+                              in_flight_bytes_ < tuning_.in_flight_bytes_max;
+        if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
+        std::string commands;
+        Writer out(commands);
+        std::vector<Call> calls;
         std::size_t bytes = 0;
-        for (const Answer& answer : answers) bytes += sizeof(answer) + answer.bytes.size();
-        return bytes > kept_bytes_max;
-    }
-
-    void make_batch() {
-        std::string bytes;
-        Writer out(bytes);
-        for (std::size_t before = bytes_; !waiting_.empty() && before - bytes_ < batch_bytes;
-             waiting_.pop_front()) {
-            bytes_ -= waiting_.front().size();
+        for (; !waiting_.empty() && bytes < tuning_.batch_bytes; waiting_.pop_front()) {
+            bytes += waiting_.front().size();
             out.bytes(std::exchange(waiting_.front().bytes, {}));
-            proposed_.push_back(std::move(waiting_.front()));
+            calls.push_back(std::move(waiting_.front()));
         }
-        batch_ = {SharedBytes(std::move(bytes))};
-        ++sequence_;
-        saw_all_ = true;
+        waiting_bytes_ -= bytes;
+        in_flight_bytes_ += bytes;
+        in_flight_.push_back(
+            {++sequence_, SharedBytes(std::move(commands)), std::move(calls), bytes});
+        return true;
     }
 
-    void forget_batch() {
-        proposed_.clear();
-        batch_ = {};
+    /// Calls end in the order of their submission, so a batch whose predecessor was applied within
+    /// a snapshot is answered when it is repeated.
+    void on_answers(std::uint64_t sequence, const Answers& answers) {
+        if (in_flight_.empty() || sequence < in_flight_.front().sequence || sequence > sequence_)
+            return;
+        Flight& flight = in_flight_[sequence - in_flight_.front().sequence];
+        flight.may_be_applied = true;
+        if (&flight != &in_flight_.front() || answers.size() != flight.calls.size()) return;
+        for (std::size_t i = 0; i < answers.size(); ++i) {
+            if (answers[i].threw)
+                flight.calls[i].fail(NodeError::threw, answers[i].bytes);
+            else
+                flight.calls[i].succeed(answers[i].bytes);
+        }
+        forget_first_batch();
+    }
+
+    void forget_first_batch() {
+        in_flight_bytes_ -= in_flight_.front().bytes;
+        in_flight_.pop_front();
+        if (proposed_ > 0) --proposed_;
+        restart_timer();
+    }
+
+    /// Safety: a batch goes into a new session only if it was certainly not applied in the old one.
+    void on_expired() {
+        session_ = to_close_ = {};
+        nonce_ = draw_nonce_();
+        while (std::any_of(in_flight_.begin(), in_flight_.end(),
+                           std::mem_fn(&Flight::may_be_applied))) {
+            fail_overdue(in_flight_.front().calls, never, NodeError::unknown,
+                         "outcome unknown: this replica was away for too long");
+            forget_first_batch();
+        }
         propose_at_once();
     }
 
-    /// Safety: the batch goes into a new session only if it was certainly not applied in the old
-    /// one.
-    void on_expired() {
-        session_ = to_close_ = {};
-        nonce_ = random_number();
-        if (saw_all_) return propose_at_once();
-        fail_overdue(proposed_, never, NodeError::unknown,
-                     "outcome unknown: this replica was away for too long");
-        forget_batch();
-    }
-
     std::size_t bytes_max_;
-    Duration patience_;
+    Duration timeout_;
+    std::function<std::uint64_t()> draw_nonce_;
+    detail::Tuning tuning_;
+    bool pipelines_ = false;
+
     std::deque<Call> waiting_;
-    std::size_t bytes_ = 0;  // Of those that wait.
-    std::vector<Call> proposed_;
-    Batch batch_;          // Of those proposed.
-    bool saw_all_ = true;  // No snapshot has skipped entries since the batch was made.
+    std::deque<Flight> in_flight_;  // With consecutive sequences, up to sequence_.
+    std::size_t waiting_bytes_ = 0, in_flight_bytes_ = 0;
+    std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
+    std::uint64_t probed_up_to_ = 0;
+    std::optional<Time> repeat_at_;
+    int repeats_ = 0;
+
     ClientId session_, to_close_;
+    std::uint64_t nonce_ = draw_nonce_(), sequence_ = 0;
     bool has_kept_answers_ = false;
     Time busy_at_ = {};  // When commands last waited.
-    std::uint64_t nonce_ = random_number(), sequence_ = 0;
-    Time repeat_at_ = {};
-    int repeats_ = 0;
 };
 
 }  // namespace little_raft::node

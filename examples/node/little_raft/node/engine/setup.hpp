@@ -8,11 +8,20 @@
 
 namespace little_raft::node {
 
-inline StorageOptions storage_options(const NodeOptions& o) {
+namespace detail {
+
+inline std::uint64_t cluster_version_max(const NodeOptions& o) {
+    return std::min(o.cluster_version_max, latest_cluster_version);
+}
+
+}  // namespace detail
+
+template <class Disk = detail::PosixDisk>
+StorageOptions storage_options(const NodeOptions& o) {
     bool may_be_new = o.join || !o.members.empty();
     bool restores = !o.restore.empty();
     // Safety: an empty directory may be a disk that is not mounted.
-    require(may_be_new || restores || has_data(o.directory),
+    require(may_be_new || restores || has_data<Disk>(o.directory),
             "there is nothing in '" + o.directory +
                 "': if no disk is missing there, this is the first start, and either --members or "
                 "--join is needed");
@@ -21,7 +30,9 @@ inline StorageOptions storage_options(const NodeOptions& o) {
             .cluster = o.cluster,
             .start = {o.address, may_be_new ? std::optional(o.members) : std::nullopt},
             .on_event = o.on_event,
-            .restores = restores};
+            .segment_bytes = Disk::tuning().segment_bytes,
+            .restores = restores,
+            .cluster_version_max = detail::cluster_version_max(o)};
 }
 
 inline std::string interface_for(const std::string& host) {
@@ -44,14 +55,18 @@ inline TransportOptions<> transport_options(const NodeOptions& o, const Start& s
     TransportOptions<> options{o.id,     address,           bind,     o.cluster, o.secret,
                                o.tls_ca, o.tls_certificate, o.tls_key};
     options.on_event = o.on_event;
+    options.cluster_version_max = detail::cluster_version_max(o);
     return options;
 }
 
-inline Options<Machine> raft_options(const NodeOptions& o) {
-    Options<Machine> raft;
+template <class Env = detail::SystemEnvironment>
+Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o) {
+    Options<detail::BasicMachine<Env>> raft;
     raft.heartbeat_timeout = o.heartbeat;
     raft.election_timeout_range = {o.election_timeout, 2 * o.election_timeout};
-    raft.seed = random_number();
+    raft.seed = Env::random_number();
+    raft.incarnation = Env::random_number() | 1;
+    raft.lease_reads = o.lease_drift.value_or(Duration::max());
     raft.snapshot_delta = o.snapshot_every;
     raft.snapshot_trailing = o.snapshot_every / 10;
     return raft;

@@ -6,16 +6,17 @@
 #include "../api/options.hpp"
 #include "../codec/shape_change.hpp"
 #include "../storage/storage.hpp"
-#include "proposer.hpp"
+#include "proposal.hpp"
 
 namespace little_raft::node::detail {
 
 /// Construct it before the machine loads anything, and call record() once that has worked. A
 /// `shape` is that of Service.
+template <class Disk>
 class StoredTypes {
  public:
     /// Throws DiskError if a machine of this shape would misread the directory.
-    StoredTypes(const DiskStorage<Proposal>& storage, const NodeOptions& options,
+    StoredTypes(const DiskStorage<Proposal, Membership, Disk>& storage, const NodeOptions& options,
                 const std::string& shape)
         : StoredTypes(storage.directory() + "/types", shape) {
         if (options.accept_changed_types || !options.restore.empty()) return;
@@ -71,7 +72,7 @@ class StoredTypes {
 
     std::optional<Contents> read() const {
         try {
-            return file_.read_value<Contents>();
+            return file_.template read_value<Contents>();
         } catch (const DiskError& error) {
             throw DiskError(fmt::format(
                 "{}. To open the data without that file, give --accept-changed-types once",
@@ -102,7 +103,7 @@ class StoredTypes {
 
     Logger log_;
     Index snapshot_index_, last_index_;
-    CheckedFile file_;
+    BasicCheckedFile<Disk> file_;
     std::string shape_;
     Contents contents_;
     bool is_recorded_ = false;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "../util/bootstrap_mark.hpp"
+#include "../util/limits.hpp"
 #include "files.hpp"
 #include "little_raft.hpp"
 
@@ -31,16 +32,30 @@ struct Origin {
     detail::BootstrapMark mark = {};
     std::set<std::string> former_addresses = {};  ///< From which a recovery has moved this replica.
     std::uint64_t session = 0;  ///< Of the last process, if the next one is to close it.
+    std::uint64_t cluster_version = detail::first_cluster_version;  ///< Needed to read the rest.
 
-    static CheckedFile file_in(const std::string& directory) {
-        return {directory + "/replica", "little_raft replica 1\n"};
+    /// Version 0.1.0 refuses the second format, which is written once the directory needs more
+    /// than the first cluster version.
+    template <class Disk = detail::PosixDisk>
+    static detail::BasicCheckedFile<Disk> file_in(const std::string& directory) {
+        return {directory + "/replica", "little_raft replica 1\n", "little_raft replica 2\n"};
+    }
+    template <class Disk>
+    static std::optional<Origin> read_from(const std::string& directory) {
+        return file_in<Disk>(directory).template read_value<Origin>();
+    }
+    template <class Disk>
+    void write_to(const std::string& directory) const {
+        auto file = file_in<Disk>(directory);
+        if (cluster_version > detail::first_cluster_version) file.format = file.other_format;
+        file.write(to_bytes(*this));
     }
 };
 
 /// Whether a replica has ever been started there.
-inline bool has_data(const std::string& directory) {
-    return std::filesystem::exists(directory + "/replica") ||
-           std::filesystem::exists(directory + "/snapshot");
+template <class Disk = detail::PosixDisk>
+bool has_data(const std::string& directory) {
+    return Disk::exists(directory + "/replica") || Disk::exists(directory + "/snapshot");
 }
 
 }  // namespace little_raft::node

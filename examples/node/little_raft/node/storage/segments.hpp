@@ -27,27 +27,32 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
+/// With `read_only` no file changes, and only const members may be called.
+enum class LogAccess { read_write, read_only };
+
 /// Every member throws DiskError when the disk refuses. After that it must not be used any more.
 /// Appending needs no free descriptor: without one, the last segment grows and old ones stay.
-class Segments {
+template <class Disk>
+class BasicSegments {
+    using File = typename Disk::File;
+
  public:
     using OnBatch = std::function<void(std::uint64_t segment, std::string_view content)>;
 
-    /// With `read_only` no file changes, and only const members may be called.
-    enum Access { read_write, read_only };
-
     /// Reads all batches and makes them durable. A damaged log is left as it is.
-    Segments(std::string directory, std::uint64_t segment_bytes, const Logger& log,
-             const OnBatch& on_batch, Access access = read_write)
+    BasicSegments(std::string directory, std::uint64_t segment_bytes, const Logger& log,
+                  const OnBatch& on_batch, LogAccess access = LogAccess::read_write)
         : directory_(std::move(directory)), segment_bytes_(segment_bytes), access_(access) {
-        auto stored = index_file_.read_value<Contents>();
+        auto stored = index_file_.template read_value<Contents>();
         if (!stored || stored->segments.empty()) {
             create();
             return;
         }
         index_ = std::move(*stored);
         for (Segment& segment : index_.segments) read(segment, log, on_batch);
-        if (access_ == read_only) return;
+        if (access_ == LogAccess::read_only) return;
         file_ = std::make_unique<File>(path_of(last()), O_WRONLY);
         seal();
         remove_unlisted();
@@ -61,7 +66,7 @@ class Segments {
     /// `write` appends the content to a string. The batch is durable when this returns.
     void append(const std::function<void(std::string&)>& write) {
         if (index_.segments.back().size >= segment_bytes_)
-            detail::unless_short_of_descriptors([&] { begin_segment(last() + 1); });
+            unless_short_of_descriptors([&] { begin_segment(last() + 1); });
         std::uint64_t& end = index_.segments.back().size;
         batch_.assign(marker()).resize(head_size);
         write(batch_);
@@ -77,7 +82,7 @@ class Segments {
         file_->write(batch_);
         file_->sync_data();
         file_->require_in_place();
-        detail::unless_short_of_descriptors([&] { synced_.write(marker(), last(), end); });
+        unless_short_of_descriptors([&] { synced_.write(marker(), last(), end); });
         file_size_ = std::max(file_size_, end + batch_.size());
         end += size;
         if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
@@ -90,10 +95,9 @@ class Segments {
         Contents shorter = index_;
         std::erase_if(shorter.segments,
                       [&](const Segment& other) { return other.number < segment; });
-        if (!detail::unless_short_of_descriptors([&] { replace_index(std::move(shorter)); }))
-            return;
+        if (!unless_short_of_descriptors([&] { replace_index(std::move(shorter)); })) return;
         for (std::uint64_t number = first; number < segment; ++number)
-            std::filesystem::remove(path_of(number));
+            Disk::remove(path_of(number));
     }
 
     /// Records that all batches are whole, so that damage to the last one is noticed, too.
@@ -108,23 +112,23 @@ class Segments {
 
     /// Throws if a file of the log is gone.
     void require_files() const {
-        detail::require_present(index_file_.path);
+        require_present<Disk>(index_file_.path);
         for (const Segment& segment : index_.segments)
-            detail::require_present(path_of(segment.number));
+            require_present<Disk>(path_of(segment.number));
     }
 
     /// Whether anything was ever appended in this directory.
     static bool has_batches(const std::string& directory) {
-        for (const auto& file : std::filesystem::directory_iterator(directory))
-            if (number_of(file) && file.file_size() > 0) return true;
+        for (const std::string& name : Disk::list(directory))
+            if (number_of(name) && Disk::size_of(directory + "/" + name) > 0) return true;
         return false;
     }
 
     /// Removes a log that nobody has open.
     static void destroy(const std::string& directory) {
-        std::filesystem::remove(directory + "/raft.index");
-        for (const auto& file : std::filesystem::directory_iterator(directory))
-            if (number_of(file)) std::filesystem::remove(file);
+        Disk::remove(directory + "/raft.index");
+        for (const std::string& name : Disk::list(directory))
+            if (number_of(name)) Disk::remove(directory + "/" + name);
     }
 
  private:
@@ -143,8 +147,7 @@ class Segments {
     std::string path_of(std::uint64_t segment) const {
         return fmt::format("{}/raft.{}", directory_, segment);
     }
-    static std::optional<std::uint64_t> number_of(const std::filesystem::path& path) {
-        std::string name = path.filename();
+    static std::optional<std::uint64_t> number_of(const std::string& name) {
         return name.starts_with("raft.") ? to_positive(name.substr(5)) : std::nullopt;
     }
 
@@ -155,9 +158,9 @@ class Segments {
     }
 
     void create() {
-        if (access_ == read_only || has_batches(directory_))
+        if (access_ == LogAccess::read_only || has_batches(directory_))
             throw DiskError::of_damage(index_file_.path + " is missing");
-        index_.marker = random_bytes(marker_size);
+        index_.marker = Disk::random_bytes(marker_size);
         begin_segment(1);
     }
 
@@ -169,7 +172,8 @@ class Segments {
     void begin_segment(std::uint64_t number) {
         if (file_) file_->require_in_place();
         auto next = std::make_unique<File>(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
-        sync_directory(directory_);  // Safety: the index never names a file that a crash can lose.
+        // Safety: the index never names a file that a crash can lose.
+        File(directory_, O_RDONLY | O_DIRECTORY).sync();
         const std::uint64_t used = file_ ? index_.segments.back().size : 0;
         Contents longer = index_;
         longer.segments.push_back({number, 0});
@@ -181,9 +185,9 @@ class Segments {
     }
 
     void remove_unlisted() const {
-        for (const auto& file : std::filesystem::directory_iterator(directory_))
-            if (auto number = number_of(file); number && *number < index_.segments[0].number)
-                std::filesystem::remove(file);
+        for (const std::string& name : Disk::list(directory_))
+            if (auto number = number_of(name); number && *number < index_.segments[0].number)
+                Disk::remove(path_of(*number));
     }
 
     /// The content of the batch that `rest` begins with, if that is whole.
@@ -202,8 +206,8 @@ class Segments {
 
     void read(Segment& segment, const Logger& log, const OnBatch& on_batch) {
         const std::string path = path_of(segment.number), next = path_of(last() + 1);
-        if (!std::filesystem::exists(path)) throw DiskError::of_damage(path + " is missing");
-        if (std::filesystem::exists(next) && std::filesystem::file_size(next) > 0)
+        if (!Disk::exists(path)) throw DiskError::of_damage(path + " is missing");
+        if (Disk::exists(next) && Disk::size_of(next) > 0)
             throw DiskError::of_damage(index_file_.path + " is older than " + next);
         const std::string bytes = File(path, O_RDONLY).read_all();
         std::string_view rest = bytes;
@@ -216,7 +220,7 @@ class Segments {
             throw DiskError::of_damage(fmt::format("{} is damaged at byte {}", path, whole));
         if (rest.find_first_not_of('\0') != rest.npos)
             log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
-        if (access_ == read_only) return;
+        if (access_ == LogAccess::read_only) return;
         // After a sync that failed, the system may show bytes that it will never write by itself.
         File file(path, O_WRONLY);
         file.seek(segment.size);
@@ -226,15 +230,19 @@ class Segments {
 
     std::string directory_;
     std::uint64_t segment_bytes_;
-    Access access_;
-    detail::SyncedSize synced_{directory_};
-    CheckedFile index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
+    LogAccess access_;
+    SyncedSize<Disk> synced_{directory_};
+    BasicCheckedFile<Disk> index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
     Contents index_;
     std::unique_ptr<File> file_;   // The last segment,
     std::uint64_t file_size_ = 0;  // ... with its zeros.
     std::string checksum_;         // Of the last batch.
     std::string batch_;            // Kept for its memory.
 };
+
+}  // namespace detail
+
+using Segments = detail::BasicSegments<detail::PosixDisk>;
 
 }  // namespace little_raft::node
 

@@ -7,7 +7,7 @@
 
 namespace little_raft::node {
 
-template <class Config = Membership>
+template <class Config = Membership, class Disk = detail::PosixDisk>
 class SnapshotFile {
  public:
     using Snapshot = little_raft::Snapshot<SharedBytes, Config>;
@@ -45,7 +45,7 @@ class SnapshotFile {
     }
 
  private:
-    CheckedFile file_;
+    detail::BasicCheckedFile<Disk> file_;
 };
 
 }  // namespace little_raft::node

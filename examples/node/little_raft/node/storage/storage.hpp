@@ -9,14 +9,12 @@
 #define LITTLE_RAFT_NODE_STORAGE_HPP
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <mutex>
-#include <thread>
 
 #include "../util/printable.hpp"
 #include "history.hpp"
-#include "origin.hpp"
+#include "origin_writer.hpp"
 #include "snapshot_file.hpp"
 #include "wal.hpp"
 
@@ -30,6 +28,8 @@ struct StorageOptions {
     EventHook on_event = print_event;  ///< Called in the constructor only.
     std::uint64_t segment_bytes = segment_bytes_default;
     bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
+    /// A directory that needs a later cluster version is refused.
+    std::uint64_t cluster_version_max = detail::first_cluster_version;
 };
 
 /// Satisfies Storage. What it is told is collected, and sync() gives it to a thread that writes it
@@ -38,7 +38,7 @@ struct StorageOptions {
 /// A leader's snapshot is collected in the same way and written before that batch. So it is durable
 /// before the log that it replaces is cut on disk, and before an answer leaves that depends on it:
 /// this is what the library wants of a snapshot, and the replica does not wait for it.
-template <class T, class Config = Membership>
+template <class T, class Config = Membership, detail::Disk Disk = detail::PosixDisk>
 class DiskStorage {
  public:
     using Entries = std::vector<Entry<T, Config>>;
@@ -49,39 +49,36 @@ class DiskStorage {
     /// thread: let it wake the replica's loop.
     DiskStorage(const StorageOptions& options, std::function<void()> ended)
         : ended_(std::move(ended)),
-          directory_(absolute(options.directory)),
+          directory_(Disk::absolute(options.directory)),
           lock_(directory_),
           file_(directory_ + "/snapshot") {
-        auto found = origin_file_.read_value<Origin>();
+        auto found = Origin::read_from<Disk>(directory_);
+        if (found) require_version(*found, options);
         if (found) log_size({options.on_event});
-        if (found && !std::filesystem::exists(directory_ + "/raft.index"))
+        if (found && !Disk::exists(directory_ + "/raft.index"))
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
         log_.emplace(directory_, Logger{options.on_event}, options.segment_bytes);
         stored_ = log_->load();
         saved_snapshot_ = file_.read();
         has_snapshot_ = saved_snapshot_.has_value();
         has_log_ = has_snapshot_ || stored_.term.value > 0 || !stored_.entries.empty();
-        if (!found && has_log_) throw DiskError::of_damage(origin_file_.path + " is missing");
+        if (!found && has_log_) throw DiskError::of_damage(origin_path_ + " is missing");
         if (found) take_origin(*found, options);
         take_start(options);
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
-        if (!found || to_bytes(*found) != to_bytes(origin_)) origin_file_.write(to_bytes(origin_));
-        ::unlink((file_.path() + ".new").c_str());  // What a crash has left may fill the disk.
-        sync_parents(directory_);
-        thread_ = std::thread([this] { work(); });
+        if (!found || to_bytes(*found) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
+        origin_writer_.on_durable(origin_);
+        Disk::discard(file_.path() + ".new");  // What a crash has left may fill the disk.
+        Disk::sync_parents(directory_);
     }
 
     ~DiskStorage() { close(); }
 
     /// Waits for the sync that is on. Nothing may be written afterwards.
     void close() {
-        if (!thread_.joinable()) return;
-        {
-            std::lock_guard lock(mutex_);
-            stops_ = true;
-            wakes_.notify_one();
-        }
-        thread_.join();
+        if (closes_.exchange(true)) return;
+        worker_.post([this] { attempt([this] { log_->seal(); }); });
+        worker_.drain();
     }
 
     // ----- What the library calls ----------------------------------------------------------------
@@ -92,22 +89,25 @@ class DiskStorage {
     void append(Index first, const Entries& entries) {
         next_.first = first;
         next_.entries = entries;
+        if constexpr (requires(const T& transition) { transition.get_cluster_version(); })
+            for (const auto& entry : entries)
+                if (const T* transition = std::get_if<T>(&entry.command))
+                    raise_cluster_version(transition->get_cluster_version());
     }
     void compact(LogPosition last_included) { next_.compacted = last_included; }
 
     std::optional<bool> sync() {
         if (!busy_) begin();
-        std::lock_guard lock(mutex_);
         if (works_) return std::nullopt;
         busy_ = false;
         job_ = {};
-        return error_.empty();
+        return !has_failed_;
     }
 
     /// For a program that has no loop. Throws DiskError if the sync fails.
     void sync_and_wait() {
         std::optional<bool> written;
-        while (!(written = sync())) std::this_thread::sleep_for(std::chrono::microseconds(100));
+        while (!(written = sync())) worker_.drain();
         if (!*written) throw DiskError(error());
     }
 
@@ -121,12 +121,8 @@ class DiskStorage {
     /// For a thread of the caller's; the log is synced meanwhile. On return this snapshot or a
     /// newer one is durable. Throws DiskError.
     void write_snapshot(const Snapshot& snapshot) {
-        std::unique_lock lock(mutex_);
-        origin_written_.wait(lock, [this] { return origin_is_durable_ || awaits_descriptor_; });
-        if (!origin_is_durable_)  // See identity().
-            throw DiskError::of_code("cannot write " + origin_file_.path, EMFILE);
-        if (!error_.empty()) throw DiskError(error_);
-        lock.unlock();
+        if (has_failed_) throw DiskError(error());
+        origin_writer_.flush();  // See identity().
         require_room(snapshot.data.size());
         write_unless_older(snapshot);
     }
@@ -134,7 +130,8 @@ class DiskStorage {
     /// Nothing is written any more, and each sync fails.
     void fail(const std::string& why) {
         std::lock_guard lock(mutex_);
-        if (error_.empty()) error_ = why;
+        if (!has_failed_) error_ = why;
+        has_failed_ = true;
     }
 
     /// The last one saved, on disk or on its way there.
@@ -167,7 +164,7 @@ class DiskStorage {
 
     /// Whether this replica takes part in its cluster's first start; see FirstStart. Once it is
     /// durable.
-    bool is_marked() const { return marked_; }
+    bool is_marked() const { return bootstrap_mark().has_value(); }
     void save_mark(bool marked, detail::BootstrapMark mark = {}) {
         origin_.marked = marked;
         origin_.mark = std::move(mark);
@@ -175,8 +172,7 @@ class DiskStorage {
     }
     /// The durable one, if there is one.
     std::optional<detail::BootstrapMark> bootstrap_mark() const {
-        std::lock_guard lock(mutex_);
-        return marked_ ? std::optional(mark_) : std::nullopt;
+        return origin_writer_.durable_mark();
     }
 
     /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
@@ -211,10 +207,16 @@ class DiskStorage {
     /// See Origin::session.
     std::uint64_t session() const { return origin_.session; }
     void save_session(std::uint64_t session) {
-        if (std::exchange(origin_.session, session) == session) return;
-        std::lock_guard lock(mutex_);
-        next_origin_ = origin_;  // Only a hint, so nothing waits for it; see write_origin().
-        wakes_.notify_one();
+        if (std::exchange(origin_.session, session) != session) save_origin(/*is_hint=*/true);
+    }
+
+    /// What a program must understand to open the directory. It is durable before the entries and
+    /// snapshots that are saved later.
+    std::uint64_t cluster_version() const { return origin_.cluster_version; }
+    void raise_cluster_version(std::uint64_t version) {
+        if (version <= origin_.cluster_version) return;
+        origin_.cluster_version = version;
+        save_origin();
     }
 
     // ----- What the loop asks --------------------------------------------------------------------
@@ -222,9 +224,10 @@ class DiskStorage {
     /// True once a sync has ended of which the replica has not heard yet.
     bool has_ended() const { return busy_ && !works_; }
     /// For how long the replica has waited for its sync.
-    Duration waited() const { return works_ ? Clock::now() - sync_began_ : Duration{}; }
+    Duration waited() const { return works_ ? Disk::now() - sync_began_ : Duration{}; }
     /// Why the last sync failed. Empty: it did not.
     std::string error() {
+        if (!has_failed_) return {};
         std::lock_guard lock(mutex_);
         return error_;
     }
@@ -245,21 +248,19 @@ class DiskStorage {
         std::shared_ptr<const Snapshot> snapshot;
     };
 
-    /// The program may change its working directory later.
-    static std::string absolute(const std::string& directory) {
-        std::error_code error;
-        std::string path = std::filesystem::absolute(directory, error);
-        if (error) throw DiskError("cannot make " + directory + ": " + error.message());
-        return path;
+    void require_version(const Origin& found, const StorageOptions& options) const {
+        if (found.cluster_version > options.cluster_version_max)
+            throw DiskError(fmt::format(
+                "{} needs cluster version {}, and this program goes up to {}: start a later one",
+                directory_, found.cluster_version, options.cluster_version_max));
     }
 
     void log_size(const Logger& log) const {
         double of_log = 0, of_snapshot = 0;
-        for (const auto& file : std::filesystem::directory_iterator(directory_)) {
-            if (!file.is_regular_file()) continue;
-            if (file.path().stem() == "raft") of_log += static_cast<double>(file.file_size());
-            if (file.path().filename() == "snapshot")
-                of_snapshot = static_cast<double>(file.file_size());
+        for (const std::string& name : Disk::list(directory_)) {
+            const auto size = static_cast<double>(Disk::size_of(directory_ + "/" + name));
+            if (name.starts_with("raft.")) of_log += size;
+            if (name == "snapshot") of_snapshot = size;
         }
         log.info("recovers what is in {}: {:.1f} MB of log, {:.1f} MB of snapshot", directory_,
                  of_log / 1e6, of_snapshot / 1e6);
@@ -276,8 +277,6 @@ class DiskStorage {
             throw DiskError(fmt::format("{} belongs to replica {} of cluster '{}'", directory_,
                                         found.id.value, printable(found.cluster)));
         if (own) origin_ = found;
-        marked_ = origin_.marked;
-        mark_ = origin_.mark;
     }
 
     /// This replica's, in the membership that is in force. Empty: it is no member there.
@@ -310,100 +309,59 @@ class DiskStorage {
         start_ = {origin_.address, origin_.members};
     }
 
-    void save_origin() {
-        std::lock_guard lock(mutex_);
-        next_origin_ = origin_;
-        origin_is_durable_ = false;
-        origin_is_needed_ = true;
-        wakes_.notify_one();
+    void save_origin(bool is_hint = false) {
+        origin_writer_.save(origin_, is_hint);
+        worker_.post([this] {
+            attempt([this] { await_descriptors([this] { origin_writer_.flush(); }); });
+            ended_();
+        });
     }
 
     void begin() {
         job_ = std::exchange(next_, {});
-        busy_ = true;
-        sync_began_ = Clock::now();
-        {
-            std::lock_guard lock(mutex_);
-            works_ = true;
-        }
-        wakes_.notify_one();
+        busy_ = works_ = true;
+        sync_began_ = Disk::now();
+        worker_.post([this] { write_job(); });
     }
 
-    // ----- The thread ----------------------------------------------------------------------------
+    // ----- In the background ---------------------------------------------------------------------
 
-    void work() {
-        for (std::unique_lock lock(mutex_);;) {
-            wakes_.wait(lock, [this] { return works_ || stops_ || next_origin_; });
-            if (auto origin = std::exchange(next_origin_, std::nullopt)) {
-                write_origin(lock, *origin);
-                ended_();
-                continue;
-            }
-            if (!works_) return attempt(lock, [this] { log_->seal(); });
-            auto began = Clock::now();
-            attempt(lock, [this] { write(); });
-            auto took = std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began);
-            ++figures_.syncs;
-            figures_.last = took;
-            figures_.usual += (took - figures_.usual) / 8;
-            works_ = false;
-            lock.unlock();  // The loop takes it as soon as it wakes up.
-            ended_();
-            lock.lock();
-        }
+    void write_job() {
+        const Time began = Disk::now();
+        attempt([this] { write(); });
+        count_sync(std::chrono::duration_cast<std::chrono::microseconds>(Disk::now() - began));
+        works_ = false;
+        ended_();
     }
 
-    /// Without descriptors, one that only has another session is dropped.
-    void write_origin(std::unique_lock<std::mutex>& lock, const Origin& origin) {
-        const bool is_needed = std::exchange(origin_is_needed_, false);
-        auto write_file = [&] {
-            lock_.require_in_place();
-            origin_file_.write(to_bytes(origin));
-        };
-        attempt(lock, [&] {
-            if (!detail::unless_short_of_descriptors(write_file) && is_needed)
-                await_descriptors(write_file);
-        });
-        if (error_.empty()) {
-            marked_ = origin.marked;
-            mark_ = origin.mark;
-        }
-        origin_is_durable_ = !origin_is_needed_;
-        origin_written_.notify_all();
+    void count_sync(std::chrono::microseconds took) {
+        std::lock_guard lock(mutex_);
+        ++figures_.syncs;
+        figures_.last = took;
+        figures_.usual += (took - figures_.usual) / 8;
     }
 
     /// After a failure nobody knows what the disk holds, so nothing that is written later may
     /// succeed.
-    void attempt(std::unique_lock<std::mutex>& lock, const std::function<void()>& write) {
-        if (!error_.empty()) return;
-        lock.unlock();
-        std::string error;
+    void attempt(const std::function<void()>& write) {
         try {
-            write();
-        } catch (const std::exception& e) {
-            error = e.what();
+            if (!has_failed_) write();
+        } catch (const std::exception& failure) {
+            fail(failure.what());
         }
-        lock.lock();
-        if (!error.empty()) error_ = std::move(error);
     }
 
     /// To the replica this looks like a slow disk.
     void await_descriptors(const std::function<void()>& write) {
         while (!detail::unless_short_of_descriptors(write)) {
-            std::unique_lock lock(mutex_);
-            awaits_descriptor_ = true;
-            origin_written_.notify_all();
-            wakes_.wait_for(lock, std::chrono::milliseconds(100), [this] { return stops_; });
-            awaits_descriptor_ = false;
-            if (stops_) throw DiskError::of_code("cannot write to " + directory_, EMFILE);
+            if (closes_) throw DiskError::of_code("cannot write to " + directory_, EMFILE);
+            Disk::sleep_for(std::chrono::milliseconds(100));
         }
     }
 
     /// A snapshot that filled the disk, if only for a moment, could make a write of the log fail.
     void require_room(std::uint64_t bytes) const {
-        std::error_code unknown;
-        const std::filesystem::space_info space = std::filesystem::space(directory_, unknown);
-        if (!unknown && space.capacity > 0 && space.available < bytes)
+        if (Disk::free_bytes(directory_).value_or(bytes) < bytes)
             throw DiskError::of_code("cannot write " + file_.path(), ENOSPC);
     }
 
@@ -420,52 +378,48 @@ class DiskStorage {
     void write() {
         if (job_.snapshot) await_descriptors([this] { write_unless_older(*job_.snapshot); });
         log_->write(job_);
-        if (Clock::now() >= next_file_check_) require_files();
+        if (Disk::now() >= next_file_check_) require_files();
     }
 
     /// Each sync checks the segment that it wrote to. The other files are checked once a second.
     void require_files() {
         lock_.require_in_place();
         log_->require_files();
-        detail::require_present(origin_file_.path);
-        if (has_snapshot_) detail::require_present(file_.path());
-        next_file_check_ = Clock::now() + std::chrono::seconds(1);
+        detail::require_present<Disk>(origin_path_);
+        if (has_snapshot_) detail::require_present<Disk>(file_.path());
+        next_file_check_ = Disk::now() + std::chrono::seconds(1);
     }
 
-    Time opened_ = Clock::now();
+    Time opened_ = Disk::now();
     std::function<void()> ended_;
     std::string directory_;
-    DirectoryLock lock_;
-    SnapshotFile<Config> file_;
+    detail::BasicDirectoryLock<Disk> lock_;
+    SnapshotFile<Config, Disk> file_;
     std::mutex file_mutex_;  // Held while it is written.
     Index file_index_;       // Of the last one that this process wrote.
-    CheckedFile origin_file_ = Origin::file_in(directory_);
-    std::optional<LogFiles<T, Config>> log_;  // Only the thread uses it, once that is there.
-    StoredState<T, Config> stored_;           // Until load() takes it.
-    std::optional<Snapshot> saved_snapshot_;  // Until the library takes it, at its start.
-    std::atomic<bool> has_snapshot_ = false;  // In its file.
+    std::string origin_path_ = Origin::file_in<Disk>(directory_).path;
+    detail::OriginWriter<Disk> origin_writer_{directory_, lock_};
+    std::optional<LogFiles<T, Config, Disk>> log_;  // After the constructor, for the worker.
+    StoredState<T, Config> stored_;                 // Until load() takes it.
+    std::optional<Snapshot> saved_snapshot_;        // Until the library takes it, at its start.
+    std::atomic<bool> has_snapshot_ = false;        // In its file.
     Time next_file_check_ = {};
     bool has_log_ = false;
     Start start_;
     std::string stored_address_;
     Origin origin_;
-    std::atomic<bool> marked_ = false;
 
     Job next_;           // What was told since the last sync began.
-    Job job_;            // What the thread writes; it is left alone while works_ is set.
+    Job job_;            // What the worker writes; it is left alone while works_ is set.
     bool busy_ = false;  // The replica waits for a sync.
     Time sync_began_ = {};
+    std::atomic<bool> works_ = false, has_failed_ = false, closes_ = false;
 
-    mutable std::mutex mutex_;    // Of those below.
-    detail::BootstrapMark mark_;  // As on disk.
-    std::condition_variable wakes_, origin_written_;
-    std::atomic<bool> works_ = false;
-    bool stops_ = false, origin_is_durable_ = true, awaits_descriptor_ = false;
-    std::optional<Origin> next_origin_;  // What is to be written, besides jobs and before them.
-    bool origin_is_needed_ = false;      // It has more news than the session.
+    std::mutex mutex_;  // Of the next two.
     std::string error_;
     Figures figures_;
-    std::thread thread_;
+
+    typename Disk::Worker worker_;  // Last, because its jobs use the others.
 };
 
 }  // namespace little_raft::node

@@ -9,13 +9,16 @@
 
 namespace little_raft::node::detail {
 
+template <class Disk>
 class SyncedSize {
+    using File = typename Disk::File;
+
  public:
     explicit SyncedSize(const std::string& directory) : path_(directory + "/synced") {}
 
     /// 0 if nothing is known of this segment of the log with this marker.
     std::uint64_t read(const std::string& marker, std::uint64_t segment) const {
-        if (!std::filesystem::exists(path_)) return 0;
+        if (!Disk::exists(path_)) return 0;
         const std::string bytes = File(path_, O_RDONLY).read_all();
         const std::uint64_t size = Reader(bytes).number();
         return bytes.starts_with(record(marker, segment, size)) ? size : 0;
@@ -29,7 +32,7 @@ class SyncedSize {
 
     void remove() {
         file_.reset();
-        ::unlink(path_.c_str());
+        Disk::discard(path_);
     }
 
  private:

@@ -23,23 +23,23 @@ struct LogChanges {
     std::vector<Entry<T, Config>> entries = {};
 };
 
-inline constexpr std::uint64_t segment_bytes_default = std::uint64_t{8} << 20;
+inline constexpr std::uint64_t segment_bytes_default = detail::Tuning().segment_bytes;
 
 /// Throws as Segments does.
-template <class T, class Config>
+template <class T, class Config, class Disk = detail::PosixDisk>
 class LogFiles {
  public:
     LogFiles(const std::string& directory, const Logger& log,
              std::uint64_t segment_bytes = segment_bytes_default,
-             Segments::Access access = Segments::read_write)
+             detail::LogAccess access = detail::LogAccess::read_write)
         : segments_(
               directory, segment_bytes, log,
-              [&, told = Clock::now()](std::uint64_t segment, std::string_view batch) mutable {
+              [&, told = Disk::now()](std::uint64_t segment, std::string_view batch) mutable {
                   if (!replay(segment, batch))
                       throw DiskError(directory + " holds a log that this program cannot read");
-                  if (Clock::now() - told < std::chrono::seconds(1)) return;
+                  if (Disk::now() - told < std::chrono::seconds(1)) return;
                   log.info("has read the log up to entry {}", last_.value);
-                  told = Clock::now();
+                  told = Disk::now();
               },
               access) {
         if (base_.index + loaded_.size() != last_)
@@ -125,10 +125,10 @@ class LogFiles {
     std::optional<ReplicaId> voted_for_;
     LogPosition base_;
     Index last_;
-    std::deque<LogPosition> terms_;        // The first entry of each term.
-    std::map<std::uint64_t, Index> ends_;  // Where the log ended with each segment's last batch.
-    std::deque<Entry<T, Config>> loaded_;  // They end at last_, until load() takes them.
-    Segments segments_;                    // Last, because its constructor fills the others.
+    std::deque<LogPosition> terms_;         // The first entry of each term.
+    std::map<std::uint64_t, Index> ends_;   // Where the log ended with each segment's last batch.
+    std::deque<Entry<T, Config>> loaded_;   // They end at last_, until load() takes them.
+    detail::BasicSegments<Disk> segments_;  // Last, because its constructor fills the others.
 };
 
 }  // namespace little_raft::node

@@ -2,21 +2,17 @@
 #ifndef LITTLE_RAFT_NODE_CONNECTION_HPP
 #define LITTLE_RAFT_NODE_CONNECTION_HPP
 
-#include <netinet/tcp.h>
-
-#include <asio/ip/tcp.hpp>
-#include <asio/ssl.hpp>
-#include <asio/write.hpp>
 #include <cstring>
 #include <deque>
 #include <functional>
 #include <utility>
 
+#include "asio_network.hpp"
 #include "handshake.hpp"
 
 namespace little_raft::node {
 
-using asio::ip::tcp;
+namespace detail {
 
 /// One connection that carries frames: four bytes for the length, then the frame and, once there is
 /// a key, its tag. The owner hears of each frame that arrives, and once of the end.
@@ -28,7 +24,8 @@ using asio::ip::tcp;
 /// TCP's own keep-alive ends at a proxy. So a dialer may send pings. From the first one on, the
 /// other side sends a pong whenever bytes have arrived, twice a second at most. It does not wait
 /// for the next ping, which on a narrow link may be far behind.
-class Channel : public std::enable_shared_from_this<Channel> {
+template <class Network>
+class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> {
  public:
     static constexpr std::size_t tag_size = 16;
     static constexpr std::size_t part_max = 256 * 1024;
@@ -36,10 +33,11 @@ class Channel : public std::enable_shared_from_this<Channel> {
     /// With what TLS has against the other side, or nothing.
     using OnEnd = std::function<void(std::string_view complaint)>;
 
-    Channel(tcp::socket socket, asio::ssl::context& context, bool tls)
-        : stream_(std::move(socket), context), tls_(tls) {}
+    BasicChannel(typename Network::Socket socket, typename Network::Tls& context, bool tls)
+        : stream_(std::move(socket), context, tls), tls_(tls) {}
 
-    tcp::socket& socket() { return stream_.next_layer(); }
+    typename Network::Stream& stream() { return stream_; }
+    auto& socket() { return stream_.socket(); }
     bool is_open() const { return open_; }
     /// The bytes that wait to be sent.
     std::size_t queued() const { return out_.size() + writing_.size() + later_bytes_; }
@@ -51,22 +49,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
         frame_max_ = frame_max;
         on_frame_ = std::move(on_frame);
         ended_ = std::move(ended);
-        socket().set_option(tcp::no_delay(true));
-        // A connection that is stuck is given up, so that a new one finds its way when it can. The
-        // kernel's own patience is a quarter of an hour.
-        set_option(TCP_USER_TIMEOUT, 3000);
-        // Whoever only listens notices in this way that nobody is there any more.
-        socket().set_option(asio::socket_base::keep_alive(true));
-        set_option(TCP_KEEPIDLE, 3);
-        set_option(TCP_KEEPINTVL, 1);
-        set_option(TCP_KEEPCNT, 3);
-        if (!tls_) return read();
-        // Safety: with a pre-shared key no authority is trusted, so no certificate can replace it.
-        if (dialled) stream_.set_verify_mode(asio::ssl::verify_peer);
-        auto type = dialled ? asio::ssl::stream_base::client : asio::ssl::stream_base::server;
-        stream_.async_handshake(type, [self = shared_from_this()](std::error_code error) {
+        stream_.start(dialled, [self = this->shared_from_this()](std::error_code error) {
             if (error) return self->fail(error);
-            self->tls_ready_ = true;
+            self->is_ready_ = true;
             self->read();
             self->flush();
         });
@@ -105,24 +90,21 @@ class Channel : public std::enable_shared_from_this<Channel> {
     }
 
     void flush() {
-        if (!open_ || !writing_.empty() || (tls_ && !tls_ready_)) return;
+        if (!open_ || !writing_.empty() || !is_ready_) return;
         while (sends_parts() && out_.size() < part_max) send_part();
         if (out_.empty()) return;
         std::swap(out_, writing_);
-        with_stream([this](auto& stream) {
-            asio::async_write(stream, asio::buffer(writing_),
-                              [self = shared_from_this()](std::error_code error, std::size_t) {
-                                  if (error) return self->fail(error);
-                                  self->writing_.clear();
-                                  self->flush();
-                              });
-        });
+        stream_.write(writing_,
+                      [self = this->shared_from_this()](std::error_code error, std::size_t) {
+                          if (error) return self->fail(error);
+                          self->writing_.clear();
+                          self->flush();
+                      });
     }
 
     void close(std::string_view complaint = {}) {
         if (!std::exchange(open_, false)) return;
-        std::error_code ignored;
-        socket().close(ignored);
+        stream_.close();
         on_frame_ = nullptr;
         if (auto ended = std::exchange(ended_, nullptr)) ended(complaint);
     }
@@ -184,43 +166,27 @@ class Channel : public std::enable_shared_from_this<Channel> {
     }
 
     void maybe_pong() {
-        const auto now = std::chrono::steady_clock::now();
+        const Time now = Network::now();
         if (!is_pinged_ || now < next_pong_ || queued() > 0) return;
         next_pong_ = now + std::chrono::milliseconds(500);
         send([](std::string& out) { out += pong_frame; });
         flush();
     }
 
-    /// That a connection breaks is no news; what TLS finds wrong is. A dialer hears only when it
-    /// reads that its own certificate was refused.
-    void fail(std::error_code error) {
-        if (error.category() != asio::error::get_ssl_category()) return close();
-        long verdict = SSL_get_verify_result(stream_.native_handle());
-        close(verdict == X509_V_OK ? "TLS: " + error.message()
-                                   : std::string("TLS: its certificate is refused: ") +
-                                         X509_verify_cert_error_string(verdict));
-    }
-
-    void set_option(int name, int value) {
-        ::setsockopt(socket().native_handle(), IPPROTO_TCP, name, &value, sizeof(value));
-    }
-
-    void with_stream(auto use) { tls_ ? use(stream_) : use(stream_.next_layer()); }
+    void fail(std::error_code error) { close(stream_.complaint_of(error)); }
 
     void read() {
         // It grows with what arrives, never by what a length claims.
         if (in_.size() < filled_ + chunk) in_.resize(filled_ + chunk);
-        with_stream([this](auto& stream) {
-            stream.async_read_some(
-                asio::buffer(in_.data() + filled_, chunk),
-                [self = shared_from_this()](std::error_code error, std::size_t count) {
-                    if (error || !self->open_) return self->fail(error);
-                    self->filled_ += count;
-                    if (!self->take_frames()) return self->close();
-                    self->maybe_pong();
-                    self->read();
-                });
-        });
+        stream_.read_some(
+            in_.data() + filled_, chunk,
+            [self = this->shared_from_this()](std::error_code error, std::size_t count) {
+                if (error || !self->open_) return self->fail(error);
+                self->filled_ += count;
+                if (!self->take_frames()) return self->close();
+                self->maybe_pong();
+                self->read();
+            });
     }
 
     bool take_frames() {
@@ -262,11 +228,11 @@ class Channel : public std::enable_shared_from_this<Channel> {
     static constexpr std::string_view part_magic = "kv part ", ping_frame = "ping",
                                       pong_frame = "pong";
 
-    asio::ssl::stream<tcp::socket> stream_;
-    bool tls_, tls_ready_ = false, open_ = false;
+    typename Network::Stream stream_;
+    bool tls_, is_ready_ = false, open_ = false;
     bool is_authenticated_ = false, is_pinged_ = false;
     int unanswered_pings_ = 0;
-    std::chrono::steady_clock::time_point next_pong_ = {};
+    Time next_pong_ = {};
     std::size_t frame_max_ = 0;
     OnFrame on_frame_;
     OnEnd ended_;
@@ -281,6 +247,10 @@ class Channel : public std::enable_shared_from_this<Channel> {
     std::size_t sent_of_large_ = 0;
     std::string joined_;  // What has arrived of one.
 };
+
+}  // namespace detail
+
+using Channel = detail::BasicChannel<detail::AsioNetwork>;
 
 }  // namespace little_raft::node
 

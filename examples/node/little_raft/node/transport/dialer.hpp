@@ -2,24 +2,23 @@
 #ifndef LITTLE_RAFT_NODE_DIALER_HPP
 #define LITTLE_RAFT_NODE_DIALER_HPP
 
-#include <asio/connect.hpp>
-#include <asio/steady_timer.hpp>
-
 #include "duplicate_id.hpp"
 #include "endpoint.hpp"
-#include "sockets.hpp"
 
 namespace little_raft::node {
 
 /// It is dialled again, after a while, whenever it breaks. Its handlers keep it alive, and after
 /// stop() they touch nothing else.
-template <class Address>
-class Link : public std::enable_shared_from_this<Link<Address>> {
+template <class Address, class Network = detail::AsioNetwork>
+class Link : public std::enable_shared_from_this<Link<Address, Network>> {
+    using Channel = detail::BasicChannel<Network>;
+    using Endpoints = typename Network::Lookup::Endpoints;
+
  public:
     static constexpr std::chrono::milliseconds backoff_min{50}, backoff_max{1000};
 
     /// `introduce` returns what the other side is to know of this replica.
-    Link(Endpoint<Address>& home, ReplicaId id, Address address,
+    Link(Endpoint<Address, Network>& home, ReplicaId id, Address address,
          std::function<Introduction()> introduce, std::function<void()> on_welcome)
         : home_(home),
           id_(id),
@@ -33,20 +32,20 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
     /// The other side has refused this replica as one that was removed.
     bool says_removed() const { return says_removed_; }
     bool is_welcomed() const { return welcomed_; }
-    // These three hold while it is welcomed.
+    // These four hold while it is welcomed.
     bool knows_introductions() const { return other_.has_value(); }
+    bool is_too_old() const { return home_.is_too_old(other_); }
     bool takes_parts() const { return other_ && other_->takes_parts; }
     Channel& channel() { return *channel_; }
 
     void dial() {
         said_ = {};
-        home_.lookup.start(
-            address_.host, address_.peer_port,
-            [this, self = hold()](std::error_code error, const Lookup::Endpoints& found) {
-                if (stopped_) return;
-                untried_.assign(found.begin(), found.end());
-                untried_.empty() ? retry(error.message()) : connect_next();
-            });
+        home_.lookup.start(address_.host, address_.peer_port,
+                           [this, self = hold()](std::error_code error, const Endpoints& found) {
+                               if (stopped_) return;
+                               untried_.assign(found.begin(), found.end());
+                               untried_.empty() ? retry(error.message()) : connect_next();
+                           });
     }
 
     /// The other side is there again. What was dialled before, and has not said a word, may be
@@ -79,28 +78,22 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
 
     /// Each address of a name has a timeout of its own, so a silent one hides no other.
     void connect_next() {
-        const tcp::endpoint to = untried_.front();
+        const auto to = untried_.front();
         untried_.pop_front();
         said_ = {};
-        channel_ = home_.make_channel(tcp::socket(home_.executor));
-        if (auto error = detail::open_socket(channel_->socket(), to.protocol()))
-            return retry(error.message());
+        channel_ = home_.make_channel(typename Network::Socket(home_.executor));
         timer_.expires_after(handshake_timeout);
         timer_.async_wait([this, self = hold(), timed = channel_](std::error_code cancelled) {
             if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) give_up();
         });
-        channel_->socket().async_connect(to, [this, self = hold()](std::error_code error) {
+        channel_->stream().connect(to, [this, self = hold()](std::error_code error) {
             if (stopped_) return;
-            if (!channel_->socket().is_open()) error = asio::error::operation_aborted;
             error ? retry(error.message()) : greet();
         });
     }
 
     /// The handler that hears of it dials again.
-    void give_up() {
-        std::error_code ignored;
-        channel_->is_open() ? channel_->close() : void(channel_->socket().close(ignored));
-    }
+    void give_up() { channel_->is_open() ? channel_->close() : channel_->stream().close(); }
 
     void greet() {
         const auto& options = home_.options;
@@ -128,13 +121,13 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         said_.acceptor_nonce = reader.bytes();
         if (!speaks || !reader.complete() || said_.acceptor_nonce.empty()) return false;
         other_ = Introduction::parse_nonce(said_.acceptor_nonce);
-        if (!other_ && !home_.introduction.identity.empty()) {
+        if (is_too_old()) {
             complain("its version is too old for this cluster: upgrade it");
             return false;
         }
         Introduction own = introduce_();
         told_ = own.text();
-        said_.dialer_nonce = own.nonce();
+        said_.dialer_nonce = own.nonce<Network>();
         channel_->send([&](std::string& out) {
             Writer(out)
                 .bytes(said_.cluster)
@@ -203,7 +196,7 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         if (!untried_.empty()) return connect_next();
         if (std::exchange(welcomed_, false) || complaint_.empty()) complain(why);
         // Half of it by chance, so that replicas that lost each other do not dial in step.
-        timer_.expires_after(backoff_ * static_cast<int>(50 + random_number() % 51) / 100);
+        timer_.expires_after(backoff_ * static_cast<int>(50 + Network::random_number() % 51) / 100);
         backoff_ = std::clamp(2 * backoff_, backoff_min, backoff_max);
         waits_ = true;
         timer_.async_wait([this, self = hold()](std::error_code) { dial_again(); });
@@ -215,13 +208,13 @@ class Link : public std::enable_shared_from_this<Link<Address>> {
         dial();
     }
 
-    Endpoint<Address>& home_;
+    Endpoint<Address, Network>& home_;
     ReplicaId id_;
     Address address_;
     std::function<Introduction()> introduce_;
     std::function<void()> on_welcome_;
-    asio::steady_timer timer_{home_.executor};
-    std::deque<tcp::endpoint> untried_;  // Of the last lookup.
+    typename Network::Timer timer_{home_.executor};
+    std::deque<typename Endpoints::value_type> untried_;  // Of the last lookup.
     std::shared_ptr<Channel> channel_;
     Handshake said_;
     std::optional<Introduction> other_;  // From its challenge.

@@ -7,8 +7,6 @@
 #include "../util/printable.hpp"
 #include "connection.hpp"
 #include "little_raft.hpp"
-#include "resolver.hpp"
-#include "tls.hpp"
 
 namespace little_raft::node {
 
@@ -26,6 +24,8 @@ struct TransportOptions {
     /// Without certificates there is no TLS, as in kv_server 0.1.0. Each frame carries a tag then:
     /// nobody can change, repeat or insert one, but everybody on the way can read them.
     bool unencrypted = false;
+    /// What the program understands; see cluster/version_gate.hpp.
+    std::uint64_t cluster_version_max = detail::first_cluster_version;
 
     bool tls() const { return !tls_ca.empty() || !unencrypted; }
 };
@@ -48,26 +48,35 @@ inline constexpr std::size_t handshake_frame_max = 1024;
 inline constexpr std::chrono::seconds handshake_timeout{2};
 
 /// A Transport shares it with its links and its listener.
-template <class Address>
+template <class Address, class Network = detail::AsioNetwork>
 struct Endpoint {
-    asio::io_context& io;
+    using Channel = detail::BasicChannel<Network>;
+
+    typename Network::Context& io;
     TransportOptions<Address> options;
-    asio::any_io_executor executor = io.get_executor();  ///< Runs all handlers.
+    typename Network::Executor executor = io.get_executor();  ///< Runs all handlers.
     Logger log{options.on_event};
-    asio::ssl::context context = make_tls_context(options);
-    Lookup lookup{executor};
-    Introduction introduction{.process = random_number()};
+    typename Network::Tls context = Network::make_tls(options);
+    typename Network::Lookup lookup{executor};
+    Introduction introduction{.process = Network::random_number(),
+                              .version_max = options.cluster_version_max};
     TransportCounters counters = {};
 
-    std::shared_ptr<Channel> make_channel(tcp::socket socket) {
+    std::shared_ptr<Channel> make_channel(typename Network::Socket socket) {
         return std::make_shared<Channel>(std::move(socket), context, options.tls());
+    }
+
+    /// Whether the other side would misread what this replica stores and sends.
+    bool is_too_old(const std::optional<Introduction>& said) const {
+        return said ? said->version_max < introduction.version_min : !introduction.identity.empty();
     }
 
     /// Empty: it belongs to this cluster, or does not know yet.
     std::string refusal_of(const std::optional<Introduction>& said) const {
+        if (is_too_old(said))
+            return "your version is too old for this cluster: upgrade that replica";
         const std::string& own = introduction.identity;
         if (own.empty()) return {};
-        if (!said) return "your version is too old for this cluster: upgrade that replica";
         if (said->identity.empty() || said->identity == own) return {};
         // They began together, and the program has chosen another identity than that of the marks.
         const std::string& marked = introduction.mark.identity;

@@ -7,7 +7,7 @@
 
 #include "../codec/msgpack_io.hpp"
 #include "../util/bootstrap_mark.hpp"
-#include "../util/crypto.hpp"
+#include "../util/host.hpp"
 #include "../util/limits.hpp"
 
 namespace little_raft::node {
@@ -36,6 +36,9 @@ struct Introduction {
     /// On its disk; while that is `empty`, the one it would write.
     detail::BootstrapMark mark = {};
     bool answers_pings = false;  ///< See Channel. Set when it is read.
+    /// The cluster versions with which it works: from that of its directory to that of its program.
+    std::uint64_t version_min = detail::first_cluster_version;
+    std::uint64_t version_max = detail::first_cluster_version;
 
     std::string text() const {
         std::string out(magic);
@@ -51,7 +54,9 @@ struct Introduction {
             .number(founders)
             .number(mark.number)
             .bytes(mark.identity)
-            .number(true);  // It answers pings.
+            .number(true)  // It answers pings.
+            .number(version_min)
+            .number(version_max);
         return out;
     }
 
@@ -72,11 +77,18 @@ struct Introduction {
         if (reader.remaining() > 0)
             said.mark = {reader.number(), std::string(reader.bytes(identity_size))};
         said.answers_pings = reader.remaining() > 0 && reader.number() == 1;
+        if (reader.remaining() > 0) {
+            said.version_min = reader.number();
+            said.version_max = reader.number();
+        }
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }
 
-    std::string nonce() const { return random_bytes(random_size) + text(); }
+    template <class Host = detail::SystemHost>
+    std::string nonce() const {
+        return Host::random_bytes(random_size) + text();
+    }
     static std::optional<Introduction> parse_nonce(std::string_view nonce) {
         return parse(nonce.substr(std::min(nonce.size(), random_size)));
     }

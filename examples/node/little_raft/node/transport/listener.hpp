@@ -2,37 +2,22 @@
 #ifndef LITTLE_RAFT_NODE_LISTENER_HPP
 #define LITTLE_RAFT_NODE_LISTENER_HPP
 
-#include <asio/steady_timer.hpp>
-
 #include "duplicate_id.hpp"
 #include "endpoint.hpp"
 #include "roster.hpp"
-#include "sockets.hpp"
 
 namespace little_raft::node {
 
-/// Throws, and names the address, if that cannot be.
-inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
-    tcp::endpoint at(asio::ip::make_address(bind), port);
-    try {
-        if (auto error = detail::open_socket(acceptor, at.protocol()))
-            throw std::system_error(error);
-        acceptor.set_option(tcp::acceptor::reuse_address(true));
-        acceptor.bind(at);
-        acceptor.listen();
-    } catch (const std::system_error& error) {
-        throw std::runtime_error("cannot listen on " + bind + ":" + std::to_string(port) + ": " +
-                                 error.code().message());
-    }
-}
-
-template <class Address>
+template <class Address, class Network = detail::AsioNetwork>
 class Listener {
+    using Socket = typename Network::Socket;
+    using Timer = typename Network::Timer;
+
  public:
     struct Session {
-        explicit Session(const asio::any_io_executor& executor) : timer(executor) {}
-        std::shared_ptr<Channel> channel;
-        asio::steady_timer timer;
+        explicit Session(const typename Network::Executor& executor) : timer(executor) {}
+        std::shared_ptr<detail::BasicChannel<Network>> channel;
+        Timer timer;
         std::string remote;  // The machine that it comes from.
         Handshake handshake;
         // Once it has proved that:
@@ -49,18 +34,17 @@ class Listener {
     };
 
     /// Call stop() before this, the endpoint or the roster is destroyed.
-    Listener(Endpoint<Address>& home, const Roster<Address>& roster, Hooks hooks)
+    Listener(Endpoint<Address, Network>& home, const Roster<Address>& roster, Hooks hooks)
         : home_(home), roster_(roster), hooks_(std::move(hooks)) {}
 
     /// Throws what prevents it.
     void listen() {
-        listen_on(acceptor_, home_.options.bind, home_.options.address.peer_port);
+        acceptor_.listen(home_.options.bind, home_.options.address.peer_port);
         accept();
     }
 
     void stop() {
-        std::error_code ignored;
-        acceptor_.close(ignored);
+        acceptor_.close();
         *stopped_ = true;
         accept_timer_.cancel();
         for (const auto& session : std::exchange(sessions_, {})) session->channel->close();
@@ -89,29 +73,27 @@ class Listener {
     static constexpr std::size_t sessions_max = 256;
 
     void accept() {
-        acceptor_.async_wait(
-            tcp::acceptor::wait_read, [this, stopped = stopped_](std::error_code error) {
-                if (*stopped) return;
-                tcp::socket socket(home_.executor);
-                if (!error) error = detail::accept_socket(acceptor_, socket);
-                if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
-                if (error) warn("cannot accept a replica's connection: " + error.message());
-                // Out of file descriptors, most likely: to try at once would only burn the
-                // processor.
-                if (!error) return accept();
-                accept_timer_.expires_after(std::chrono::milliseconds(100));
-                accept_timer_.async_wait([this, stopped](std::error_code) {
-                    if (!*stopped) accept();
-                });
+        acceptor_.wait([this, stopped = stopped_](std::error_code error) {
+            if (*stopped) return;
+            Socket socket(home_.executor);
+            if (!error) error = acceptor_.accept(socket);
+            if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
+            if (error) warn("cannot accept a replica's connection: " + error.message());
+            // Out of file descriptors, most likely: to try at once would only burn the
+            // processor.
+            if (!error) return accept();
+            accept_timer_.expires_after(std::chrono::milliseconds(100));
+            accept_timer_.async_wait([this, stopped](std::error_code) {
+                if (!*stopped) accept();
             });
+        });
     }
 
-    void welcome(tcp::socket socket) {
+    void welcome(Socket socket) {
         auto session = std::make_shared<Session>(home_.executor);
-        std::error_code unknown;
-        session->remote = socket.remote_endpoint(unknown).address().to_string();
         session->channel = home_.make_channel(std::move(socket));
-        session->handshake.acceptor_nonce = home_.introduction.nonce();
+        session->remote = session->channel->stream().remote_host();
+        session->handshake.acceptor_nonce = home_.introduction.template nonce<Network>();
         sessions_.push_back(session);
         // The channel holds these handlers, and through them the session, until it closes.
         session->channel->start(
@@ -207,18 +189,18 @@ class Listener {
 
     /// A refused replica dials every second, so a line is logged once in five seconds.
     void warn(const std::string& line) {
-        if (Time now = Clock::now(); now >= forget_warnings_at_) {
+        if (Time now = Network::now(); now >= forget_warnings_at_) {
             warned_.clear();
             forget_warnings_at_ = now + std::chrono::seconds(5);
         }
         if (warned_.insert(line).second) home_.log.tell(Event::warning, line);
     }
 
-    Endpoint<Address>& home_;
+    Endpoint<Address, Network>& home_;
     const Roster<Address>& roster_;
     Hooks hooks_;
-    tcp::acceptor acceptor_{home_.executor};
-    asio::steady_timer accept_timer_{home_.executor};
+    typename Network::Acceptor acceptor_{home_.executor};
+    Timer accept_timer_{home_.executor};
     std::vector<std::shared_ptr<Session>> sessions_;
     Twins twins_;
     std::set<std::string> warned_;

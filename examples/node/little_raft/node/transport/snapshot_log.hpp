@@ -16,13 +16,13 @@ class Transfers {
  public:
     Transfers(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
 
-    void note(ReplicaId other, const auto& chunk) {
+    void note(ReplicaId other, const auto& chunk, Time now = Clock::now()) {
         Transfer& last = last_[other];
         bool begins = chunk.offset == 0 && last.complete;
         if (begins || last.up_to != chunk.last_included.index)
-            last = {chunk.last_included.index, Clock::now(), false};
+            last = {chunk.last_included.index, now, false};
         if (!chunk.done || std::exchange(last.complete, true)) return;
-        std::chrono::duration<double> took = Clock::now() - last.began;
+        std::chrono::duration<double> took = now - last.began;
         std::uint64_t bytes = chunk.offset;
         if constexpr (requires { chunk.data.data(); }) bytes += chunk.data.size();
         log_.info("snapshot {} replica {}: {:.1f} MB, up to entry {}, in {:.2f} s", what_,

@@ -10,7 +10,11 @@
 
 #include <asio/ip/tcp.hpp>
 
-namespace little_raft::node::detail {
+namespace little_raft::node {
+
+using asio::ip::tcp;
+
+namespace detail {
 
 /// Gives a socket or acceptor the result of socket() or accept4().
 std::error_code adopt_descriptor(auto& socket, asio::ip::tcp protocol, int descriptor) {
@@ -38,6 +42,23 @@ inline std::error_code accept_socket(asio::ip::tcp::acceptor& acceptor,
     return adopt_descriptor(socket, protocol, descriptor);
 }
 
-}  // namespace little_raft::node::detail
+}  // namespace detail
+
+/// Throws, and names the address, if that cannot be.
+inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
+    tcp::endpoint at(asio::ip::make_address(bind), port);
+    try {
+        if (auto error = detail::open_socket(acceptor, at.protocol()))
+            throw std::system_error(error);
+        acceptor.set_option(tcp::acceptor::reuse_address(true));
+        acceptor.bind(at);
+        acceptor.listen();
+    } catch (const std::system_error& error) {
+        throw std::runtime_error("cannot listen on " + bind + ":" + std::to_string(port) + ": " +
+                                 error.code().message());
+    }
+}
+
+}  // namespace little_raft::node
 
 #endif  // LITTLE_RAFT_NODE_SOCKETS_HPP

@@ -28,22 +28,23 @@ namespace little_raft::node {
 
 /// Satisfies Cluster and LeadershipTransfer, and Reconfigurable if Config is Membership. T is the
 /// transition, D the data of a snapshot. Only the thread that runs `io` may use it.
-template <class T, class D, class Config = Membership, class Address = node::Address>
+template <class T, class D, class Config = Membership, class Address = node::Address,
+          detail::Network Network = detail::AsioNetwork>
 class Transport {
     using Append = AppendEntries<T, Config>;
     using Install = InstallSnapshot<D, Config>;
-    using Link = node::Link<Address>;
-    using Session = typename Listener<Address>::Session;
+    using Link = node::Link<Address, Network>;
+    using Channel = detail::BasicChannel<Network>;
+    using Context = typename Network::Context;
+    using Session = typename Listener<Address, Network>::Session;
     static constexpr bool members_change = std::is_same_v<Config, Membership>;
 
  public:
     using Message = little_raft::Message<T, D, Config>;
 
-    Transport(asio::io_context& io, TransportOptions<Address> options)
-        : home_{io, std::move(options)} {}
+    Transport(Context& io, TransportOptions<Address> options) : home_{io, std::move(options)} {}
     /// All handlers go through the executor, which belongs to `io` and runs one at a time.
-    Transport(asio::io_context& io, TransportOptions<Address> options,
-              asio::any_io_executor executor)
+    Transport(Context& io, TransportOptions<Address> options, typename Network::Executor executor)
         : home_{io, std::move(options), std::move(executor)} {}
     Transport(const Transport&) = delete;
     ~Transport() { stop(); }
@@ -102,13 +103,22 @@ class Transport {
     const Introduction& introduction() const { return home_.introduction; }
     void introduce(Introduction introduction) {
         introduction.process = home_.introduction.process;
+        introduction.version_min = home_.introduction.version_min;
+        introduction.version_max = home_.introduction.version_max;
         home_.introduction = std::move(introduction);
-        tell_all();
-        listener_.hang_up_on_other_clusters();
-        for (const auto& [id, link] : links_)
-            if (link->is_welcomed() && !link->knows_introductions() &&
-                !home_.introduction.identity.empty())
-                link->channel().close();
+        on_new_introduction();
+    }
+    /// Replicas whose programs do not understand this cluster version are refused from now on.
+    void require_cluster_version(std::uint64_t version) {
+        if (std::exchange(home_.introduction.version_min, version) != version)
+            on_new_introduction();
+    }
+    /// The highest one that this member has announced, on a connection that is still open.
+    std::uint64_t cluster_version_of(ReplicaId id) const {
+        if (id == home_.options.id) return home_.introduction.version_max;
+        const Session* session = listener_.find(id);
+        return session && session->said ? session->said->version_max
+                                        : detail::first_cluster_version;
     }
     /// Another replica that has dialled this one and is still connected.
     struct Peer {
@@ -148,7 +158,8 @@ class Transport {
     /// Says where the members are, if they never change. Otherwise the replica does that.
     void set_members(const std::vector<Member>& members) { enter({members}); }
 
-    /// A note is any bytes that you want to tell another replica. It arrives once or not at all.
+    /// A note is any bytes that you want to tell another replica. It arrives once or not at all,
+    /// and never before an earlier one on the same connection.
     void send_note(ReplicaId to, std::string note) {
         Link* link = link_with_room(to);
         if (!link) return;
@@ -156,7 +167,8 @@ class Transport {
         auto write = [note = std::move(note)](std::string& out) {
             out.append(note_magic).append(note);
         };
-        if (bytes <= Channel::part_max) return link->channel().send(std::move(write));
+        if (bytes <= Channel::part_max && !link->channel().sends_parts())
+            return link->channel().send(std::move(write));
         link->channel().send_in_parts(std::move(write), bytes);
     }
     std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
@@ -172,7 +184,7 @@ class Transport {
     void send_message(ReplicaId to, const Message& message) {
         term_ = message.term;
         if (const auto* chunk = std::get_if<Install>(&message.body))
-            snapshots_sent_.note(to, *chunk);
+            snapshots_sent_.note(to, *chunk, Network::now());
         Link* link = link_with_room(to);
         if (!link) return;
         Channel& channel = link->channel();
@@ -190,7 +202,7 @@ class Transport {
         channel.send([&](std::string& out) { encode_message(beat, out); });
     }
     std::vector<Message> receive_messages() { return std::exchange(received_, {}); }
-    Time get_raft_time() const { return Clock::now(); }
+    Time get_raft_time() const { return Network::now(); }
     bool halt() const { return *stopped_; }
     void register_leader(std::optional<ReplicaId> leader) {
         leader_ = leader;
@@ -215,7 +227,7 @@ class Transport {
             "Stop it, remove it, and add a new one under a new id",
             id.value);
     }
-    void register_raft_event(const RaftEvent& event) { events_.add(event, Clock::now()); }
+    void register_raft_event(const RaftEvent& event) { events_.add(event, Network::now()); }
 
  private:
     static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
@@ -302,6 +314,13 @@ class Transport {
         for (const auto& [id, link] : links_) link->tell();
     }
 
+    void on_new_introduction() {
+        tell_all();
+        listener_.hang_up_on_other_clusters();
+        for (const auto& [id, link] : links_)
+            if (link->is_welcomed() && link->is_too_old()) link->channel().close();
+    }
+
     /// What a replica says when it connects, or later.
     void hear(const Session& session) {
         auto link = links_.find(*session.from);
@@ -332,7 +351,7 @@ class Transport {
         on_news();
     }
 
-    typename Listener<Address>::Hooks hooks() {
+    typename Listener<Address, Network>::Hooks hooks() {
         return {[this](Session& session) { on_admitted(session); },
                 [this](Session& session, std::string_view frame) {
                     bool taken = take_message(session, frame);
@@ -374,15 +393,15 @@ class Transport {
         if (!sound || !is_within_limits(*message)) return ++home_.counters.malformed, false;
         if (usurps(*message)) return ++home_.counters.ignored, true;
         if (const auto* chunk = std::get_if<Install>(&message->body))
-            snapshots_received_.note(message->from, *chunk);
+            snapshots_received_.note(message->from, *chunk, Network::now());
         received_.push_back(std::move(*message));
         return true;
     }
 
-    Endpoint<Address> home_;
+    Endpoint<Address, Network> home_;
     Roster<Address> roster_;
-    Listener<Address> listener_{home_, roster_, hooks()};
-    asio::steady_timer removal_timer_{home_.executor};
+    Listener<Address, Network> listener_{home_, roster_, hooks()};
+    typename Network::Timer removal_timer_{home_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;

@@ -1,8 +1,9 @@
-// Sizes that several layers must agree on.
+// Numbers that several layers must agree on.
 #ifndef LITTLE_RAFT_NODE_LIMITS_HPP
 #define LITTLE_RAFT_NODE_LIMITS_HPP
 
 #include <cstddef>
+#include <cstdint>
 
 namespace little_raft::node {
 
@@ -10,6 +11,23 @@ namespace little_raft::node {
 inline constexpr std::size_t identity_size = 16;
 
 inline constexpr std::size_t command_bytes_max = std::size_t{16} << 20;
+
+namespace detail {
+
+/// What version 0.1.0 understands; see cluster/version_gate.hpp.
+inline constexpr std::uint64_t first_cluster_version = 1;
+
+/// The simulation lowers these, so that a short run reaches them.
+struct Tuning {
+    std::uint64_t segment_bytes = std::uint64_t{8} << 20;
+    /// More than there can be members. Sessions of processes that have ended expire first.
+    std::uint64_t sessions_max = 256;
+    std::size_t batch_bytes = std::size_t{256} << 10;
+    /// Of one replica's batches. Enough for 2 Gbit/s at a round trip of 30 ms.
+    std::size_t in_flight_max = 64, in_flight_bytes_max = std::size_t{8} << 20;
+};
+
+}  // namespace detail
 
 }  // namespace little_raft::node
 

@@ -8,8 +8,8 @@
 #include <atomic>
 #include <future>
 
-#include "../util/logger.hpp"
 #include "little_raft.hpp"
+#include "logger.hpp"
 
 namespace little_raft::node::detail {
 

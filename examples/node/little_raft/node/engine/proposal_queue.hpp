@@ -1,0 +1,58 @@
+// On a leader: the proposals of all replicas, from their arrival until they are applied.
+#ifndef LITTLE_RAFT_NODE_PROPOSAL_QUEUE_HPP
+#define LITTLE_RAFT_NODE_PROPOSAL_QUEUE_HPP
+
+#include <algorithm>
+#include <map>
+
+#include "proposal.hpp"
+
+namespace little_raft::node::detail {
+
+/// Whoever made a proposal repeats it until it is applied, so this may lose any.
+class ProposalQueue {
+ public:
+    /// It replaces what it makes obsolete, so no more waits here than its sender has in flight.
+    void add(ReplicaId from, Proposal proposal) {
+        std::vector<Proposal>& queue = waiting_[from];
+        std::erase_if(queue, [&](const Proposal& earlier) { return !precedes(earlier, proposal); });
+        queue.push_back(std::move(proposal));
+    }
+
+    /// A slow commit needs no second copy in the log.
+    std::vector<Proposal> take() {
+        std::vector<Proposal> all;
+        for (auto& [from, queue] : waiting_) {
+            for (Proposal& proposal : queue)
+                if (std::find(in_log_.begin(), in_log_.end(), proposal.get_id()) == in_log_.end())
+                    all.push_back(std::move(proposal));
+            queue.clear();
+        }
+        return all;
+    }
+
+    void on_state(const Proposal::Id& id, TransitionState state) {
+        if (state == TransitionState::queued)
+            in_log_.push_back(id);
+        else if (state != TransitionState::committed)
+            std::erase(in_log_, id);
+    }
+
+    /// The log may have lost what it was given in an earlier term.
+    void on_leader_change() { in_log_.clear(); }
+
+ private:
+    static bool precedes(const Proposal& earlier, const Proposal& later) {
+        if (earlier.client != later.client) return false;
+        if (earlier.client == ClientId{}) return earlier.command.index() != later.command.index();
+        return earlier.is_ordered() && earlier.sequence >= later.first_unanswered &&
+               (!later.is_ordered() || earlier.sequence < later.sequence);
+    }
+
+    std::map<ReplicaId, std::vector<Proposal>> waiting_;
+    std::vector<Proposal::Id> in_log_;  // Taken, and not yet applied.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_PROPOSAL_QUEUE_HPP

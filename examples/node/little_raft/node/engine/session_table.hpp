@@ -1,0 +1,142 @@
+// Which batches of each session were applied, and with which answers [PhD 6.3]. It is replicated
+// state: all that it decides follows from the log.
+#ifndef LITTLE_RAFT_NODE_SESSION_TABLE_HPP
+#define LITTLE_RAFT_NODE_SESSION_TABLE_HPP
+
+#include <algorithm>
+
+#include "../api/request.hpp"
+#include "proposal.hpp"
+
+namespace little_raft::node {
+
+using Answers = std::vector<Answer>;
+
+namespace detail {
+
+/// What an entry came to.
+struct SessionReply {
+    ClientId client;
+    std::uint64_t sequence = 0;
+    SessionOutcome outcome = SessionOutcome::closed;
+    const Answers* answers = nullptr;  ///< If it is `applied` or `repeated`. Valid during the call.
+    bool keeps_large_answers = false;  ///< The session, after this entry.
+};
+
+class SessionTable {
+ public:
+    ClientId open(const OpenSession& limits) { return table_.open(limits); }
+    void close(ClientId client) { table_.close(client); }
+    void close_all() {
+        for (const auto& session : table_.save().sessions) table_.close(session.client);
+    }
+
+    /// Why a batch does not apply now. Nothing: it does, and record() must follow.
+    std::optional<SessionReply> refuse(const Proposal& batch) {
+        Session<Answers>* session = table_.use(batch.client);
+        // Safety: it may have been applied while there was a session.
+        if (!session) return SessionReply{batch.client, batch.sequence, SessionOutcome::expired};
+        release(*session, batch.first_unanswered);
+        // Safety: it was answered or given up, and later batches may have been applied.
+        if (batch.sequence < session->first_unanswered)
+            return reply(*session, batch, SessionOutcome::acknowledged);
+        for (const auto& [sequence, answers] : session->answers)
+            if (sequence == batch.sequence)
+                return reply(*session, batch, SessionOutcome::repeated, &answers);
+        const std::uint64_t ahead = batch.sequence - session->first_unanswered;
+        const bool is_next = ahead == session->answers.size();
+        if (batch.is_ordered() ? is_next : ahead < session->answers_max) return std::nullopt;
+        return reply(*session, batch, SessionOutcome::too_far_ahead);
+    }
+
+    SessionReply record(const Proposal& batch, Answers answers) {
+        Session<Answers>& session = *table_.use(batch.client);
+        session.answers.push_back({batch.sequence, std::move(answers)});
+        session.answers_max = std::max<std::uint64_t>(session.answers_max, session.answers.size());
+        return reply(session, batch, SessionOutcome::applied, &session.answers.back().answer);
+    }
+
+    /// Appends the table, in the format of Sessions' snapshots.
+    void save(std::string& bytes) const {
+        const std::size_t begin = bytes.size();
+        auto number = [&](std::uint64_t value) { session_detail::append_number(bytes, value); };
+        const SessionState<Answers> state = table_.save();
+        number(state.opened);
+        number(state.sessions.size());
+        for (const Session<Answers>& session : state.sessions) {
+            number(session.client.value);
+            number(session.first_unanswered);
+            number(session.answers_max);
+            number(session.answers.size());
+            for (const auto& [sequence, answers] : session.answers) {
+                const std::string encoded = to_bytes(answers);
+                number(sequence);
+                number(encoded.size());
+                bytes += encoded;
+            }
+        }
+        number(bytes.size() - begin);
+        number(magic);
+    }
+
+    /// Takes what save() has appended from the end of `bytes`. False: that is no table.
+    bool load(std::string_view& bytes) {
+        if (bytes.size() < trailer_size) return false;
+        session_detail::Reader trailer{bytes.substr(bytes.size() - trailer_size)};
+        bytes.remove_suffix(trailer_size);
+        const std::uint64_t size = trailer.number();
+        if (trailer.number() != magic || size > bytes.size()) return false;
+        session_detail::Reader in{bytes.substr(bytes.size() - size)};
+        bytes.remove_suffix(size);
+        SessionState<Answers> state{in.number()};
+        for (std::uint64_t count = in.number(); count > 0 && in.good; --count)
+            state.sessions.push_back(read_session(in));
+        return in.good && in.left.empty() && table_.load(std::move(state));
+    }
+
+ private:
+    static constexpr std::uint64_t magic = 0x73657373696f6e73;
+    static constexpr std::size_t trailer_size = 16;
+    /// Fewer are not worth an entry that releases them: all sessions together keep 256 KiB.
+    static constexpr std::size_t small_answers_bytes_max = 1024;
+
+    static void release(Session<Answers>& session, std::uint64_t first_unanswered) {
+        session.first_unanswered = std::max(session.first_unanswered, first_unanswered);
+        std::erase_if(session.answers,
+                      [&](const auto& kept) { return kept.sequence < session.first_unanswered; });
+    }
+
+    static bool keeps_large_answers(const Session<Answers>& session) {
+        std::size_t bytes = 0;
+        for (const auto& [sequence, answers] : session.answers)
+            for (const Answer& answer : answers) {
+                bytes += sizeof(answer) + answer.bytes.size();
+                if (bytes > small_answers_bytes_max) return true;
+            }
+        return false;
+    }
+
+    static SessionReply reply(const Session<Answers>& session, const Proposal& batch,
+                              SessionOutcome outcome, const Answers* answers = nullptr) {
+        return {batch.client, batch.sequence, outcome, answers, keeps_large_answers(session)};
+    }
+
+    static Session<Answers> read_session(session_detail::Reader& in) {
+        Session<Answers> session{{in.number()}, in.number(), in.number()};
+        for (std::uint64_t count = in.number(); count > 0 && in.good; --count) {
+            const std::uint64_t sequence = in.number();
+            std::optional<Answers> answers = from_bytes<Answers>(in.take(in.number()));
+            in.good = in.good && answers;
+            if (in.good) session.answers.push_back({sequence, std::move(*answers)});
+        }
+        return session;
+    }
+
+    session_detail::Table<Answers> table_;
+};
+
+}  // namespace detail
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SESSION_TABLE_HPP

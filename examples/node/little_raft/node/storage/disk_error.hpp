@@ -1,0 +1,62 @@
+// Failures of the disk, and which of them may pass.
+#ifndef LITTLE_RAFT_NODE_DISK_ERROR_HPP
+#define LITTLE_RAFT_NODE_DISK_ERROR_HPP
+
+#include <cerrno>
+#include <cstring>
+#include <stdexcept>
+#include <string>
+
+namespace little_raft::node {
+
+/// What the disk refused, or what it held that no replica wrote; in words for people.
+struct DiskError : std::runtime_error {
+    using runtime_error::runtime_error;
+    static DiskError of_errno(const std::string& what) { return of_code(what, errno); }
+    static DiskError of_code(const std::string& what, int number) {
+        DiskError made(what + ": " + std::strerror(number));
+        made.code = number;
+        return made;
+    }
+    /// A file is not as it was written.
+    static DiskError of_damage(const std::string& what) {
+        return DiskError(what + "; if the other replicas are well, replace this one");
+    }
+    static DiskError of_removal(const std::string& path) {
+        return DiskError(path +
+                         " was deleted, moved or replaced while the data directory was in use");
+    }
+
+    bool lacks_descriptors() const { return code == EMFILE || code == ENFILE; }
+    bool is_shortage() const {
+        return lacks_descriptors() || code == ENOSPC || code == EDQUOT || code == EFBIG;
+    }
+
+    int code = 0;  ///< As in errno; 0 if nobody should act on it.
+};
+
+namespace detail {
+
+/// Whether a snapshot that failed in this way may be tried again. What is no DiskError comes from
+/// the machine, or from a lack of memory or threads.
+inline bool may_pass(const std::exception& failure) {
+    const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
+    return !of_disk || of_disk->is_shortage();
+}
+
+/// For work that can wait, and changes nothing if it cannot open a file. False: it could not.
+bool unless_short_of_descriptors(const auto& work) {
+    try {
+        work();
+        return true;
+    } catch (const DiskError& error) {
+        if (!error.lacks_descriptors()) throw;
+        return false;
+    }
+}
+
+}  // namespace detail
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_DISK_ERROR_HPP

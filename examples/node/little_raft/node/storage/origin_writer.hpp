@@ -1,0 +1,68 @@
+// Takes the changes of the file `replica` from the loop to the jobs that write them.
+#ifndef LITTLE_RAFT_NODE_ORIGIN_WRITER_HPP
+#define LITTLE_RAFT_NODE_ORIGIN_WRITER_HPP
+
+#include <mutex>
+
+#include "origin.hpp"
+
+namespace little_raft::node::detail {
+
+/// Any thread may call any member.
+template <class Disk>
+class OriginWriter {
+ public:
+    /// The lock outlives this.
+    OriginWriter(std::string directory, const BasicDirectoryLock<Disk>& lock)
+        : directory_(std::move(directory)), lock_(lock) {}
+
+    /// One that is only a hint is dropped if no file descriptor is free.
+    void save(const Origin& origin, bool is_hint = false) {
+        std::lock_guard lock(mutex_);
+        latest_ = origin;
+        ++saves_;
+        if (!is_hint) saves_needed_ = saves_;
+    }
+
+    /// On return, all that was saved before is durable. Throws DiskError.
+    void flush() {
+        std::lock_guard one_at_a_time(file_mutex_);
+        std::unique_lock lock(mutex_);
+        if (saves_written_ == saves_) return;
+        const Origin origin = latest_;
+        const std::uint64_t saves = saves_;
+        const bool is_needed = saves_needed_ > saves_written_;
+        lock.unlock();
+        auto write = [&] {
+            lock_.require_in_place();
+            origin.write_to<Disk>(directory_);
+        };
+        is_needed ? write() : void(unless_short_of_descriptors(write));
+        on_durable(origin);
+        saves_written_ = saves;
+    }
+
+    void on_durable(const Origin& origin) {
+        std::lock_guard lock(mutex_);
+        mark_ = origin.marked ? std::optional(origin.mark) : std::nullopt;
+    }
+    std::optional<BootstrapMark> durable_mark() const {
+        std::lock_guard lock(mutex_);
+        return mark_;
+    }
+
+ private:
+    std::string directory_;
+    const BasicDirectoryLock<Disk>& lock_;
+    std::mutex file_mutex_;  // Of the file, and of saves_written_.
+    std::uint64_t saves_written_ = 0;
+
+    mutable std::mutex mutex_;  // Of those below.
+    Origin latest_;
+    std::uint64_t saves_ = 0, saves_needed_ = 0;
+    std::optional<BootstrapMark> mark_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ORIGIN_WRITER_HPP

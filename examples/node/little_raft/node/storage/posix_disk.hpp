@@ -1,0 +1,182 @@
+// Files and directories: the part of the environment below the storage. See
+// cluster/environment.hpp.
+#ifndef LITTLE_RAFT_NODE_POSIX_DISK_HPP
+#define LITTLE_RAFT_NODE_POSIX_DISK_HPP
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "../util/host.hpp"
+#include "disk_error.hpp"
+
+namespace little_raft::node {
+
+/// A file descriptor that closes itself.
+class File {
+ public:
+    File(const std::string& path, int flags)
+        : path_(path), fd_(::open(path.c_str(), flags | O_CLOEXEC, 0600)) {
+        if (fd_ < 0) throw DiskError::of_errno("cannot open " + path);
+        ::fstat(fd_, &opened_);
+    }
+    File(const File&) = delete;
+    ~File() { ::close(fd_); }
+
+    std::string read_all() const {
+        struct stat status {};
+        if (::fstat(fd_, &status) != 0) throw DiskError::of_errno("cannot read " + path_);
+        std::string bytes(static_cast<std::size_t>(status.st_size), '\0');
+        for (std::size_t at = 0; at < bytes.size();) {
+            ssize_t count = ::pread(fd_, &bytes[at], bytes.size() - at, static_cast<off_t>(at));
+            if (count < 0 && errno == EINTR) continue;
+            if (count < 0) throw DiskError::of_errno("cannot read " + path_);
+            if (count == 0) bytes.resize(at);
+            at += static_cast<std::size_t>(count);
+        }
+        return bytes;
+    }
+
+    /// The next write goes there.
+    void seek(std::uint64_t offset) { offset_ = static_cast<off_t>(offset); }
+    void write(std::string_view bytes) {
+        while (!bytes.empty()) {
+            ssize_t written = ::pwrite(fd_, bytes.data(), bytes.size(), offset_);
+            if (written < 0 && errno == EINTR) continue;
+            if (written < 0) throw DiskError::of_errno("cannot write " + path_);
+            bytes.remove_prefix(static_cast<std::size_t>(written));
+            offset_ += written;
+        }
+    }
+    void sync() {
+        if (::fsync(fd_) != 0) throw DiskError::of_errno("cannot sync " + path_);
+    }
+    /// Without the file's times, which would cost a write of their own.
+    void sync_data() {
+        if (::fdatasync(fd_) != 0) throw DiskError::of_errno("cannot sync " + path_);
+    }
+    void truncate(std::uint64_t size) {
+        if (::ftruncate(fd_, static_cast<off_t>(size)) != 0)
+            throw DiskError::of_errno("cannot cut " + path_);
+    }
+    /// False: another process holds the lock.
+    bool lock(int kind = LOCK_EX) {
+        if (::flock(fd_, kind | LOCK_NB) == 0) return true;
+        if (errno != EWOULDBLOCK) throw DiskError::of_errno("cannot lock " + path_);
+        return false;
+    }
+
+    /// Writes to a deleted file succeed, and so do its syncs. This throws unless the path still
+    /// leads to this file.
+    void require_in_place() const {
+        struct stat found {};
+        const bool exists = ::stat(path_.c_str(), &found) == 0;
+        if (!exists && errno != ENOENT) throw DiskError::of_errno("cannot find " + path_);
+        if (!exists || found.st_dev != opened_.st_dev || found.st_ino != opened_.st_ino)
+            throw DiskError::of_removal(path_);
+    }
+
+ private:
+    std::string path_;
+    int fd_;
+    struct stat opened_ {};
+    off_t offset_ = 0;
+};
+
+/// Makes durable which files a directory has.
+inline void sync_directory(const std::string& path) { File(path, O_RDONLY | O_DIRECTORY).sync(); }
+
+/// Makes durable that a directory is there, and those around it, which may be as new. What this
+/// process may not read was made by somebody else.
+inline void sync_parents(const std::string& directory) {
+    std::filesystem::path path = std::filesystem::canonical(directory);
+    auto device_of = [](const std::filesystem::path& of) {
+        struct stat status {};
+        return ::stat(of.c_str(), &status) == 0 ? std::optional(status.st_dev) : std::nullopt;
+    };
+    const auto device = device_of(path);
+    while (path.has_relative_path()) {
+        path = path.parent_path();
+        if (device_of(path) != device) return;
+        if (::access(path.c_str(), R_OK) == 0) sync_directory(path);
+    }
+}
+
+namespace detail {
+
+/// Its members are as those of PosixDisk, and its File is as node::File.
+template <class D>
+concept Disk = Host<D> && requires(const std::string& path) {
+    typename D::File;
+    { D::exists(path) } -> std::same_as<bool>;
+    { D::list(path) } -> std::same_as<std::vector<std::string>>;
+    { D::size_of(path) } -> std::same_as<std::uint64_t>;
+    { D::free_bytes(path) } -> std::same_as<std::optional<std::uint64_t>>;
+    { D::absolute(path) } -> std::same_as<std::string>;
+    { D::is_in(path, path) } -> std::same_as<bool>;
+    D::make_directories(path);
+    D::sync_parents(path);
+    D::rename(path, path);
+    D::remove(path);
+    D::discard(path);
+};
+
+/// Members throw if the disk refuses, unless they say otherwise.
+struct PosixDisk : SystemHost {
+    using File = node::File;
+
+    static bool exists(const std::string& path) { return std::filesystem::exists(path); }
+    /// The names of the regular files.
+    static std::vector<std::string> list(const std::string& directory) {
+        std::vector<std::string> names;
+        for (const auto& entry : std::filesystem::directory_iterator(directory))
+            if (entry.is_regular_file()) names.push_back(entry.path().filename());
+        return names;
+    }
+    static std::uint64_t size_of(const std::string& file) {
+        return std::filesystem::file_size(file);
+    }
+    /// Nothing if the file system does not say.
+    static std::optional<std::uint64_t> free_bytes(const std::string& directory) {
+        std::error_code unknown;
+        const std::filesystem::space_info space = std::filesystem::space(directory, unknown);
+        if (unknown || space.capacity == 0) return std::nullopt;
+        return space.available;
+    }
+    static std::string absolute(const std::string& path) {
+        std::error_code error;
+        std::string whole = std::filesystem::absolute(path, error);
+        if (error) throw DiskError("cannot make " + path + ": " + error.message());
+        return whole;
+    }
+    /// Whether a file of this path would be in that directory. Never throws.
+    static bool is_in(const std::string& file, const std::string& directory) {
+        std::error_code absent;
+        return std::filesystem::equivalent(std::filesystem::absolute(file, absent).parent_path(),
+                                           directory, absent);
+    }
+
+    static void make_directories(const std::string& directory) {
+        std::error_code error;
+        std::filesystem::create_directories(directory, error);
+        if (error) throw DiskError("cannot make " + directory + ": " + error.message());
+    }
+    static void sync_parents(const std::string& directory) { node::sync_parents(directory); }
+    static void rename(const std::string& from, const std::string& to) {
+        if (::rename(from.c_str(), to.c_str()) != 0)
+            throw DiskError::of_errno("cannot rename " + from);
+    }
+    /// The file need not exist.
+    static void remove(const std::string& file) { std::filesystem::remove(file); }
+    /// The same, but it never throws.
+    static void discard(const std::string& file) { ::unlink(file.c_str()); }
+};
+
+}  // namespace detail
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_POSIX_DISK_HPP

@@ -1,0 +1,50 @@
+// The clock, randomness and background jobs: the part of the environment that every layer uses.
+// See cluster/environment.hpp.
+#ifndef LITTLE_RAFT_NODE_HOST_HPP
+#define LITTLE_RAFT_NODE_HOST_HPP
+
+#include <future>
+
+#include "crypto.hpp"
+#include "limits.hpp"
+#include "little_raft.hpp"
+#include "watchdog.hpp"
+#include "worker_thread.hpp"
+
+namespace little_raft::node::detail {
+
+/// - async: runs a job beside the loop. A job may wait for the result of an earlier one.
+/// - Worker: runs jobs beside the loop, in order; see WorkerThread.
+/// - sleep_for: for jobs only.
+template <class H>
+concept Host = requires(std::size_t count, std::function<void()> job, typename H::Worker worker) {
+    { H::now() } -> std::same_as<Time>;
+    { H::random_bytes(count) } -> std::same_as<std::string>;
+    { H::random_number() } -> std::same_as<std::uint64_t>;
+    { H::async(job) } -> std::same_as<std::future<void>>;
+    { H::tuning() } -> std::same_as<Tuning>;
+    H::sleep_for(Duration{});
+    worker.post(job);
+    worker.drain();
+    typename H::Watchdog;
+};
+
+struct SystemHost {
+    using Worker = WorkerThread;
+    using Watchdog = detail::Watchdog;
+
+    static Time now() { return Clock::now(); }
+    static std::string random_bytes(std::size_t count) { return node::random_bytes(count); }
+    static std::uint64_t random_number() { return node::random_number(); }
+    /// The result's destructor waits for the job.
+    template <class Job>
+    static std::future<std::invoke_result_t<Job>> async(Job job) {
+        return std::async(std::launch::async, std::move(job));
+    }
+    static Tuning tuning() { return {}; }
+    static void sleep_for(Duration pause) { std::this_thread::sleep_for(pause); }
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_HOST_HPP

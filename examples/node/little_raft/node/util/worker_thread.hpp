@@ -1,0 +1,66 @@
+// A thread that runs jobs in the order in which they were posted.
+#ifndef LITTLE_RAFT_NODE_WORKER_THREAD_HPP
+#define LITTLE_RAFT_NODE_WORKER_THREAD_HPP
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+namespace little_raft::node::detail {
+
+class WorkerThread {
+ public:
+    /// Waits for the jobs that were posted.
+    ~WorkerThread() {
+        {
+            std::lock_guard lock(mutex_);
+            stops_ = true;
+        }
+        posted_.notify_one();
+        thread_.join();
+    }
+
+    /// The job must not throw.
+    void post(std::function<void()> job) {
+        {
+            std::lock_guard lock(mutex_);
+            jobs_.push_back(std::move(job));
+        }
+        posted_.notify_one();
+    }
+
+    /// Waits for the jobs that were posted.
+    void drain() {
+        std::unique_lock lock(mutex_);
+        idle_.wait(lock, [this] { return jobs_.empty() && !is_busy_; });
+    }
+
+ private:
+    void work() {
+        std::vector<std::function<void()>> taken;
+        for (std::unique_lock lock(mutex_);;) {
+            posted_.wait(lock, [this] { return stops_ || !jobs_.empty(); });
+            if (jobs_.empty()) return;
+            taken.swap(jobs_);
+            is_busy_ = true;
+            lock.unlock();
+            for (const auto& job : taken) job();
+            taken.clear();
+            lock.lock();
+            is_busy_ = false;
+            idle_.notify_all();
+        }
+    }
+
+    std::mutex mutex_;
+    std::condition_variable posted_, idle_;
+    std::vector<std::function<void()>> jobs_;
+    bool is_busy_ = false, stops_ = false;
+    std::thread thread_{&WorkerThread::work, this};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_WORKER_THREAD_HPP
