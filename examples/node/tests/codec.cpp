@@ -9,6 +9,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/util/printable.hpp"
 
 namespace {
@@ -71,6 +72,76 @@ struct New {
     std::vector<int> more = {7};
 };
 
+template <class T>
+struct Boxed {
+    T content;
+    std::uint32_t trailer = 300;
+
+    int get_id() const { return 0; }
+};
+
+/// The format as msgpack-cxx writes it, one token at a time.
+std::string packed(auto pack) {
+    msgpack::sbuffer buffer;
+    msgpack::packer packer(buffer);
+    pack(packer);
+    return {buffer.data(), buffer.size()};
+}
+std::string packed_number(std::uint64_t value) {
+    return packed([&](auto& packer) { packer.pack_uint64(value); });
+}
+std::string packed_bin(const std::string& body) {
+    return packed([&](auto& packer) { packer.pack_bin(static_cast<std::uint32_t>(body.size())); }) +
+           body;
+}
+std::string packed_box(const std::string& content) {
+    return packed_bin(content + packed_number(300));
+}
+
+/// Sizes at which a header grows, for the content or for any struct around it.
+std::vector<std::size_t> boundary_sizes() {
+    std::vector<std::size_t> sizes;
+    for (std::size_t first : {0u, 232u, 65508u})
+        for (std::size_t size = first; size < first + 30; ++size) sizes.push_back(size);
+    return sizes;
+}
+
+/// The first token as msgpack-cxx reads it.
+struct ParsedToken : msgpack::null_visitor {
+    std::optional<std::uint64_t> number;
+    std::optional<std::string_view> bytes;
+    std::size_t size = 0;
+
+    explicit ParsedToken(std::string_view input) {
+        msgpack::parse(input.data(), input.size(), size, *this);
+    }
+    bool visit_positive_integer(std::uint64_t value) {
+        number = value;
+        return true;
+    }
+    bool visit_bin(const char* data, std::uint32_t count) {
+        bytes.emplace(data, count);
+        return true;
+    }
+    bool start_array(std::uint32_t) { return false; }
+    bool start_map(std::uint32_t) { return false; }
+};
+
+bool is_read_as_by_msgpack(std::string_view input) {
+    const ParsedToken token(input);
+    const auto ends_well = [&](const Reader& in, bool accepted) {
+        return in.failed() == !accepted &&
+               in.remaining() == (accepted ? input.size() - token.size : 0);
+    };
+    Reader as_number(input), as_bytes(input), skipped(input.substr(0, token.size));
+    skipped.skip_rest();
+    return as_number.number() == token.number.value_or(0) &&
+           ends_well(as_number, token.number.has_value()) &&
+           as_bytes.bytes() == token.bytes.value_or("") &&
+           ends_well(as_bytes, token.bytes.has_value()) &&
+           (token.size == 0 || skipped.complete() == (token.number || token.bytes));
+}
+
 }  // namespace
 
 TEST_CASE("codec_round_trip") {
@@ -82,6 +153,99 @@ TEST_CASE("codec_round_trip") {
     }
     // These bytes are on users' disks.
     CHECK(to_hex(to_bytes(New{"ab", -2, {1, 200}})) == "c40ac4026162030202cd0190");
+}
+
+TEST_CASE("codec_bytes_at_size_boundaries") {
+    for (std::size_t size : boundary_sizes()) {
+        CAPTURE(size);
+        const std::string text(size, 'x'), bin = packed_bin(text);
+        const auto check = [](const auto& content, const std::string& content_bytes) {
+            using Inner = Boxed<std::decay_t<decltype(content)>>;
+            const Boxed<Inner> value{{content}};
+            const std::string expected = packed_box(packed_box(content_bytes));
+            std::string appended = "head";
+            append_bytes(appended, value);
+            Writer out(appended);
+            put_as_bytes(out, value);
+            CHECK((to_bytes(value) == expected));
+            CHECK((appended == "head" + expected + packed_bin(expected)));
+            CHECK((to_bytes(from_bytes<Boxed<Inner>>(expected).value()) == expected));
+        };
+        // The size of the first three is known beforehand; the others get their headers afterwards.
+        check(text, bin);
+        check(SharedBytes(text), bin);
+        check(std::vector{text}, packed_number(1) + bin);
+        check(std::deque{text}, packed_number(1) + bin);
+        check(Word::decode(text).value(), bin);
+    }
+}
+
+TEST_CASE("codec_message_bytes_at_size_boundaries") {
+    using Transition = Boxed<SharedBytes>;
+    using Message = little_raft::Message<Transition, SharedBytes, little_raft::Membership>;
+    for (std::size_t size : boundary_sizes()) {
+        CAPTURE(size);
+        const std::string text(size, 'x');
+        little_raft::AppendEntries<Transition, little_raft::Membership> request{};
+        request.entries.assign(2, {{7}, Transition{SharedBytes(text)}});
+        const Message message{{1}, {2}, {3}, request};
+        std::string bytes;
+        encode_message(message, bytes);
+        const std::string entry = packed_number(7) + packed_bin(packed_box(packed_bin(text)));
+        const std::string head =
+            packed_number(message.body.index()) + std::string("\1\2\3\0\0\0\2", 7);
+        CHECK((bytes.substr(0, head.size() + 2 * entry.size()) == head + entry + entry));
+        CHECK(decode_message<Message>(bytes));
+        // A string that had to grow behind an entry would have doubled.
+        CHECK(bytes.capacity() < bytes.size() + 200);
+    }
+}
+
+TEST_CASE("codec_expected_size") {
+    for (int bits = 0; bits < 64; ++bits)
+        for (std::uint64_t number : {(std::uint64_t{1} << bits) - 1, std::uint64_t{1} << bits}) {
+            CHECK(to_bytes(number) == packed_number(number));
+            CHECK(from_bytes<std::uint64_t>(packed_number(number)) == number);
+            CHECK(little_raft::node::detail::least_size(number) == packed_number(number).size());
+        }
+    CHECK(little_raft::node::detail::least_size(sample()) <= to_bytes(sample()).size());
+    for (std::size_t expected : {0u, 3u, 300u, 70'000u}) {
+        std::string bytes;
+        Writer out(bytes);
+        out.nested(expected, [&] { out.bytes("a"); });
+        CHECK(bytes == packed_bin(packed_bin("a")));
+    }
+}
+
+TEST_CASE("codec_reads_tokens_as_msgpack_does") {
+    using namespace std::string_literals;
+    // Behind each first byte: small and large numbers, in the shortest form and in longer ones.
+    const std::string tails[] = {std::string(10, '\0'), std::string(10, '\xfe'),
+                                 "\2abcdefghi"s,        "\0\2abcdefgh"s,
+                                 "\0\0\0\2abcdef"s,     "\x80\0\0\0\0\0\0\1ab"s};
+    for (int first = 0; first < 256; ++first)
+        for (const std::string& tail : tails) {
+            const std::string input = static_cast<char>(first) + tail;
+            for (std::size_t size = 0; size <= input.size(); ++size)
+                CHECK_MESSAGE(is_read_as_by_msgpack(input.substr(0, size)),
+                              to_hex(input.substr(0, size)));
+        }
+    Reader bounded("\xc4\2ab\xc4\2ab\1");
+    CHECK(bounded.bytes(2) == "ab");
+    CHECK(bounded.bytes(1).empty());
+    CHECK((bounded.number() == 0 && bounded.failed()));
+}
+
+TEST_CASE("codec_empty_shared_bytes") {
+    const SharedBytes empty;
+    CHECK((empty.size() == 0 && empty.data() != nullptr && empty.end() == empty.data()));
+    CHECK(empty.encode().empty());
+    const std::string_view more = "more";
+    SharedBytes first = empty;
+    first.insert(first.end(), more.data(), more.data() + more.size());
+    SharedBytes second = first;
+    second.insert(second.end(), more.data(), more.data() + more.size());
+    CHECK((empty.size() == 0 && first.encode() == "more" && second.encode() == "moremore"));
 }
 
 TEST_CASE("codec_versions") {
@@ -119,4 +283,7 @@ TEST_CASE("codec_depth") {
     CHECK(!from_bytes<Tree>(to_bytes('\1' + deepest)));
     leaf->children.emplace_back();
     CHECK_THROWS_AS(to_bytes(root), std::length_error);
+    std::string bytes = "head";
+    CHECK_THROWS_AS(append_bytes(bytes, root), std::length_error);
+    CHECK(bytes == "head");
 }

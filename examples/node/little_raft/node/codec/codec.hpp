@@ -95,15 +95,74 @@ T from_number(std::uint64_t number) {
         return static_cast<T>(number);
 }
 
+}  // namespace codec
+
+namespace detail {
+
+template <class T>
+concept WrittenAsIs = std::is_same_v<T, std::string> || std::is_same_v<T, SharedBytes>;
+
+template <bool InContainer = false, class T>
+std::size_t least_size(const T& value);
+
+template <bool InContainer = false, class T>
+std::size_t least_size_of_fields(const T& value) {
+    if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>)
+        return node::with_fields(
+            value, [](auto&... field) { return (detail::least_size<InContainer>(field) + ...); });
+    else
+        return 0;
+}
+
+/// A cheap lower bound of what codec::put writes, case by case, and exact for most commands. It
+/// calls no encode(), and visits the items only of contiguous containers that are in no other.
+template <bool InContainer, class T>
+std::size_t least_size(const T& value) {
+    const auto size_of = [](const auto& part) { return detail::least_size<InContainer>(part); };
+    if constexpr (WrittenAsIs<T>) {
+        return size_of_bytes(value.size());
+    } else if constexpr (codec::EncodesItself<T>) {
+        return size_of_bytes(0);
+    } else if constexpr (codec::Scalar<T>) {
+        return size_of_number(codec::to_number(value));
+    } else if constexpr (codec::is_a<T, std::chrono::duration>) {
+        return size_of(value.count());
+    } else if constexpr (codec::is_a<T, std::chrono::time_point>) {
+        return size_of(value.time_since_epoch());
+    } else if constexpr (codec::is_a<T, std::optional>) {
+        return 1 + (value ? size_of(*value) : 0);
+    } else if constexpr (codec::is_a<T, std::variant>) {
+        return 1 + std::visit(size_of, value);
+    } else if constexpr (codec::Container<T> || (codec::Tuple<T> && requires { value.size(); })) {
+        const auto count = static_cast<std::size_t>(value.size());
+        if constexpr (!InContainer && requires { value.data(); }) {
+            std::size_t size = size_of_number(count);
+            for (const typename T::value_type& item : value) size += detail::least_size<true>(item);
+            return size;
+        } else {
+            return size_of_number(count) + count;
+        }
+    } else if constexpr (codec::Tuple<T>) {
+        return std::apply(
+            [&](const auto&... item) { return (std::size_t{1} + ... + size_of(item)); }, value);
+    } else {
+        return size_of_bytes(detail::least_size_of_fields<InContainer>(value));
+    }
+}
+
+}  // namespace detail
+
+namespace codec {
+
 /// Each value takes at least one byte.
 template <class T>
 void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
-    if constexpr (EncodesItself<T>) {
+    if constexpr (detail::WrittenAsIs<T>) {
+        out.bytes(value);
+    } else if constexpr (EncodesItself<T>) {
         out.bytes(value.encode());
     } else if constexpr (Scalar<T>) {
         out.number(codec::to_number(value));
-    } else if constexpr (std::is_same_v<T, std::string>) {
-        out.bytes(value);
     } else if constexpr (is_a<T, std::chrono::duration>) {
         codec::put(out, value.count(), depth);
     } else if constexpr (is_a<T, std::chrono::time_point>) {
@@ -125,11 +184,10 @@ void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
         static_assert(std::is_aggregate_v<T>,
                       "little_raft: this type is no plain struct, so it needs encode and decode");
         if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
-        std::string bytes;
-        Writer inner(bytes);
-        node::with_fields(value,
-                          [&](auto&... field) { (codec::put(inner, field, depth + 1), ...); });
-        out.bytes(bytes);
+        out.nested(detail::least_size_of_fields(value), [&] {
+            node::with_fields(value,
+                              [&](auto&... field) { (codec::put(out, field, depth + 1), ...); });
+        });
     }
 }
 
@@ -224,6 +282,26 @@ void take(Reader& in, T& value, [[maybe_unused]] int depth) {
 }
 
 }  // namespace codec
+
+/// Appends to_bytes(value) to `bytes`, which is no part of the value. If it throws, `bytes` is as
+/// before.
+template <class T>
+void append_bytes(std::string& bytes, const T& value) {
+    const std::size_t size_before = bytes.size();
+    try {
+        Writer out(bytes);
+        codec::put(out, value, 0);
+    } catch (...) {
+        bytes.resize(size_before);
+        throw;
+    }
+}
+
+/// As `out.bytes(to_bytes(value))`, without the string in between.
+template <class T>
+void put_as_bytes(Writer& out, const T& value) {
+    out.nested(detail::least_size(value), [&] { codec::put(out, value, 0); });
+}
 
 /// Never empty. Throws std::length_error for a value that could not be read again.
 template <class T>

@@ -44,10 +44,12 @@ Config take_config(Reader& in) {
 }
 
 /// How a transition stands in an entry. Specialize it to keep a format that you already have. It
-/// begins with a string of bytes that is not empty, which `take` is given.
+/// begins with a string of bytes that is not empty, which `take` is given. `least_size` is
+/// optional: with it, a message has room for all its entries before the first is written.
 template <class T>
 struct TransitionFormat {
-    static void put(Writer& out, const T& transition) { out.bytes(node::to_bytes(transition)); }
+    static void put(Writer& out, const T& transition) { node::put_as_bytes(out, transition); }
+    static std::size_t least_size(const T& transition) { return detail::least_size(transition); }
     static T take(std::string_view first, Reader& rest) {
         if (auto transition = from_bytes<T>(first)) return std::move(*transition);
         rest.refuse();
@@ -86,6 +88,23 @@ std::vector<Entry<T, Config>> take_entries(Reader& in) {
     return entries;
 }
 
+namespace detail {
+
+/// A string that grows later would copy the entries that it has by then.
+template <class T, class Config>
+void reserve_for_entries(Writer& out, const std::vector<Entry<T, Config>>& entries) {
+    if constexpr (requires(const T& transition) { TransitionFormat<T>::least_size(transition); }) {
+        constexpr std::size_t numbers_max = 32;  // Around each entry, and around all of them.
+        std::size_t size = numbers_max;
+        for (const auto& entry : entries)
+            if (const auto* transition = std::get_if<T>(&entry.command))
+                size += numbers_max + TransitionFormat<T>::least_size(*transition);
+        out.reserve(size);
+    }
+}
+
+}  // namespace detail
+
 namespace wire {
 
 // One overload of put and one of take for each kind of message, the fields in the same order.
@@ -123,6 +142,7 @@ template <class T, class Config>
 void put(Writer& out, const AppendEntries<T, Config>& request) {
     put(out, request.prev_log);
     out.number(request.leader_commit.value);
+    detail::reserve_for_entries(out, request.entries);
     put_entries(out, request.entries);
     put(out, request.sent);
     put(out, request.read);
@@ -156,6 +176,8 @@ template <class D, class Config>
 void put(Writer& out, const InstallSnapshot<D, Config>& request) {
     put(out, request.last_included);
     out.number(request.offset);
+    constexpr std::size_t rest_bytes = 1024;  // Enough for most memberships.
+    out.reserve(detail::least_size(request.data) + rest_bytes);
     codec::put(out, request.data, 0);
     out.number(request.done);
     put(out, request.sent);

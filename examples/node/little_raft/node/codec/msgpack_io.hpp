@@ -1,18 +1,15 @@
 // Numbers and strings of bytes, one after the other: how commands, snapshots and messages are
 // written, on the wire and on disk.
 //
-// The bytes are MessagePack, by msgpack-cxx. Of Debian's libraries it was chosen because its parser
-// calls back with views into the bytes it is given: it allocates nothing, whatever lengths hostile
-// bytes claim, and leaves it to the Reader below to admit the two kinds of token that exist here.
-// So there is no nesting to exhaust a stack with and no array to reserve memory for. Protobuf and
-// FlatBuffers are as robust, but want a code generator in the build; cereal and Boost.Serialization
-// do not promise to survive bytes that somebody made up; JSON in binary copies each string into a
-// tree first.
+// The bytes are MessagePack, of which only unsigned integers and `bin` exist here. So there is no
+// nesting to exhaust a stack with and no array to reserve memory for. msgpack-cxx writes them. The
+// Reader decodes the two kinds itself, because that library's parser allocates for each token.
 #ifndef LITTLE_RAFT_NODE_MSGPACK_IO_HPP
 #define LITTLE_RAFT_NODE_MSGPACK_IO_HPP
 
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -37,6 +34,24 @@ inline void make_room(std::string& out, std::size_t bytes) {
     if (begin < end) ::madvise(reinterpret_cast<void*>(begin), end - begin, MADV_HUGEPAGE);
 }
 
+namespace detail {
+
+/// What Writer::number writes.
+constexpr std::size_t size_of_number(std::uint64_t value) {
+    if (value <= INT8_MAX) return 1;
+    if (value <= UINT8_MAX) return 2;
+    if (value <= UINT16_MAX) return 3;
+    return value <= UINT32_MAX ? 5 : 9;
+}
+
+/// What Writer::bytes writes for so many.
+constexpr std::size_t size_of_bytes(std::size_t size) {
+    if (size <= UINT8_MAX) return 2 + size;
+    return size <= UINT16_MAX ? 3 + size : 5 + size;
+}
+
+}  // namespace detail
+
 /// Appends to a string that outlives it.
 class Writer {
  public:
@@ -49,17 +64,51 @@ class Writer {
 
     /// Throws std::length_error at 4 GiB.
     Writer& bytes(std::string_view value) {
-        if (value.size() > UINT32_MAX) throw std::length_error("a value takes 4 GiB or more");
-        packer_.pack_bin(static_cast<std::uint32_t>(value.size()));
-        packer_.pack_bin_body(value.data(), static_cast<std::uint32_t>(value.size()));
+        begin_bytes(value.size());
+        sink_.out->append(value);
         return *this;
+    }
+
+    /// As bytes(), for what `fill()` writes to this writer. If `expected_size` is wrong, the result
+    /// is the same, but those bytes may have to be moved.
+    Writer& nested(std::size_t expected_size, auto fill) {
+        std::string& out = *sink_.out;
+        reserve(detail::size_of_bytes(expected_size));
+        const std::size_t header_at = out.size();
+        begin_bytes(expected_size);
+        const std::size_t body_at = out.size();
+        fill();
+        if (const std::size_t size = out.size() - body_at; size != expected_size) {
+            std::string header;
+            Writer(header).begin_bytes(size);
+            out.replace(header_at, body_at - header_at, header);
+        }
+        return *this;
+    }
+
+    /// So many more bytes can then be written without moving the string.
+    void reserve(std::size_t more) {
+        std::string& out = *sink_.out;
+        if (more > out.capacity() - out.size())
+            out.reserve(std::max(out.size() + more, 2 * out.capacity()));
     }
 
  private:
     struct Sink {
         std::string* out;
-        void write(const char* data, std::size_t size) { out->append(data, size); }
+        void write(const char* data, std::size_t size) {
+            if (size > 2) {
+                out->append(data, size);
+            } else {  // Most headers and numbers, for which append() costs more.
+                for (const char byte : std::string_view(data, size)) out->push_back(byte);
+            }
+        }
     };
+
+    void begin_bytes(std::size_t size) {
+        if (size > UINT32_MAX) throw std::length_error("a value takes 4 GiB or more");
+        packer_.pack_bin(static_cast<std::uint32_t>(size));
+    }
 
     Sink sink_;
     msgpack::packer<Sink> packer_;
@@ -73,21 +122,24 @@ class Reader {
     explicit Reader(std::string_view bytes) : rest_(bytes) {}
 
     std::uint64_t number() {
-        Token token = next();
-        return token.kind == Token::is_number ? token.value : fail().value;
+        const std::uint64_t tag = next_byte();
+        if (tag <= fixint_max) return tag;
+        if (tag >= uint8_tag && tag <= uint64_tag) return big_endian(1U << (tag - uint8_tag));
+        return fail();
     }
 
     /// For numbers that stand for one of few things.
     std::uint64_t number_below(std::uint64_t bound) {
         std::uint64_t value = number();
-        return value < bound ? value : fail().value;
+        return value < bound ? value : fail();
     }
 
     /// A view into the bytes that are read. More than `max` of them make no sense.
     std::string_view bytes(std::size_t max = std::string_view::npos) {
-        Token token = next();
-        bool fits = token.kind == Token::is_bytes && token.view.size() <= max;
-        return fits ? token.view : fail().view;
+        const std::uint64_t tag = next_byte();
+        const std::uint64_t size = is_bin(tag) ? big_endian(1U << (tag - bin8_tag)) : fail();
+        if (size > max || size > rest_.size()) fail();
+        return failed_ ? std::string_view() : advance(static_cast<std::size_t>(size));
     }
 
     /// Each item takes a byte at least, so no more than this many can follow: what a count that was
@@ -98,8 +150,12 @@ class Reader {
     void refuse() { fail(); }
     /// Reads to the end: a later version may have written more than this one knows.
     void skip_rest() {
-        while (!rest_.empty())
-            if (next().kind == Token::other) fail();
+        while (!rest_.empty()) {
+            if (is_bin(static_cast<unsigned char>(rest_.front())))
+                bytes();
+            else
+                number();
+        }
     }
 
     bool failed() const { return failed_; }
@@ -107,37 +163,37 @@ class Reader {
     bool complete() const { return !failed_ && rest_.empty(); }
 
  private:
-    struct Token : msgpack::null_visitor {
-        enum Kind { other, is_number, is_bytes } kind = other;
-        std::uint64_t value = 0;
-        std::string_view view = {};
+    // A token's first byte. Each tag of a range doubles the width of the number that follows.
+    static constexpr std::uint64_t fixint_max = 0x7f;
+    static constexpr std::uint64_t bin8_tag = 0xc4, bin32_tag = 0xc6;
+    static constexpr std::uint64_t uint8_tag = 0xcc, uint64_tag = 0xcf;
 
-        bool visit_positive_integer(std::uint64_t v) {
-            kind = is_number;
-            value = v;
-            return true;
-        }
-        bool visit_bin(const char* v, std::uint32_t size) {
-            kind = is_bytes;
-            view = {v, size};
-            return true;
-        }
-        bool start_array(std::uint32_t) { return false; }
-        bool start_map(std::uint32_t) { return false; }
-    };
+    static bool is_bin(std::uint64_t tag) { return tag >= bin8_tag && tag <= bin32_tag; }
 
-    Token next() {
-        Token token;
-        std::size_t used = 0;
-        if (failed_ || !msgpack::parse(rest_.data(), rest_.size(), used, token)) return fail();
-        rest_.remove_prefix(used);
-        return token;
+    std::uint64_t next_byte() {
+        return rest_.empty() ? fail() : static_cast<unsigned char>(advance(1).front());
     }
 
-    Token fail() {
+    std::uint64_t big_endian(std::size_t width) {
+        if (width == 1) return next_byte();
+        if (width > rest_.size()) return fail();
+        std::uint64_t value = 0;
+        for (const char byte : advance(width))
+            value = value << 8 | static_cast<unsigned char>(byte);
+        return value;
+    }
+
+    /// So many bytes remain.
+    std::string_view advance(std::size_t size) {
+        const std::string_view passed(rest_.data(), size);
+        rest_.remove_prefix(size);
+        return passed;
+    }
+
+    std::uint64_t fail() {
         failed_ = true;
         rest_ = {};
-        return {};
+        return 0;
     }
 
     std::string_view rest_;
@@ -150,25 +206,27 @@ class SharedBytes {
  public:
     SharedBytes() = default;
     explicit SharedBytes(std::string bytes)
-        : bytes_(std::make_shared<std::string>(std::move(bytes))) {}
+        : bytes_(bytes.empty() ? nullptr : std::make_shared<std::string>(std::move(bytes))) {}
     explicit SharedBytes(std::string_view bytes) : SharedBytes(std::string(bytes)) {}
 
-    std::string encode() const { return *bytes_; }
+    std::string encode() const { return std::string(view()); }
     static std::optional<SharedBytes> decode(std::string_view bytes) { return SharedBytes(bytes); }
 
-    operator std::string_view() const { return *bytes_; }
-    const char* data() const { return bytes_->data(); }
+    operator std::string_view() const { return view(); }
+    const char* data() const { return view().data(); }
     const char* end() const { return data() + size(); }
-    std::size_t size() const { return bytes_->size(); }
+    std::size_t size() const { return view().size(); }
 
     /// At the end, which the library names as the place.
     void insert(const char*, const char* first, const char* last) {
-        if (bytes_.use_count() > 1) bytes_ = std::make_shared<std::string>(*bytes_);
+        if (bytes_.use_count() != 1) bytes_ = std::make_shared<std::string>(view());
         bytes_->append(first, last);
     }
 
  private:
-    std::shared_ptr<std::string> bytes_ = std::make_shared<std::string>();
+    std::string_view view() const { return bytes_ ? *bytes_ : std::string_view(""); }
+
+    std::shared_ptr<std::string> bytes_;  // May be null if there are none.
 };
 
 }  // namespace little_raft::node
