@@ -1,0 +1,195 @@
+// One replica of canonical raft 0.15 with its libuv backend, which makes its own load; see
+// load.hpp. The last argument is the number of entries between snapshots, and of those kept behind
+// one.
+extern "C" {
+#include <raft.h>
+#include <raft/uv.h>
+}
+
+#include <csignal>
+#include <cstring>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "load.hpp"
+
+namespace {
+
+using namespace bench;
+
+/// The library's callbacks are plain functions, and a process has one replica.
+struct {
+    raft_uv_transport transport{};
+    raft_io io{};
+    raft_fsm machine{};
+    raft server{};
+    std::uint64_t sum = 0;  // The replicated state.
+
+    std::optional<Load> load;
+    std::deque<Clock::time_point> began;  // Of all outstanding requests, oldest first.
+    unsigned unsent = 0;                  // So many of the newest wait for the end of the turn.
+} replica;
+
+void check(int status, const std::string& what) {
+    if (status != 0)
+        throw std::runtime_error(what + ": " + raft_strerror(status) + "; " +
+                                 replica.server.errmsg);
+}
+
+raft_buffer copy_of(const void* bytes, std::size_t size) {
+    return {std::memcpy(raft_malloc(size), bytes, size), size};
+}
+
+// ----- The load ----------------------------------------------------------------------------------
+
+void request(Clock::time_point now) {
+    replica.began.push_back(now);
+    ++replica.unsent;
+}
+
+void on_response() {
+    const Clock::time_point began = replica.began.front();
+    replica.began.pop_front();
+    if (replica.load->record(began)) {
+        request(replica.load->now());
+    } else if (replica.load->has_ended()) {
+        replica.load->print();
+        replica.load.reset();
+    }
+}
+
+/// The callback is only for the first of the commands, so apply() counts the responses.
+void send_writes(unsigned count) {
+    std::vector<raft_buffer> commands(count);
+    for (raft_buffer& command : commands)
+        command = copy_of(replica.load->payload.data(), replica.load->payload.size());
+    using Request = struct raft_apply;
+    const auto done = [](Request* sent, int status, void*) {
+        delete sent;
+        check(status, "a write");
+    };
+    check(raft_apply(&replica.server, new Request{}, commands.data(), count, done), "raft_apply");
+}
+
+/// The library's only linearizable read is a barrier, which goes through the log.
+void send_reads(unsigned count) {
+    using Barrier = struct raft_barrier;
+    struct Request : Barrier {
+        unsigned count;
+    };
+    const auto done = [](Barrier* barrier, int status) {
+        check(status, "a read");
+        const auto* sent = static_cast<Request*>(barrier);
+        for (unsigned i = 0; i < sent->count; ++i) on_response();
+        delete sent;
+    };
+    check(raft_barrier(&replica.server, new Request{{}, count}, done), "raft_barrier");
+}
+
+/// All requests of one turn of the loop share a call, and with it a message and a sync.
+void on_end_of_turn(uv_prepare_t*) {
+    const unsigned count = std::exchange(replica.unsent, 0);
+    if (count == 0) return;
+    if (replica.load->reads)
+        send_reads(count);
+    else
+        send_writes(count);
+}
+
+void on_order(uv_poll_t*, int, int) {
+    std::string order;
+    if (!(std::cin >> order)) std::_Exit(0);
+    if (order == "leads") {
+        respond(raft_state(&replica.server) == RAFT_LEADER);
+    } else if (order == "load") {
+        const Load& load = replica.load.emplace(std::cin);
+        for (std::size_t i = 0; i < load.outstanding; ++i) request(load.now());
+    } else {
+        throw std::invalid_argument("unknown order: " + order);
+    }
+}
+
+// ----- The state machine -------------------------------------------------------------------------
+
+int apply(raft_fsm*, const raft_buffer* command, void** result) {
+    replica.sum += command->len;
+    *result = &replica.sum;
+    if (replica.load) on_response();
+    return 0;
+}
+
+int snapshot(raft_fsm*, raft_buffer** buffers, unsigned* count) {
+    *buffers = static_cast<raft_buffer*>(raft_malloc(sizeof(raft_buffer)));
+    **buffers = copy_of(&replica.sum, sizeof(replica.sum));
+    *count = 1;
+    return 0;
+}
+
+int restore(raft_fsm*, raft_buffer* buffer) {
+    std::memcpy(&replica.sum, buffer->base, sizeof(replica.sum));
+    raft_free(buffer->base);
+    return 0;
+}
+
+// ----- Setup -------------------------------------------------------------------------------------
+
+/// The library leaves Nagle's algorithm on. It sends only on connections that it has dialed.
+void set_no_delay(raft_uv_transport& transport) {
+    static const auto connect = transport.connect;
+    static raft_uv_connect_cb connected = nullptr;
+    transport.connect = [](raft_uv_transport* self, raft_uv_connect* attempt, raft_id id,
+                           const char* address, raft_uv_connect_cb callback) {
+        connected = callback;
+        return connect(self, attempt, id, address,
+                       [](raft_uv_connect* ended, uv_stream_t* stream, int status) {
+                           if (status == 0) uv_tcp_nodelay(reinterpret_cast<uv_tcp_t*>(stream), 1);
+                           connected(ended, stream, status);
+                       });
+    };
+}
+
+void bootstrap(const std::string& host) {
+    raft_configuration members;
+    raft_configuration_init(&members);
+    for (unsigned id = 1; id <= replica_count; ++id)
+        check(raft_configuration_add(&members, id, address_of(host, id).c_str(), RAFT_VOTER),
+              "raft_configuration_add");
+    check(raft_bootstrap(&replica.server, &members), "raft_bootstrap");
+    raft_configuration_close(&members);
+}
+
+void start(uv_loop_t* loop, const Arguments& arguments) {
+    const std::string address = address_of(arguments.host, arguments.id);
+    const std::string bind = address_of(arguments.bind, arguments.id);
+    check(raft_uv_tcp_init(&replica.transport, loop), "raft_uv_tcp_init");
+    check(raft_uv_tcp_set_bind_address(&replica.transport, bind.c_str()), "bind");
+    set_no_delay(replica.transport);
+    check(raft_uv_init(&replica.io, loop, arguments.directory.c_str(), &replica.transport),
+          "raft_uv_init");
+    raft_uv_set_connect_retry_delay(&replica.io, 50);
+    replica.machine = {1, nullptr, apply, snapshot, restore, nullptr, nullptr};
+    check(raft_init(&replica.server, &replica.io, &replica.machine, arguments.id, address.c_str()),
+          "raft_init");
+    const auto entries = static_cast<unsigned>(std::stoul(arguments.more));
+    raft_set_snapshot_threshold(&replica.server, entries);
+    raft_set_snapshot_trailing(&replica.server, entries);
+    bootstrap(arguments.host);
+    check(raft_start(&replica.server), "raft_start");
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    std::signal(SIGPIPE, SIG_IGN);
+    uv_loop_t* loop = uv_default_loop();
+    start(loop, {argc, argv});
+
+    uv_prepare_t end_of_turn;
+    uv_prepare_init(loop, &end_of_turn);
+    uv_prepare_start(&end_of_turn, on_end_of_turn);
+    uv_poll_t orders;
+    uv_poll_init(loop, &orders, STDIN_FILENO);
+    uv_poll_start(&orders, UV_READABLE, on_order);
+    return uv_run(loop, UV_RUN_DEFAULT);
+}

@@ -1,0 +1,121 @@
+// One replica of little_raft::Node with default options, which makes its own load; see load.hpp.
+// With "slow" as the last argument, its timeouts suit a process under valgrind. It takes more
+// orders:
+//
+//     catch_up   waits until this replica has applied all that was committed
+//     count      makes callgrind begin to count
+//     dump       makes it write its counts
+#include <valgrind/callgrind.h>
+
+#include "little_raft_node.hpp"
+#include "load.hpp"
+
+namespace {
+
+using bench::Clock;
+
+struct Counter {
+    struct Command {
+        std::string bytes;
+    };
+    std::uint64_t apply(const Command& command) { return sum += command.bytes.size(); }
+    std::uint64_t sum = 0;
+};
+
+using Node = little_raft::Node<Counter>;
+
+std::uint64_t sum_of(const Counter& counter) { return counter.sum; }
+
+bool has_value(std::future<std::uint64_t> answer) {
+    try {
+        answer.get();
+        return true;
+    } catch (const little_raft::NodeError& error) {
+        std::cerr << error.what() << '\n';
+        return false;
+    }
+}
+
+/// Calls `done(succeeded)`, by the cheapest form that this version of the node has.
+void submit(auto& node, const Counter::Command& command, auto done) {
+    const auto handler = [done](auto result) { done(result.has_value()); };
+    if constexpr (requires { node.submit_then(command, handler); })
+        node.submit_then(command, handler);
+    else
+        node.submit(command, [done](auto answer) { done(has_value(std::move(answer))); });
+}
+
+/// All requests begin on the node's loop, as they do in the other programs.
+class Client {
+ public:
+    Client(Node& node, bench::Load& load) : node_(node), load_(load), command_{load.payload} {}
+
+    void run() {
+        std::future<void> ended = ended_.get_future();
+        node_.read(sum_of, [this](auto) {
+            for (std::size_t i = load_.outstanding; i > 0; --i) request(Clock::now());
+        });
+        ended.wait();
+    }
+
+ private:
+    void request(Clock::time_point began) {
+        const auto done = [this, began](bool succeeded) { on_response(began, succeeded); };
+        if (load_.reads)
+            node_.read(sum_of, [done](auto answer) { done(has_value(std::move(answer))); });
+        else
+            submit(node_, command_, done);
+    }
+
+    void on_response(Clock::time_point began, bool succeeded) {
+        if (load_.record(began, succeeded))
+            request(load_.now());
+        else if (load_.has_ended())
+            std::promise<void>(std::move(ended_)).set_value();  // It outlives this client.
+    }
+
+    Node& node_;
+    bench::Load& load_;
+    const Counter::Command command_;
+    std::promise<void> ended_;
+};
+
+little_raft::NodeOptions options_of(const bench::Arguments& arguments) {
+    little_raft::NodeOptions options{{arguments.id}, arguments.directory};
+    for (unsigned id = 1; id <= bench::replica_count; ++id)
+        options.members.push_back({{id}, bench::address_of(arguments.host, id)});
+    options.bind = arguments.bind;
+    options.secret = "only for measuring on loopback";
+    if (arguments.more == "slow") {
+        options.heartbeat *= 10;
+        options.election_timeout *= 10;
+        options.timeout *= 10;
+    }
+    return options;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    Node node(options_of({argc, argv}));
+    for (std::string order; std::cin >> order;) {
+        if (order == "leads") {
+            const little_raft::Status status = node.status().raft;
+            bench::respond(status.leader == status.id);
+        } else if (order == "load") {
+            bench::Load load(std::cin);
+            Client(node, load).run();
+            load.print();
+        } else if (order == "catch_up") {
+            bench::respond(has_value(node.read(sum_of)));
+        } else if (order == "count") {
+            CALLGRIND_START_INSTRUMENTATION;
+            bench::respond(true);
+        } else if (order == "dump") {
+            CALLGRIND_DUMP_STATS;
+            bench::respond(true);
+        } else {
+            throw std::invalid_argument("unknown order: " + order);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+"""Builds the measured programs, with ccache if it is installed."""
+import hashlib
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+OUT = ROOT / ".build/bench/node"
+NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "deb:libfmt-dev", "valgrind"]
+
+
+def progress(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def need(*packages: str) -> None:
+    subprocess.run([ROOT / "tests/build/need", *packages], stdout=sys.stderr, check=True)
+
+
+def build(program: Path, sources: list[Path], flags: list[str], libraries: list[str]) -> Path:
+    program.parent.mkdir(parents=True, exist_ok=True)
+    compiler = ["ccache", "g++"] if shutil.which("ccache") else ["g++"]
+    objects = [program.with_name(source.stem + ".o") for source in sources]
+    for source, output in zip(sources, objects):
+        progress(f"Compiling {source}")
+        subprocess.run([*compiler, "-std=c++20", "-O2", *flags, "-c", source, "-o", output], check=True)
+    subprocess.run(["g++", *objects, "-o", program, "-pthread", *libraries], check=True)
+    return program
+
+
+def node(checkout: Path) -> Path:
+    """This folder's node.cpp with the library of that checkout."""
+    checkout = checkout.resolve()
+    engine = checkout / "examples/node/little_raft_node/engine.cpp"
+    if not engine.is_file():
+        sys.exit(f"{checkout} is no checkout of little_raft with a node")
+    need(*NODE_PACKAGES)
+    folder = OUT / hashlib.sha256(bytes(checkout)).hexdigest()[:8]
+    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    return build(folder / "node", [HERE / "node.cpp", engine], flags, ["-lssl", "-lcrypto", "-lfmt"])
+
+
+def canonical() -> Path:
+    need("g++", "deb:libraft-dev", "deb:libuv1-dev")
+    return build(OUT / "canonical", [HERE / "canonical.cpp"], [], ["-lraft", "-luv"])
+
+
+def limit() -> Path:
+    need("g++", "asio")
+    return build(OUT / "limit", [HERE / "limit.cpp"], [], [])
+
+
+def relay() -> Path:
+    need("g++", "asio")
+    return build(OUT / "relay", [HERE / "relay.cpp"], [], [])
