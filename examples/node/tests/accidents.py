@@ -155,11 +155,35 @@ def test_first_command_line_after_move(c):
     assert inspect(1)["members"] == f"1={c.address(11)}"
 
 
+def test_move_to_another_members_address(c):
+    c.start_all()
+    c[1].kill()
+    ends(c.start(1, ["--move", f"1={c.address(2)}"]), 1, "two members would have")
+    offline(1, "--move", f"1={c.address(2)}", f"2={c.address(1)}")
+
+
+def test_replay_of_a_foreign_snapshot(c):
+    lone_replica(c, ["first"])
+    c[1].insist("backup kept")
+    c[1].kill()
+    offline(2, "--restore", "kept", "--address", c.address(2))
+    shutil.copy("data2/snapshot", "data1")
+    ends(c.start(1, ["--replay"]), 1, "belongs to another cluster")
+
+
 def test_deleted_directory(c):
     lone_replica(c, ["first"])
     shutil.rmtree("data1")
     assert c[1].ask("append second").startswith("error")
     ends(c[1], 1, "was deleted")
+
+
+def test_deleted_lock_file(c):
+    lone_replica(c, ["first"])
+    first = c[1]
+    os.unlink("data1/lock")
+    ends(c.start(1, []), 1, "is in use by another process")
+    first.kill()
 
 
 def test_command_that_fails_everywhere(c):

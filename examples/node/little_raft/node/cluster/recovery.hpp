@@ -27,6 +27,14 @@ inline void require_no_gap(const auto& snapshot, const auto& stored) {
         throw DiskError("the snapshot is missing, or older than the log");
 }
 
+inline void require_distinct_addresses(const Membership& membership) {
+    std::set<std::string> addresses;
+    for (const Member& member : membership.members)
+        if (!addresses.insert(member.address).second)
+            throw DiskError("two members would have the address " + member.address +
+                            "; nothing was changed");
+}
+
 }  // namespace detail
 
 /// Reads a backup that is to be restored to this directory.
@@ -116,17 +124,18 @@ bool move_members(DiskStorage<T, Membership, Disk>& storage, const std::vector<M
                     unknown.erase(member.id);
                 }
     };
-    if (auto snapshot = storage.snapshot()) {
-        change(snapshot->membership);
-        storage.save_snapshot(std::move(*snapshot));
-    }
+    auto snapshot = storage.snapshot();
+    if (snapshot) change(snapshot->membership);
     auto stored = storage.load();
     for (auto& entry : stored.entries)
         if (auto* membership = std::get_if<Membership>(&entry.command)) change(*membership);
     if (!unknown.empty())
         throw DiskError(fmt::format("this replica knows no member {}; nothing was changed",
                                     unknown.begin()->first.value));
+    detail::require_distinct_addresses(
+        detail::follow_log(snapshot, stored, [](const T&) {}).membership);
     storage.expect_move();
+    if (snapshot) storage.save_snapshot(std::move(*snapshot));
     storage.append(stored.last_included.index + 1, stored.entries);
     storage.sync_and_wait();
     return changed;

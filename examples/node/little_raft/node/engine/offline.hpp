@@ -46,7 +46,8 @@ class OfflineReplica {
         };
         History history = replay(storage_, machine_);
         machine_.state().before_command = nullptr;
-        if (!machine_.error().empty()) throw DiskError(machine_.error());
+        // The machine reports its faults to the storage, which also knows of a foreign snapshot.
+        if (const std::string error = storage_.error(); !error.empty()) throw DiskError(error);
         if (!to_skip.empty())
             throw DiskError("this replica's log has no command " + to_skip.begin()->text() +
                             " after its snapshot; nothing was changed");

@@ -21,8 +21,12 @@ template <class Disk>
 class BasicDirectoryLock {
  public:
     explicit BasicDirectoryLock(const std::string& directory)
-        : file_(make(directory) + "/lock", O_RDWR | O_CREAT) {
-        if (!file_.lock()) throw DiskError(directory + " is in use by another process");
+        : directory_(make(directory), O_RDONLY | O_DIRECTORY),
+          file_(directory + "/lock", O_RDWR | O_CREAT) {
+        // Safety: somebody may delete the file as stale, so the directory is locked too. The file
+        // remains for version 0.1.0, and for other hosts on a network file system.
+        if (!directory_.lock() || !file_.lock())
+            throw DiskError(directory + " is in use by another process");
     }
 
     /// Throws if the path no longer leads to the directory that was locked.
@@ -34,7 +38,7 @@ class BasicDirectoryLock {
         return directory;
     }
 
-    typename Disk::File file_;
+    typename Disk::File directory_, file_;
 };
 
 /// A file that is replaced as a whole: a line that names its format, the content, SHA-256 of both.
