@@ -1,4 +1,5 @@
 # little_raft::node is headers alone. little_raft::node_compiled is the same with its engine compiled once.
+# little_raft::node_testing adds check_node, with its simulation compiled once.
 include(dependencies.cmake)
 if(little_raft_node_missing)
     message(STATUS "${little_raft_node_missing}")
@@ -17,6 +18,11 @@ set_target_properties(little_raft_node_compiled PROPERTIES POSITION_INDEPENDENT_
 target_compile_definitions(little_raft_node_compiled PUBLIC LITTLE_RAFT_NODE_COMPILED)
 target_link_libraries(little_raft_node_compiled PUBLIC little_raft::node)
 
+add_library(little_raft_node_testing STATIC EXCLUDE_FROM_ALL little_raft_node/simulation.cpp)
+add_library(little_raft::node_testing ALIAS little_raft_node_testing)
+target_compile_definitions(little_raft_node_testing PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
+target_link_libraries(little_raft_node_testing PUBLIC little_raft::node little_raft::testing)
+
 if(LITTLE_RAFT_EXAMPLES)
     add_executable(little_raft_task_queue EXCLUDE_FROM_ALL ../task_queue.cpp)
     set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
@@ -34,7 +40,7 @@ Version: @PROJECT_VERSION@
 Requires: little_raft = @PROJECT_VERSION@, openssl >= 3, fmt >= 8
 ]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
-install(FILES little_raft_node.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(FILES little_raft_node.hpp little_raft_node_testing.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
 install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")

@@ -37,7 +37,21 @@ little_raft_node_compiled_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_node_compiled', little_raft_node_compiled_dep)
 
-install_headers('little_raft_node.hpp')
+little_raft_node_testing_dep = declare_dependency(
+    compile_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
+    link_with: static_library(
+        'little_raft_node_testing',
+        'little_raft_node/simulation.cpp',
+        cpp_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
+        dependencies: little_raft_node_dep,
+        build_by_default: false,
+    ),
+    dependencies: little_raft_node_dep,
+    version: meson.project_version(),
+)
+meson.override_dependency('little_raft_node_testing', little_raft_node_testing_dep)
+
+install_headers('little_raft_node.hpp', 'little_raft_node_testing.hpp')
 install_headers('../sessions.hpp', subdir: 'little_raft_node')
 install_subdir('little_raft', install_dir: get_option('includedir'))
 install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')

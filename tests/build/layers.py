@@ -9,10 +9,11 @@ EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 NODE, KV = EXAMPLES / "node/little_raft/node", EXAMPLES / "kv"
 PARTS = [NODE / name for name in "util codec storage transport cluster".split()]
 STACKS = {
-    NODE: PARTS + [NODE / "api", NODE / "engine"],
+    NODE: PARTS + [NODE / "api", NODE / "engine", NODE / "testing"],
     KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],
 }
-BELOW_ALL = {EXAMPLES.parent / "little_raft.hpp", EXAMPLES / "node/little_raft_node/sessions.hpp"}
+BELOW_ALL = {EXAMPLES.parent / "little_raft.hpp", EXAMPLES / "node/little_raft_node/sessions.hpp",
+             EXAMPLES.parent / "tests/testing/random.hpp"}
 
 
 def includes_of(header: Path) -> Iterator[Path]:

@@ -46,3 +46,5 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
                              "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} $<TARGET_FILE:little_raft_node_compiled>)
     endforeach()
 endif()
+
+add_subdirectory(simulation)

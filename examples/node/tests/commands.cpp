@@ -46,6 +46,23 @@ struct Opened : Side {
     }
 };
 
+/// "a", "b" and "c" are in flight, each in a batch of its own.
+struct Pipelined : Opened {
+    Pipelined() {
+        apply({.command = node::detail::RaiseClusterVersion{2}});
+        batches.push_back(next());
+        for (const char* command : {"b", "c"}) {
+            submit(command);
+            batches.push_back(commands.next(now).value());
+        }
+    }
+    void propose_and_apply() {
+        while (const auto proposal = commands.next(now)) apply(*proposal);
+    }
+
+    std::vector<Proposal> batches;
+};
+
 }  // namespace
 
 TEST_CASE("commands_repeated") {
@@ -99,6 +116,80 @@ TEST_CASE("commands_after_expiry") {
     side.apply(old);
     CHECK(side.heard == "a;");
     CHECK(side.state == "a");
+}
+
+TEST_CASE("pipeline_applies_in_any_order_of_arrival") {
+    std::vector<std::size_t> order{0, 0, 1, 1, 2};
+    do {
+        Pipelined side;
+        for (std::size_t place : order) side.apply(side.batches[place]);
+        CHECK(std::string("abc").starts_with(side.state));
+        side.commands.propose_at_once();
+        side.propose_and_apply();
+        CHECK(side.heard == "a;ab;abc;");
+    } while (std::next_permutation(order.begin(), order.end()));
+}
+
+TEST_CASE("pipeline_repeats_only_what_is_lost") {
+    for (bool is_lost : {false, true}) {
+        Pipelined side;
+        const Proposal probe = side.next();
+        CHECK(probe.get_size() == 0);
+        CHECK(!side.commands.next(side.now));
+        if (!is_lost)
+            for (const Proposal& batch : side.batches) side.apply(batch);
+        side.apply(probe);
+        CHECK(side.commands.is_idle() == !is_lost);
+        side.propose_and_apply();
+        CHECK(side.heard == "a;ab;abc;");
+    }
+}
+
+TEST_CASE("pipeline_passes_a_batch_that_was_given_up") {
+    Pipelined side;
+    side.commands.expire(never, "");
+    Call brief = side.call(Call::submit, "d");
+    brief.deadline = side.now;
+    side.commands.add(std::move(brief));
+    const Proposal lost = side.commands.next(side.now).value();
+    side.submit("e");
+    side.apply(side.commands.next(side.now).value());
+    CHECK(side.state.empty());
+    side.commands.expire(side.now, "");
+    side.propose_and_apply();
+    for (const Proposal& late : {lost, side.batches[0]}) side.apply(late);
+    CHECK(side.heard == "maybe;maybe;maybe;maybe;e;");
+    CHECK(side.state == "e");
+}
+
+TEST_CASE("pipeline_across_a_snapshot") {
+    for (bool expires : {false, true}) {
+        Pipelined side;
+        Side leader;
+        leader.copy(side);
+        for (const Proposal& batch : side.batches) leader.apply(batch);
+        side.copy(leader);
+        side.submit("d");
+        std::optional<Proposal> last;
+        while (auto proposal = side.commands.next(side.now)) last = proposal;
+        side.apply(last.value());  // Its answer comes before those of the others.
+        CHECK(side.heard.empty());
+        if (expires) side.expire_sessions();
+        side.commands.propose_at_once();
+        side.propose_and_apply();
+        CHECK(side.heard == (expires ? "maybe;maybe;maybe;maybe;" : "a;ab;abc;abcd;"));
+        CHECK(side.state == "abcd");
+    }
+}
+
+TEST_CASE("pipeline_is_bounded") {
+    Pipelined side;
+    std::size_t in_flight = side.batches.size();
+    for (int i = 0; i < 100; ++i) {
+        side.submit("");
+        in_flight += side.commands.next(side.now).has_value();
+    }
+    CHECK(in_flight == node::detail::Tuning().in_flight_max);
 }
 
 TEST_CASE("commands_are_appended_once") {

@@ -1,0 +1,182 @@
+// The calls that a simulated cluster gets, and the laws about their ends.
+#ifndef LITTLE_RAFT_NODE_CLIENTS_HPP
+#define LITTLE_RAFT_NODE_CLIENTS_HPP
+
+#include "computer.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+using Computers = std::deque<Computer>;  ///< Replica N runs on the Nth.
+
+/// Clients live in the replicas' processes, and die with them.
+class Clients {
+ public:
+    using OnEnd = std::function<void(bool has_succeeded)>;
+
+    struct Backup {
+        Computer* computer;
+        std::string file;
+        std::size_t commands;  ///< At least.
+    };
+
+    Clients(World& world, Computers& computers) : world_(world), computers_(computers) {}
+
+    std::optional<Backup> last_backup;
+    std::uint64_t answers = 0;
+
+    /// Some answers are followed at once by a read on any replica.
+    void submit(Computer& at, ObservedCommand command, Duration timeout, const OnEnd& on_end = {}) {
+        if (!takes_calls(at)) return;
+        command.number = world_.ledger.on_submit(at.run()->number);
+        call(at, {Call::submit, to_bytes(command)}, timeout,
+             [=, this, number = command.number](const NodeError* error, std::string_view answer) {
+                 if (on_end) on_end(!error);
+                 if (error) return world_.ledger.on_error(number, *error);
+                 world_.ledger.on_answer(number, decoded<std::size_t>(answer, "the answer"));
+                 ++answers;
+                 if (world_.random.one_in(4))
+                     read(computers_[world_.random.index(computers_.size())], 2s);
+             });
+    }
+
+    void read(Computer& at, Duration timeout, const OnEnd& on_end = {}) {
+        if (!takes_calls(at)) return;
+        call(at, {Call::read}, timeout,
+             [=, this, run = at.run(), seen = world_.ledger.seen()](const NodeError* error, auto) {
+                 if (on_end) on_end(!error);
+                 if (!error) world_.ledger.on_read(seen, run->machine.count());
+             });
+    }
+
+    void backup(Computer& at, Duration timeout) {
+        if (!takes_calls(at)) return;
+        const Backup backup{&at, fmt::format("/backups/{}", calls_), world_.ledger.seen()};
+        if (!at.volume.find("/backups")) {
+            at.volume.create("/backups", true);
+            at.volume.sync_names("");
+        }
+        call(at, {Call::backup, backup.file}, timeout,
+             [this, backup](const NodeError* error, auto) {
+                 if (!error) last_backup = backup;
+             });
+    }
+
+    void administer(Computer& at, Call::Kind kind, const Member& member, Duration timeout) {
+        if (!takes_calls(at)) return;
+        Changes* changes = kind == Call::transfer
+                               ? nullptr
+                               : &(kind == Call::add ? additions_ : removals_)[member.id];
+        if (changes) ++changes->possible;
+        call(at, {kind, {}, member}, timeout, [changes](const NodeError* error, auto) {
+            if (!changes) return;
+            changes->is_done |= !error;
+            if (error && !error->may_have_happened()) --changes->possible;
+        });
+    }
+
+    /// Precondition: no replica runs.
+    void on_new_cluster() {
+        last_backup.reset();
+        additions_.clear();
+        removals_.clear();
+    }
+
+    bool may_be_removed(ReplicaId id) { return removals_[id].possible > 0; }
+
+    /// For the members when all has come to rest.
+    void check_members(const Membership& membership) {
+        for (const Computer& computer : computers_) {
+            const auto& members = membership.members;
+            const bool is_member =
+                std::any_of(members.begin(), members.end(),
+                            [&](const Member& member) { return member.id == computer.id; });
+            const Changes &added = additions_[computer.id], &removed = removals_[computer.id];
+            const bool began = computer.is_initial_member();
+            const bool may_be_member = (began || added.possible > 0) && !removed.is_done;
+            const bool must_be_member = (began || added.is_done) && removed.possible == 0;
+            world_.verdict.require(
+                computer.is_retired() || (is_member ? may_be_member : !must_be_member),
+                "add and remove say what happened", [&] {
+                    return fmt::format("replica {} is {} member", computer.id.value,
+                                       is_member ? "a" : "no");
+                });
+        }
+    }
+
+    bool has_open_calls() const { return !open_.empty(); }
+
+    /// Called often.
+    void check_open_calls() {
+        std::map<std::uint64_t, std::size_t> bytes;
+        std::erase_if(open_, [](const auto& entry) { return !entry.second.process->is_alive; });
+        for (const auto& [number, open] : open_) {
+            const Time now = world_.scheduler.now();
+            if (open.process->paused_until + grace > now) continue;
+            const Duration late = now - open.deadline - (open.run->stalled - open.stalled_before);
+            world_.verdict.require(late < grace, "calls end by their deadline",
+                                   [&open = open, late] {
+                                       return fmt::format("a call on replica {} is {} ms late",
+                                                          open.process->computer, late / 1ms);
+                                   });
+            if (now > open.began + grace) require_bounded(bytes[open.run->number] += open.bytes);
+        }
+    }
+
+    static constexpr std::size_t large_command_bytes = 300'000;
+
+ private:
+    struct Changes {
+        std::uint64_t possible = 0;  // Calls that may have had an effect.
+        bool is_done = false;
+    };
+    struct OpenCall {
+        std::shared_ptr<Process> process;
+        const Run* run;
+        Time began, deadline;
+        Duration stalled_before;
+        std::size_t bytes;
+    };
+    /// The loop looks at deadlines every 20 ms, and all replicas share the time of costly commands.
+    static constexpr Duration grace = 400ms;
+
+    /// A wiped replica may found a second cluster, of which it warns.
+    static bool takes_calls(const Computer& computer) {
+        return computer.run() && !computer.is_wiped;
+    }
+
+    void require_bounded(std::size_t bytes) {
+        const Tuning& tuning = world_.setup.tuning;
+        const std::size_t bound = world_.setup.waiting_bytes_max + tuning.in_flight_bytes_max +
+                                  tuning.batch_bytes + 3 * large_command_bytes;
+        world_.verdict.require(bytes <= bound, "memory is bounded", [&] {
+            return fmt::format("a replica holds {} bytes of commands", bytes);
+        });
+    }
+
+    void call(Computer& at, Call call, Duration timeout,
+              std::function<void(const NodeError*, std::string_view)> ended) {
+        Run& run = *at.run();
+        const InProcess in_process(run.process.get());
+        const Time now = world_.scheduler.now();
+        open_.emplace(++calls_, OpenCall{run.process, &run, now, now + timeout, run.stalled,
+                                         call.bytes.size()});
+        call.deadline = SimulatedClock::now() + timeout;
+        call.ended = [this, number = calls_, ended = std::move(ended)](const NodeError* error,
+                                                                       std::string_view answer) {
+            if (!Process::current->is_alive) return;
+            open_.erase(number);
+            ended(error, answer);
+        };
+        run.loop->ask(std::move(call));
+    }
+
+    World& world_;
+    Computers& computers_;
+    std::uint64_t calls_ = 0;
+    std::map<std::uint64_t, OpenCall> open_;
+    std::map<ReplicaId, Changes> additions_, removals_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_CLIENTS_HPP

@@ -1,0 +1,219 @@
+// A simulated computer: its disk, the replica that runs on it, and the supervisor that starts that
+// again.
+#ifndef LITTLE_RAFT_NODE_COMPUTER_HPP
+#define LITTLE_RAFT_NODE_COMPUTER_HPP
+
+#include "../engine/loop.hpp"
+#include "../engine/offline.hpp"
+#include "observed_machine.hpp"
+#include "schedule.hpp"
+#include "simulated_network.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// What all computers of a run share.
+struct World {
+    World(const Subject& its_subject, const Schedule& schedule, bool narrates)
+        : subject(its_subject),
+          setup(schedule.setup),
+          random(mix(schedule.seed, 1)),
+          is_verbose(narrates) {}
+
+    void tell(std::string_view line) {
+        story += fmt::format("{:9.3f} s  {}\n",
+                             std::chrono::duration<double>(scheduler.now() - Time{}).count(), line);
+    }
+
+    const Subject& subject;
+    Setup setup;
+    Random random;
+    bool is_verbose;  ///< The story has the replicas' events, too.
+    std::string story;
+    Scheduler scheduler;
+    Wires wires{scheduler, random.next()};
+    Verdict verdict;
+    Ledger ledger{verdict};
+    std::uint64_t processes = 0;  ///< That were ever started.
+};
+
+/// A replica from its start to its end.
+struct Run {
+    Run(World& world, std::shared_ptr<Process> its_process)
+        : process(std::move(its_process)),
+          number(++world.processes),
+          machine(world.subject, &world.ledger) {}
+
+    std::shared_ptr<Process> process;
+    std::uint64_t number;
+    ObservedMachine machine;
+    SimulatedExecutor context;
+    std::optional<BasicLoop<SimulatedEnvironment>> loop;
+    Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
+    bool has_ended = false;
+    bool has_lost_directory = false;
+};
+
+class Computer {
+ public:
+    static constexpr const char* directory = "/data";
+    static constexpr Duration election_timeout = 500ms;
+
+    /// `members` is empty for one that joins.
+    Computer(World& world, ReplicaId its_id, std::vector<Member> members)
+        : id(its_id), world_(world), members_(std::move(members)) {}
+    Computer(const Computer&) = delete;
+    ~Computer() { retire(); }
+
+    const ReplicaId id;
+    Volume volume;
+    bool is_wiped = false, has_crashed = false;
+    bool runs_old_program = false, has_run_new_program = false;
+    bool repeats_first_command_line = true;
+
+    static std::string address_of(ReplicaId replica) { return host_of(replica.value) + ":7000"; }
+    bool is_initial_member() const { return !members_.empty(); }
+    /// A recovery has made it that of a new cluster.
+    void become_sole_member() {
+        members_ = {{id, address_of(id)}};
+        repeats_first_command_line = false;
+    }
+    bool is_retired() const { return is_retired_; }
+    /// Null unless a replica runs.
+    Run* run() const {
+        return run_ && run_->process->is_alive && !run_->has_ended ? run_.get() : nullptr;
+    }
+    /// The last that a replica here has published.
+    NodeStatus status() const { return run() ? run_->loop->status() : last_status_; }
+
+    NodeOptions options(bool is_first_command_line) {
+        NodeOptions options{id, directory};
+        if (is_first_command_line) {
+            options.members = members_;
+            options.join = members_.empty();
+            options.address = address_of(id);
+        }
+        options.election_timeout = election_timeout;
+        options.snapshot_every = world_.setup.snapshot_every;
+        options.waiting_bytes_max = world_.setup.waiting_bytes_max;
+        if (world_.setup.uses_leases) options.lease_drift = 10ms;
+        if (runs_old_program) options.cluster_version_max = first_cluster_version;
+        options.on_event = [this](const Event& event) {
+            if (world_.is_verbose && Process::current->is_alive)
+                world_.tell(fmt::format("    replica {}: {}", id.value, event.text));
+        };
+        return options;
+    }
+
+    /// What `Node::recover` says or throws. Precondition: no replica runs.
+    std::pair<bool, std::string> run_offline(const NodeOptions& options) {
+        offline_ = make_process();
+        const InProcess in_process(offline_.get());
+        std::pair<bool, std::string> result;
+        try {
+            ObservedMachine machine(world_.subject, nullptr);
+            const OfflineResult said =
+                detail::run_offline<SimulatedEnvironment>(options, machine.service());
+            result = {!said.found_damage && offline_->is_alive, said.text};
+        } catch (const std::exception& failure) {
+            result = {false, failure.what()};
+        }
+        std::exchange(offline_, nullptr)->is_alive = false;
+        return result;
+    }
+
+    /// Returns why it does not start. The supervisor goes on trying then.
+    std::string start() {
+        reap();
+        if (run_ || is_retired_) return {};
+        errors_at_start_ = volume.errors_injected;
+        has_run_new_program |= !runs_old_program;
+        run_ = std::make_unique<Run>(world_, make_process());
+        const InProcess in_process(run_->process.get());
+        try {
+            run_->loop.emplace(run_->context, checked(options(repeats_first_command_line)),
+                               run_->machine.service(),
+                               [run = run_.get()] { run->has_ended = true; });
+            return {};
+        } catch (const std::exception& failure) {
+            run_->has_ended = true;
+            start_failure_ = failure.what();
+            if (world_.is_verbose)
+                world_.tell(fmt::format("    replica {}: {}", id.value, start_failure_));
+            return start_failure_;
+        }
+    }
+    /// The next start may fail, because a recovery was interrupted.
+    void excuse_one_start() { is_excused_ = true; }
+
+    /// It may be called within the process. That is started again after `down`.
+    void crash(bool loses_power, Duration down) {
+        for (Process* process : {run_ ? run_->process.get() : nullptr, offline_.get()}) {
+            if (!process) continue;
+            process->is_alive = false;
+            process->has_lost_power = loses_power;
+        }
+        has_crashed = true;
+        if (loses_power) volume.lose_power(world_.random);
+        stay_down_for(down);
+    }
+    void stay_down_for(Duration down) { down_until_ = world_.scheduler.now() + down; }
+
+    /// For good.
+    void retire() {
+        is_retired_ = true;
+        crash(false, {});
+        reap();
+    }
+
+    /// Called after each event.
+    void supervise() {
+        reap();
+        if (!run_ && world_.scheduler.now() >= down_until_) start();
+    }
+
+    void reap() {
+        if (!run_ || run()) return;
+        const std::shared_ptr<Process> process = run_->process;
+        const InProcess in_process(process.get());
+        if (run_->loop) last_status_ = run_->loop->status();
+        if (process->is_alive) judge_end(run_->loop ? last_status_.fault : start_failure_);
+        run_->loop.reset();  // The process may still crash in its last writes.
+        run_.reset();
+        process->is_alive = false;
+        process->async_worker.reset();
+    }
+
+ private:
+    std::shared_ptr<Process> make_process() {
+        auto process = std::make_shared<Process>(world_.scheduler, volume, world_.wires, id.value,
+                                                 world_.random.next());
+        process->tuning = world_.setup.tuning;
+        return process;
+    }
+
+    void judge_end(const std::string& fault) {
+        const bool is_excused = std::exchange(is_excused_, false);
+        if (fault.empty()) return;
+        down_until_ = std::max(down_until_, world_.scheduler.now() + 1s);
+        const bool is_too_old =
+            runs_old_program && fault.find("needs cluster version") != fault.npos;
+        world_.verdict.require(
+            is_excused || is_wiped || is_too_old || volume.errors_injected > errors_at_start_,
+            "a replica on a working disk starts and runs",
+            [&] { return fmt::format("replica {} says: {}", id.value, fault); });
+    }
+
+    World& world_;
+    std::vector<Member> members_;
+    std::unique_ptr<Run> run_;
+    std::shared_ptr<Process> offline_;
+    NodeStatus last_status_;
+    std::string start_failure_;
+    std::uint64_t errors_at_start_ = 0;
+    Time down_until_ = {};
+    bool is_retired_ = false, is_excused_ = false;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_COMPUTER_HPP

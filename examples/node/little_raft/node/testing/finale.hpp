@@ -1,0 +1,193 @@
+// The end of a simulated run: the faults stop, and the cluster must recover.
+#ifndef LITTLE_RAFT_NODE_FINALE_HPP
+#define LITTLE_RAFT_NODE_FINALE_HPP
+
+#include "simulated_cluster.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class Finale {
+ public:
+    explicit Finale(SimulatedCluster& cluster) : cluster_(cluster) {}
+
+    /// False: too many disks are lost, so nothing was required.
+    bool run() {
+        for (Computer* computer : cluster_.active()) {
+            cluster_.end_faults(*computer);
+            if (std::exchange(computer->runs_old_program, false)) computer->crash(false, {});
+        }
+        recover_beside_sick_replica();
+        if (!recover()) return false;
+        come_to_rest();
+        return true;
+    }
+
+ private:
+    /// A silent connection takes 11 s to notice, and a proposal may wait 4 s for its repetition.
+    static constexpr Duration recovery_time = 60s;
+
+    bool is_healthy(const Computer& computer) const {
+        return !computer.is_wiped && !computer.is_retired() && &computer != sick_;
+    }
+
+    /// Whichever membership comes to count.
+    bool has_healthy_majority() {
+        bool knows_members = false;
+        for (const Computer* computer : cluster_.active()) {
+            if (computer->is_wiped) continue;
+            const Membership membership = computer->status().membership;
+            knows_members |= is_healthy(*computer) && !membership.members.empty();
+            if (!is_healthy_majority(membership.members) ||
+                !is_healthy_majority(membership.outgoing))
+                return false;
+        }
+        // A new cluster begins only when all its members are there.
+        const auto all = cluster_.active();
+        auto has_begun = [&](const Computer* computer) {
+            return is_healthy(*computer) && computer->status().raft.term.value > 0;
+        };
+        auto is_there = [&](const Computer* computer) {
+            return is_healthy(*computer) || !computer->is_initial_member();
+        };
+        return knows_members && (std::any_of(all.begin(), all.end(), has_begun) ||
+                                 std::all_of(all.begin(), all.end(), is_there));
+    }
+    bool is_healthy_majority(const std::vector<Member>& members) const {
+        std::ptrdiff_t surplus = 0;
+        for (const Member& member : members)
+            if (!member.learner)
+                surplus += is_healthy(cluster_.computers[member.id.value - 1]) ? 1 : -1;
+        return members.empty() || surplus > 0;
+    }
+
+    void recover_beside_sick_replica() {
+        sick_ = &cluster_.find(world_.random.index(3));
+        const bool hangs = world_.random.one_in(2);
+        world_.tell(fmt::format("the faults end, but replica {} {}", sick_->id.value,
+                                hangs ? "has a hung disk" : "is down"));
+        if (hangs)
+            sick_->volume.faults.hangs_until = never;
+        else
+            sick_->crash(true, 24h);
+        recover();
+        cluster_.end_faults(*std::exchange(sick_, nullptr));
+        world_.tell("all faults have ended");
+    }
+
+    /// Each healthy member must get a command and then a read through.
+    bool recover() {
+        const auto served = std::make_shared<std::set<ReplicaId>>();
+        Time next_calls = {};
+        bool is_possible = true;
+        auto has_recovered = [&] {
+            if (have_all_served(*served)) return true;
+            if (world_.scheduler.now() < next_calls) return false;
+            if (next_calls != Time{}) is_possible = has_healthy_majority();
+            next_calls = world_.scheduler.now() + 1s;
+            for (Computer* computer : cluster_.active())
+                if (is_healthy(*computer) && !served->contains(computer->id))
+                    call(*computer, served);
+            return !is_possible;
+        };
+        const bool has_ended = cluster_.run_until(has_recovered, recovery_time);
+        world_.verdict.require(has_ended, "a healthy majority recovers", [&] {
+            return fmt::format("after a minute, only {} of its members have answered",
+                               served->size());
+        });
+        return has_ended && is_possible;
+    }
+
+    ObservedCommand draw_command() {
+        return {0, world_.subject.make_command(world_.random.next())};
+    }
+
+    void call(Computer& at, const std::shared_ptr<std::set<ReplicaId>>& served) {
+        Clients& clients = cluster_.clients;
+        clients.submit(at, draw_command(), 10s, [&clients, &at, served](bool is_applied) {
+            if (is_applied)
+                clients.read(at, 10s, [&at, served](bool is_read) {
+                    is_read ? void(served->insert(at.id)) : void();
+                });
+        });
+    }
+
+    /// The healthy members, as the leader of the latest term knows them.
+    std::vector<Computer*> members() {
+        std::optional<NodeStatus> leader;
+        for (const Computer* computer : cluster_.active()) {
+            if (!computer->run() || computer->is_wiped) continue;
+            const NodeStatus status = computer->status();
+            if (status.raft.role == Role::leader &&
+                (!leader || status.raft.term > leader->raft.term))
+                leader = status;
+        }
+        std::vector<Computer*> found;
+        for (const Member& member : leader ? leader->membership.members : std::vector<Member>())
+            if (Computer& computer = cluster_.computers[member.id.value - 1]; is_healthy(computer))
+                found.push_back(&computer);
+        return found;
+    }
+    bool have_all_served(const std::set<ReplicaId>& served) {
+        const std::vector<Computer*> all = members();
+        return !all.empty() && std::all_of(all.begin(), all.end(), [&](const Computer* member) {
+            return served.contains(member->id);
+        });
+    }
+
+    /// Empty: nothing is left to do.
+    std::string find_unfinished() {
+        const std::vector<Computer*> all = members();
+        if (all.empty()) return "no replica leads";
+        if (cluster_.clients.has_open_calls()) return "a call has not ended";
+        for (const Computer* member : all)
+            if (const char* what = find_unfinished(*member, all.size()))
+                return fmt::format("replica {} {}", member->id.value, what);
+        return {};
+    }
+    const char* find_unfinished(const Computer& member, std::size_t healthy_members) const {
+        const NodeStatus status = member.status();
+        const Status& raft = status.raft;
+        if (!member.run() || member.run()->machine.count() != world_.ledger.applied())
+            return "lacks commands";
+        if (!status.membership.outgoing.empty()) return "is within a change of the members";
+        if (healthy_members == status.membership.members.size() &&
+            status.cluster_version != latest_cluster_version)
+            return "has an earlier cluster version";
+        const std::uint64_t entries_max = 2 * world_.setup.snapshot_every;
+        if (raft.last_log_index + 1 - raft.first_log_index > entries_max)
+            return "has not cut its log";
+        if (member.volume.list(Computer::directory).size() > entries_max + 10)
+            return "keeps old segments";
+        return nullptr;
+    }
+
+    /// A log that was kept for a follower is cut at the next snapshot, so commands go on.
+    void come_to_rest() {
+        auto is_over = [&] {
+            if (find_unfinished().empty() || !has_healthy_majority()) return true;
+            if (!cluster_.clients.has_open_calls())
+                cluster_.clients.submit(cluster_.find(0), draw_command(), 10s);
+            return false;
+        };
+        const bool has_ended = cluster_.run_until(is_over, recovery_time);
+        world_.verdict.require(has_ended, "the cluster comes to rest",
+                               [&] { return find_unfinished(); });
+        if (!find_unfinished().empty()) return;
+        const std::vector<Computer*> all = members();
+        cluster_.clients.check_members(all.front()->status().membership);
+        for (const Computer* member : all)
+            world_.verdict.require(member->run()->machine.has_state_of(all.front()->run()->machine),
+                                   "replicas have the same state", [&] {
+                                       return fmt::format("replicas {} and {} differ",
+                                                          all.front()->id.value, member->id.value);
+                                   });
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    Computer* sick_ = nullptr;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_FINALE_HPP

@@ -1,0 +1,159 @@
+// What the clients of a simulated cluster were told, what the replicas applied, and the laws that
+// tie the two together.
+#ifndef LITTLE_RAFT_NODE_LEDGER_HPP
+#define LITTLE_RAFT_NODE_LEDGER_HPP
+
+#include <fmt/format.h>
+
+#include <map>
+
+#include "../api/request.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// Commands are numbered from 0 in the order of their submission.
+using CommandNumbers = std::vector<std::uint64_t>;
+
+/// The first broken law.
+class Verdict {
+ public:
+    void require(bool holds, const char* law, const std::function<std::string()>& detail) {
+        if (holds || has_failed()) return;
+        law_ = law;
+        detail_ = detail();
+    }
+    bool has_failed() const { return !law_.empty(); }
+    const std::string& law() const { return law_; }
+    const std::string& detail() const { return detail_; }
+
+ private:
+    std::string law_, detail_;
+};
+
+class Ledger {
+ public:
+    explicit Ledger(Verdict& verdict) : verdict_(verdict) {}
+
+    /// Commands that any replica has applied.
+    std::size_t applied() const { return order_.size(); }
+    /// A read that begins now must see so many.
+    std::size_t seen() const { return seen_; }
+
+    std::uint64_t on_submit(std::uint64_t process) {
+        commands_.push_back({process});
+        return commands_.size() - 1;
+    }
+
+    /// A replica that had applied `position` commands applies the next.
+    void on_apply(std::size_t position, std::uint64_t number, const std::string& answer) {
+        if (position == order_.size()) append(number);
+        if (!require_same(position, number)) return;
+        std::optional<std::string>& first = order_[position].answer;
+        verdict_.require(first.value_or(answer) == answer, "replicas give the same answers", [&] {
+            return fmt::format("command {} gets {:.200} and {:.200}", number, *first, answer);
+        });
+        first = answer;
+    }
+
+    void on_load(const CommandNumbers& numbers) {
+        if (const auto kept = std::exchange(kept_by_recovery_, std::nullopt))
+            return rebase(numbers, *kept);
+        for (std::size_t position = 0; position < numbers.size(); ++position)
+            if (!require_same(position, numbers[position])) return;
+    }
+
+    /// The next state that is loaded begins a new cluster, and has at least so many commands.
+    void on_recovery(std::size_t kept) { kept_by_recovery_ = kept; }
+    bool awaits_recovery() const { return kept_by_recovery_.has_value(); }
+
+    /// `position` is what the answer says.
+    void on_answer(std::uint64_t number, std::size_t position) {
+        const Command& command = commands_[number];
+        verdict_.require(command.position == position, "a call gets its own answer", [&] {
+            return fmt::format("command {} got the answer of position {}", number, position);
+        });
+        std::uint64_t& next = next_answered_[command.process];
+        verdict_.require(
+            std::exchange(next, number + 1) <= number, "answers come in the order of submission",
+            [&] { return fmt::format("command {} was answered after a later one", number); });
+        seen_ = std::max(seen_, position + 1);
+    }
+
+    void on_error(std::uint64_t number, const NodeError& error) {
+        commands_[number].is_denied = !error.may_have_happened();
+        require_not_denied(number);
+    }
+
+    void on_read(std::size_t seen_before, std::size_t count) {
+        verdict_.require(count >= seen_before, "reads are linearizable", [&] {
+            return fmt::format("a read saw {} commands after a client had seen {}", count,
+                               seen_before);
+        });
+        seen_ = std::max(seen_, count);
+    }
+
+ private:
+    struct Command {
+        std::uint64_t process;
+        std::optional<std::size_t> position = {};
+        bool is_denied = false;  // As not_done or refused.
+    };
+    struct Applied {
+        std::uint64_t number;
+        std::optional<std::string> answer = {};
+    };
+
+    void append(std::uint64_t number) {
+        Command& command = commands_.at(number);
+        verdict_.require(!command.position, "a command applies once",
+                         [&] { return fmt::format("command {} was applied twice", number); });
+        std::uint64_t& next = next_applied_[command.process];
+        verdict_.require(
+            std::exchange(next, number + 1) <= number, "commands apply in the order of submission",
+            [&] { return fmt::format("command {} was applied after a later one", number); });
+        command.position = order_.size();
+        order_.push_back({number});
+        require_not_denied(number);
+    }
+
+    bool require_same(std::size_t position, std::uint64_t number) {
+        const bool is_same = position < order_.size() && order_[position].number == number;
+        verdict_.require(is_same, "no applied command is lost", [&] {
+            return fmt::format(
+                "a replica has command {} at position {}, where another one was applied", number,
+                position);
+        });
+        return is_same;
+    }
+
+    void require_not_denied(std::uint64_t number) {
+        const Command& command = commands_[number];
+        verdict_.require(
+            !command.is_denied || !command.position, "not_done and refused are true",
+            [&] { return fmt::format("command {} took effect nevertheless", number); });
+    }
+
+    void rebase(const CommandNumbers& numbers, std::size_t kept) {
+        verdict_.require(numbers.size() >= kept, "a recovery keeps what it promises", [&] {
+            return fmt::format("it has {} commands of {}", numbers.size(), kept);
+        });
+        for (std::size_t position = 0; position < std::min(kept, numbers.size()); ++position)
+            require_same(position, numbers[position]);
+        for (const Applied& applied : std::exchange(order_, {}))
+            commands_[applied.number].position.reset();
+        next_applied_.clear();
+        for (std::uint64_t number : numbers) append(number);
+        seen_ = numbers.size();
+    }
+
+    Verdict& verdict_;
+    std::vector<Command> commands_;
+    std::vector<Applied> order_;
+    std::size_t seen_ = 0;
+    std::map<std::uint64_t, std::uint64_t> next_applied_, next_answered_;  // By process.
+    std::optional<std::size_t> kept_by_recovery_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_LEDGER_HPP

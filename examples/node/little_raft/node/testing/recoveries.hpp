@@ -1,0 +1,109 @@
+// What an operator does when the cluster is lost, as the guide describes it, with a crash in
+// between.
+#ifndef LITTLE_RAFT_NODE_RECOVERIES_HPP
+#define LITTLE_RAFT_NODE_RECOVERIES_HPP
+
+#include <cstdio>
+
+#include "simulated_cluster.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class Recoveries {
+ public:
+    explicit Recoveries(SimulatedCluster& cluster) : cluster_(cluster) {}
+
+    /// If no disk is lost, the replica with the latest entry has all that was answered.
+    void go_on_alone(const Step& step) {
+        Computer* survivor = nullptr;
+        std::pair<std::uint64_t, std::uint64_t> latest;
+        for (const Computer* computer : cluster_.active())
+            if (computer->is_wiped || world_.ledger.seen() == 0) return;
+        for (Computer* computer : cluster_.active()) {
+            computer->volume.faults = {};
+            computer->crash(false, {});
+            computer->reap();
+            if (const auto last = inspect(*computer); last > latest)
+                std::tie(latest, survivor) = std::pair(last, computer);
+        }
+        require(survivor != nullptr, "no replica has a log");
+        if (!survivor) return;
+        survivor->runs_old_program = false;
+        NodeOptions options = survivor->options(false);
+        options.alone = true;
+        if (!run_and_crash(*survivor, options, step)) repeat(*survivor, options);
+        begin_with(*survivor, world_.ledger.seen());
+        survivor->start();
+    }
+
+    void restore(const Step& step) {
+        const std::optional<Clients::Backup> backup = cluster_.clients.last_backup;
+        if (!backup || backup->computer->is_wiped) return;
+        Computer& computer = cluster_.add_computer();
+        for (const char* ending : {"", ".types"})
+            computer.volume.copy_file(backup->computer->volume, backup->file + ending);
+        NodeOptions options = computer.options(false);
+        options.restore = backup->file;
+        options.address = Computer::address_of(computer.id);
+        begin_with(computer, backup->commands);
+        if (run_and_crash(computer, options, step)) return void(computer.start());
+        // A supervisor may start it first. It must have the whole state then, or refuse.
+        computer.excuse_one_start();
+        if (computer.start().empty())
+            return require(!world_.ledger.awaits_recovery(), "it serves an empty state");
+        computer.reap();
+        repeat(computer, options);
+        computer.start();
+    }
+
+ private:
+    void require(bool holds, const std::string& why) {
+        world_.verdict.require(holds, "a recovery is all or nothing", [&] { return why; });
+    }
+
+    /// The term and index of its last entry.
+    std::pair<std::uint64_t, std::uint64_t> inspect(Computer& computer) {
+        if (!computer.volume.find(std::string(Computer::directory) + "/replica")) return {};
+        NodeOptions options = computer.options(false);
+        options.inspect = true;
+        const auto [is_whole, text] = computer.run_offline(options);
+        require(is_whole, text);
+        unsigned long long term = 0, index = 0;
+        if (const std::size_t at = text.find("last entry: term"); at != text.npos)
+            std::sscanf(text.c_str() + at, "last entry: term %llu, index %llu", &term, &index);
+        return {term, index};
+    }
+
+    /// True: it has ended before the crash.
+    bool run_and_crash(Computer& computer, const NodeOptions& options, const Step& step) {
+        Random random(step.seed);
+        const bool loses_power = !random.one_in(3);
+        computer.volume.faults.operations_until_crash = 1 + random.below(90);
+        computer.volume.faults.crash = [&] { computer.crash(loses_power, {}); };
+        const auto [has_ended, text] = computer.run_offline(options);
+        require(has_ended || !computer.volume.faults.crash, text);
+        computer.volume.faults = {};
+        if (has_ended) computer.crash(loses_power, {});
+        return has_ended;
+    }
+
+    void repeat(Computer& computer, const NodeOptions& options) {
+        const auto [has_ended, text] = computer.run_offline(options);
+        require(has_ended, "it cannot be repeated: " + text);
+    }
+
+    void begin_with(Computer& first, std::size_t commands_kept) {
+        for (Computer* computer : cluster_.active())
+            if (computer != &first) computer->retire();
+        first.become_sole_member();
+        cluster_.clients.on_new_cluster();
+        world_.ledger.on_recovery(commands_kept);
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_RECOVERIES_HPP

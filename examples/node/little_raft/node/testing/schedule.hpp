@@ -1,0 +1,173 @@
+// What happens in one simulated run: how the cluster is set up, and a list of steps. Each fault
+// ends by itself, so any step can be left out.
+#ifndef LITTLE_RAFT_NODE_SCHEDULE_HPP
+#define LITTLE_RAFT_NODE_SCHEDULE_HPP
+
+#include <fmt/format.h>
+
+#include "scheduler.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+struct Step {
+    enum Kind {
+        // Calls.
+        submit,
+        submit_large,
+        submit_costly,
+        read,
+        backup,
+        transfer,
+        add,
+        add_learner,
+        remove,
+        // Processes.
+        stop,
+        kill,
+        kill_in_write,
+        power_loss,
+        power_loss_in_write,
+        power_loss_of_all,
+        pause,
+        clock_jump,
+        switch_program,
+        // The network.
+        isolate,
+        partition,
+        deafen,
+        silence_connection,
+        break_connection,
+        slow_network,
+        // Disks.
+        full_disk,
+        failing_disk,
+        hung_disk,
+        slow_disk,
+        no_descriptors,
+        wipe,
+        delete_directory,
+        // Recoveries, which a crash interrupts.
+        go_on_alone,
+        restore,
+    } kind;
+    Duration wait;       ///< Since the step before.
+    std::size_t who;     ///< Counts round the computers from 1. 0: the leader.
+    Duration lasts;      ///< Until the fault ends, or the call's deadline.
+    std::size_t count;   ///< Of commands, or of operations of the disk before the fault.
+    std::uint64_t seed;  ///< Of all else.
+};
+
+struct StepKind {
+    const char* name;
+    std::uint64_t weight;
+};
+/// In the order of Step::Kind.
+inline constexpr StepKind step_kinds[] = {
+    {"submit", 60},
+    {"submit large commands", 3},
+    {"submit costly commands", 3},
+    {"read", 8},
+    {"backup", 3},
+    {"transfer", 4},
+    {"add", 5},
+    {"add a learner", 1},
+    {"remove", 3},
+    {"stop", 3},
+    {"kill", 4},
+    {"kill within a write", 4},
+    {"power loss", 4},
+    {"power loss within a write", 8},
+    {"power loss of all", 4},
+    {"pause", 3},
+    {"clock jump", 2},
+    {"switch the program's version", 3},
+    {"isolate", 5},
+    {"partition", 4},
+    {"deafen", 3},
+    {"silence a connection", 2},
+    {"break a connection", 5},
+    {"slow network", 4},
+    {"full disk", 2},
+    {"failing disk", 4},
+    {"hung disk", 3},
+    {"slow disk", 4},
+    {"no descriptors", 2},
+    {"wipe", 3},
+    {"delete the directory", 1},
+    {"go on alone", 1},
+    {"restore", 2},
+};
+static_assert(std::size(step_kinds) == Step::restore + 1);
+
+struct Setup {
+    std::size_t initial_members;
+    bool uses_init;  ///< Otherwise each start repeats --members or --join.
+    bool uses_leases;
+    bool begins_with_old_program;  ///< Which knows only the first cluster version.
+    std::uint64_t snapshot_every;
+    std::size_t waiting_bytes_max;
+    Tuning tuning;
+};
+
+struct Schedule {
+    std::uint64_t seed;
+    Setup setup;
+    std::vector<Step> steps;
+};
+
+template <class T>
+T draw_one_of(Random& random, std::initializer_list<T> choices) {
+    return choices.begin()[random.index(choices.size())];
+}
+
+inline Setup draw_setup(Random& random) {
+    return {draw_one_of<std::size_t>(random, {1, 2, 3, 3, 3, 3, 4, 5}),
+            random.one_in(2),
+            random.one_in(4),
+            random.one_in(4),
+            draw_one_of<std::uint64_t>(random, {3, 10, 40, 10'000}),
+            draw_one_of<std::size_t>(random, {2'000, 1 << 20, 1 << 20}),
+            {draw_one_of<std::uint64_t>(random, {300, 3'000, 1 << 20}),
+             draw_one_of<std::uint64_t>(random, {2, 6, 256, 256}),
+             draw_one_of<std::size_t>(random, {1, 600, 256 << 10}),
+             draw_one_of<std::size_t>(random, {3, 64, 64}), 1 << 20}};
+}
+
+/// Each schedule has only some kinds of steps, so that rare ones meet.
+inline Schedule draw_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 0));
+    Schedule schedule{seed, draw_setup(random), {}};
+    std::vector<Step::Kind> kinds;
+    const std::uint64_t used_of_eight = 1 + random.below(5);
+    for (std::size_t kind = 0; kind < std::size(step_kinds); ++kind) {
+        const bool breaks_leases = kind == Step::clock_jump && schedule.setup.uses_leases;
+        if (kind == Step::submit || (random.below(8) < used_of_eight && !breaks_leases))
+            kinds.insert(kinds.end(), step_kinds[kind].weight, static_cast<Step::Kind>(kind));
+    }
+    auto draw_time = [&](std::initializer_list<Duration> scales) {
+        return std::chrono::ceil<std::chrono::milliseconds>(
+            draw_duration(random, draw_one_of(random, scales)));
+    };
+    for (std::uint64_t count = 20 + random.below(80); count > 0; --count)
+        schedule.steps.push_back(
+            {kinds[random.index(kinds.size())], draw_time({2ms, 20ms, 200ms, 1500ms}),
+             random.one_in(3) ? 0 : 1 + random.index(60), draw_time({30ms, 1s, 4s, 4s, 12s}),
+             1 + random.index(draw_one_of<std::size_t>(random, {3, 30})), random.next()});
+    return schedule;
+}
+
+inline std::string to_text(const Setup& setup) {
+    return fmt::format(
+        "{} initial members{}{}{}, a snapshot every {} entries", setup.initial_members,
+        setup.uses_init ? ", --init" : "", setup.uses_leases ? ", leases" : "",
+        setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every);
+}
+
+inline std::string to_text(const Step& step, ReplicaId at) {
+    return fmt::format("{} at replica {} (count {}, {} ms)", step_kinds[step.kind].name, at.value,
+                       step.count, step.lasts / 1ms);
+}
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SCHEDULE_HPP

@@ -1,0 +1,152 @@
+// Simulated time and processes. Everything that happens is an event of one thread, and all
+// randomness comes from one seed.
+#ifndef LITTLE_RAFT_NODE_SCHEDULER_HPP
+#define LITTLE_RAFT_NODE_SCHEDULER_HPP
+
+#include <deque>
+#include <future>
+#include <map>
+
+#include "../util/limits.hpp"
+#if __has_include(<little_raft_testing/random.hpp>)
+#include <little_raft_testing/random.hpp>
+#else
+#include "../../../../../tests/testing/random.hpp"
+#endif
+
+namespace little_raft::node::detail::simulation {
+
+using testing::mix, testing::Random;
+using namespace std::chrono_literals;
+using Action = std::function<void()>;
+
+class Scheduler;
+class Volume;
+class Wires;
+
+inline Duration draw_duration(Random& random, Duration below) {
+    return Duration(random.below(static_cast<std::uint64_t>(below.count())));
+}
+
+/// One run of a program on a computer.
+struct Process : std::enable_shared_from_this<Process> {
+    Process(Scheduler& its_scheduler, Volume& its_volume, Wires& its_wires, std::size_t on_computer,
+            std::uint64_t seed)
+        : scheduler(its_scheduler),
+          volume(its_volume),
+          wires(its_wires),
+          computer(on_computer),
+          random(seed) {}
+
+    /// The one whose code runs. The environment has no other way to know.
+    static inline thread_local Process* current = nullptr;
+
+    Scheduler& scheduler;
+    Volume& volume;
+    Wires& wires;
+    std::size_t computer;
+    Random random;
+    Tuning tuning;
+    Duration clock_offset = draw_duration(random, 1000h);
+    Time paused_until = {};
+    /// False from the moment of its death, which may be within an event. It has no effect then.
+    bool is_alive = true;
+    bool has_lost_power = false;         ///< Its connections were not closed.
+    std::shared_ptr<void> async_worker;  ///< See SimulatedHost::async.
+    std::size_t events = 0;              ///< That wait.
+};
+
+/// While this lives, code runs in that process.
+class InProcess {
+ public:
+    explicit InProcess(Process* process) : outer_(std::exchange(Process::current, process)) {}
+    InProcess(const InProcess&) = delete;
+    ~InProcess() { Process::current = outer_; }
+
+ private:
+    Process* outer_;
+};
+
+class Scheduler {
+ public:
+    Time now() const { return now_; }
+    /// Code takes time, too.
+    void spend(Duration time) { now_ += time; }
+
+    /// Without a process, it is an event of the world.
+    void after(Duration delay, Action action, Process* process = nullptr) {
+        if (process && !process->is_alive) return;
+        if (process) ++process->events;
+        events_.emplace(now_ + std::max(delay, Duration{}),
+                        Event{process ? process->shared_from_this() : nullptr, std::move(action)});
+    }
+
+    /// False: no event is due up to `end`, which is the time now.
+    bool run_one(Time end) {
+        if (events_.empty() || events_.begin()->first > end) {
+            now_ = std::max(now_, end);
+            return false;
+        }
+        auto next = events_.extract(events_.begin());
+        now_ = std::max(now_, next.key());
+        const std::shared_ptr<Process> process = next.mapped().process;
+        if (process && process->is_alive && process->paused_until > now_) {
+            next.key() = process->paused_until;
+            events_.insert(std::move(next));
+            return true;
+        }
+        const InProcess in_process(process.get());
+        const Action action = std::move(next.mapped().action);
+        if (process) --process->events;
+        note(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
+        if (!process || process->is_alive) action();
+        return true;
+    }
+
+    /// Precondition: no process is alive.
+    void clear() {
+        while (!events_.empty()) events_.extract(events_.begin());
+    }
+
+    /// A digest of all events and of all bytes that were written.
+    std::uint64_t trace() const { return trace_; }
+    void note(std::uint64_t number) { trace_ = mix(trace_, number); }
+    void note(std::string_view bytes) { note(std::hash<std::string_view>()(bytes)); }
+
+ private:
+    struct Event {
+        std::shared_ptr<Process> process;
+        Action action;
+    };
+
+    Time now_ = {};
+    std::multimap<Time, Event> events_;  // Those of one time stay in order.
+    std::uint64_t trace_ = 0;
+};
+
+/// Satisfies Host but for the jobs, which SimulatedDisk adds.
+struct SimulatedClock {
+    struct Watchdog {
+        explicit Watchdog(ReplicaId) {}
+        void on_turn() {}
+        void stop() {}
+    };
+
+    static Time now() {
+        Process::current->scheduler.spend(100ns);
+        return Process::current->scheduler.now() + Process::current->clock_offset;
+    }
+    static std::uint64_t random_number() { return Process::current->random.next(); }
+    static std::string random_bytes(std::size_t count) {
+        std::string bytes(count, '\0');
+        for (char& byte : bytes) byte = static_cast<char>(random_number());
+        return bytes;
+    }
+    static Tuning tuning() { return Process::current->tuning; }
+    /// A job is one event, so nothing else runs meanwhile.
+    static void sleep_for(Duration) {}
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SCHEDULER_HPP

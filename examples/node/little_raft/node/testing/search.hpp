@@ -1,0 +1,42 @@
+// Runs schedules until one breaks a law. search_impl.hpp defines it: inline, or with
+// LITTLE_RAFT_NODE_TESTING_COMPILED once, in simulation.cpp.
+#ifndef LITTLE_RAFT_NODE_SEARCH_HPP
+#define LITTLE_RAFT_NODE_SEARCH_HPP
+
+#include "schedule.hpp"
+#include "subject.hpp"
+
+#ifdef LITTLE_RAFT_NODE_TESTING_COMPILED
+#define LITTLE_RAFT_NODE_TESTING_INLINE
+#else
+#define LITTLE_RAFT_NODE_TESTING_INLINE inline
+#endif
+
+namespace little_raft::node::detail::simulation {
+
+struct RunResult {
+    std::string law, detail;  ///< Empty: none is broken.
+    std::string story;
+    std::uint64_t trace;
+    std::uint64_t answers;  ///< Of commands.
+    bool has_recovered;     ///< False if too many disks were lost.
+};
+
+/// With `is_verbose`, the story has the replicas' events, too.
+LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
+                                                       const Schedule& schedule,
+                                                       bool is_verbose = false);
+
+/// The report of a schedule that has failed in this way.
+LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& subject,
+                                                                Schedule schedule,
+                                                                RunResult failure,
+                                                                Duration shrink_time);
+
+/// Tries the machine alone, and then in clusters.
+LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(
+    const Subject& subject, const testing::NodeCheckSettings& settings);
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SEARCH_HPP

@@ -1,0 +1,105 @@
+// Runs schedules until one breaks a law, and shrinks that one.
+#ifndef LITTLE_RAFT_NODE_SEARCH_IMPL_HPP
+#define LITTLE_RAFT_NODE_SEARCH_IMPL_HPP
+
+#include <cstdlib>
+#include <numeric>
+
+#include "finale.hpp"
+#include "machine_check.hpp"
+#include "search.hpp"
+#include "shrink.hpp"
+#include "steps.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
+                                                       const Schedule& schedule, bool is_verbose) {
+    SimulatedCluster cluster(subject, schedule, is_verbose);
+    World& world = cluster.world;
+    Steps steps(cluster);
+    bool has_recovered = false;
+    try {
+        // A quarter of the schedules disturb the first start.
+        if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
+        for (const Step& step : schedule.steps) {
+            cluster.run_for(step.wait);
+            if (!world.verdict.has_failed()) steps.take(step);
+        }
+        cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
+        if (!world.verdict.has_failed()) has_recovered = Finale(cluster).run();
+    } catch (const std::exception& thrown) {
+        world.verdict.require(false, "no exception leaves the loop", [&] { return thrown.what(); });
+    }
+    return {world.verdict.law(),     world.verdict.detail(),  world.story,
+            world.scheduler.trace(), cluster.clients.answers, has_recovered};
+}
+
+inline bool parse(std::string_view text, std::uint64_t& number) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc() && end == text.data() + text.size();
+}
+
+/// A step that is left out leaves its wait to the next one, so that the others keep their times.
+LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& subject,
+                                                                Schedule schedule,
+                                                                RunResult failure,
+                                                                Duration shrink_time) {
+    const Schedule whole = schedule;
+    const bool is_verbose = std::getenv("LITTLE_RAFT_EVENTS") != nullptr;
+    std::vector<std::size_t> kept(whole.steps.size());
+    std::iota(kept.begin(), kept.end(), 0);
+    auto with_only = [&](const std::vector<std::size_t>& places) {
+        schedule.steps.clear();
+        std::size_t next = 0;
+        for (std::size_t place : places) {
+            Step step = whole.steps[place];
+            for (; next < place; ++next) step.wait += whole.steps[next].wait;
+            ++next;
+            schedule.steps.push_back(step);
+        }
+        return schedule;
+    };
+    shrink(kept, Clock::now() + shrink_time, [&](const std::vector<std::size_t>& places) {
+        RunResult result = run_schedule(subject, with_only(places));
+        if (result.law != failure.law) return false;
+        failure = std::move(result);
+        return true;
+    });
+    if (is_verbose) failure.story = run_schedule(subject, with_only(kept), true).story;
+    return fmt::format(
+        "This does not hold: {} ({}).\n"
+        "Seed {}: {}; {} of {} steps are left.\n{}"
+        "LITTLE_RAFT_SEED={} runs it again, and LITTLE_RAFT_EVENTS=1 adds the replicas' events.\n",
+        failure.law, failure.detail, whole.seed, to_text(whole.setup), kept.size(),
+        whole.steps.size(), failure.story, whole.seed);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject,
+                                                          const testing::NodeCheckSettings& given) {
+    testing::NodeCheckSettings settings = given;
+    for (auto [name, number] : {std::pair("LITTLE_RAFT_SEED", &settings.seed),
+                                {"LITTLE_RAFT_SCHEDULES", &settings.schedules}})
+        if (const char* text = std::getenv(name); text && !parse(text, *number))
+            return {false, fmt::format("{} takes a number, not '{}'", name, text)};
+    if (const testing::NodeCheck alone = MachineCheck(subject, settings).run(); !alone)
+        return alone;
+    std::uint64_t answers = 0, recoveries = 0;
+    for (std::uint64_t i = 0; i < settings.schedules; ++i) {
+        const Schedule schedule = draw_schedule(settings.seed + i);
+        const RunResult result = run_schedule(subject, schedule);
+        if (!result.law.empty())
+            return {false, shrink_and_describe(subject, schedule, result, settings.shrink_time)};
+        answers += result.answers;
+        recoveries += result.has_recovered;
+    }
+    return {true, fmt::format("{} schedules from seed {}: {} commands were answered, and {} "
+                              "clusters had the disks to recover",
+                              settings.schedules, settings.seed, answers, recoveries)};
+}
+// NOLINTEND(misc-definitions-in-headers)
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SEARCH_IMPL_HPP

@@ -1,0 +1,159 @@
+// The computers of one simulated run, and the laws that hold at any time.
+#ifndef LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
+#define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
+
+#include "clients.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class SimulatedCluster {
+ public:
+    SimulatedCluster(const Subject& subject, const Schedule& schedule, bool is_verbose)
+        : world(subject, schedule, is_verbose) {
+        std::vector<Member> members;
+        for (std::uint64_t id = 1; id <= world.setup.initial_members; ++id)
+            members.push_back({{id}, Computer::address_of({id})});
+        while (computers.size() < members.size()) {
+            Computer& computer = add_computer(members);
+            computer.runs_old_program = world.setup.begins_with_old_program;
+            initialize(computer);
+        }
+    }
+    ~SimulatedCluster() {
+        for (Computer& computer : computers) computer.retire();
+        world.scheduler.clear();
+    }
+
+    World world;
+    Computers computers;
+    Clients clients{world, computers};
+
+    ReplicaId next_id() const { return {computers.size() + 1}; }
+    Computer& add_computer(std::vector<Member> members = {}) {
+        return computers.emplace_back(world, next_id(), std::move(members));
+    }
+    void initialize(Computer& computer) {
+        if (!world.setup.uses_init) return;
+        NodeOptions options = computer.options(true);
+        options.init = true;
+        const auto result = computer.run_offline(options);
+        world.verdict.require(result.first, "a replica on a working disk starts and runs",
+                              [&] { return result.second; });
+        computer.repeats_first_command_line = false;
+    }
+
+    /// Those that belong to the present cluster.
+    std::vector<Computer*> active() {
+        std::vector<Computer*> found;
+        for (Computer& computer : computers)
+            if (!computer.is_retired()) found.push_back(&computer);
+        return found;
+    }
+    /// See Step::who.
+    Computer& find(std::size_t who) {
+        const std::vector<Computer*> all = active();
+        for (Computer* computer : all)
+            if (who == 0 && computer->run() && computer->status().raft.role == Role::leader)
+                return *computer;
+        return *all[(std::max<std::size_t>(who, 1) - 1) % all.size()];
+    }
+
+    void wipe(Computer& computer) {
+        if (!computer.is_wiped && computer.is_initial_member())
+            lost_identities_[computer.id] = computer.status().identity;
+        computer.is_wiped = true;
+        computer.volume.wipe();
+    }
+
+    /// False: it has not come to that in time, or a law is broken.
+    bool run_until(const std::function<bool()>& holds, Duration at_most) {
+        const Time end = world.scheduler.now() + at_most;
+        while (!world.verdict.has_failed() && !holds()) {
+            if (world.scheduler.now() >= end) return false;
+            run_events(std::min(end, world.scheduler.now() + 50ms));
+            if (world.scheduler.now() >= next_check_) check_laws();
+        }
+        return !world.verdict.has_failed();
+    }
+    void run_for(Duration time) {
+        run_until([] { return false; }, time);
+    }
+
+    void end_faults(Computer& computer) {
+        computer.volume.faults = {};
+        computer.stay_down_for({});
+        if (computer.run()) computer.run()->process->paused_until = {};
+    }
+
+ private:
+    /// Timers, jobs and connections of a replica with few peers.
+    static constexpr std::size_t events_max = 2'000;
+    static constexpr std::uint64_t events_at_once_max = 1'000'000;
+
+    void run_events(Time end) {
+        std::uint64_t count = 0;
+        do {
+            for (Computer& computer : computers) computer.supervise();
+            world.verdict.require(++count < events_at_once_max, "the loop rests",
+                                  [] { return "it does not"; });
+        } while (!world.verdict.has_failed() && world.scheduler.run_one(end));
+    }
+
+    void check_laws() {
+        next_check_ = world.scheduler.now() + 100ms;
+        clients.check_open_calls();
+        for (Computer* computer : active()) {
+            if (!computer->run()) continue;
+            const NodeStatus status = computer->status();
+            const std::size_t events = computer->run()->process->events;
+            world.verdict.require(events < events_max, "memory is bounded", [&] {
+                return fmt::format("{} events wait for replica {}", events, computer->id.value);
+            });
+            check_wiped(*computer, status);
+            check_cluster_version(*computer, status);
+            check_drafts(*computer);
+        }
+    }
+
+    void check_wiped(Computer& computer, const NodeStatus& status) {
+        const auto lost = lost_identities_.find(computer.id);
+        if (lost == lost_identities_.end() || lost->second.empty() ||
+            computer.run()->has_lost_directory)
+            return;
+        world.verdict.require(status.identity != lost->second, "a wiped member stays out", [&] {
+            return fmt::format("replica {} takes part again", computer.id.value);
+        });
+    }
+
+    void check_cluster_version(const Computer& computer, const NodeStatus& status) {
+        if (status.cluster_version == first_cluster_version || computer.is_wiped) return;
+        for (const Computer* other : active()) {
+            const bool is_member = other->is_initial_member() && !clients.may_be_removed(other->id);
+            const bool is_left_behind = other == &computer
+                                            ? other->runs_old_program
+                                            : is_member && !other->has_run_new_program;
+            world.verdict.require(
+                !is_left_behind, "the cluster version waits for all members", [&] {
+                    return fmt::format("replica {} does not know that of replica {}",
+                                       other->id.value, computer.id.value);
+                });
+        }
+    }
+
+    /// What a crash has left stays until the next write of that file.
+    void check_drafts(const Computer& computer) {
+        if (computer.has_crashed) return;
+        for (const char* directory : {Computer::directory, "/backups"})
+            for (const std::string& name : computer.volume.list(directory))
+                world.verdict.require(
+                    !name.ends_with(".new"), "a failed write leaves no file",
+                    [&] { return fmt::format("replica {} has {}", computer.id.value, name); });
+    }
+
+    std::map<ReplicaId, std::string> lost_identities_;  // Of wiped initial members.
+    Time next_check_ = {};
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP

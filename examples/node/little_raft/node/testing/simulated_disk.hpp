@@ -1,0 +1,175 @@
+// Files and background jobs of a simulated process.
+#ifndef LITTLE_RAFT_NODE_SIMULATED_DISK_HPP
+#define LITTLE_RAFT_NODE_SIMULATED_DISK_HPP
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "volume.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// A job runs as one event, after the time that the disk takes. The process can still die within
+/// it, before any of its operations.
+class SimulatedWorker {
+ public:
+    void post(Action job) {
+        queue_->jobs.push_back(std::move(job));
+        schedule(queue_, *Process::current);
+    }
+    void drain() {
+        while (!queue_->jobs.empty()) queue_->run_first();
+    }
+
+ private:
+    struct Queue {
+        std::deque<Action> jobs;
+        bool is_scheduled = false;
+
+        void run_first() {
+            const Action job = std::move(jobs.front());
+            jobs.pop_front();
+            job();
+        }
+    };
+
+    static void schedule(const std::shared_ptr<Queue>& queue, Process& process) {
+        if (queue->jobs.empty() || std::exchange(queue->is_scheduled, true)) return;
+        const Volume::Faults& faults = process.volume.faults;
+        const Duration delay = faults.hangs_until > process.scheduler.now()
+                                   ? Duration(100ms)
+                                   : draw_duration(process.random, faults.latency);
+        auto run = [queue, &process, &faults] {
+            if (!queue->jobs.empty() && faults.hangs_until <= process.scheduler.now())
+                queue->run_first();
+            queue->is_scheduled = false;
+            schedule(queue, process);
+        };
+        process.scheduler.after(delay, run, &process);
+    }
+
+    std::shared_ptr<Queue> queue_ = std::make_shared<Queue>();
+};
+
+struct SimulatedHost : SimulatedClock {
+    using Worker = SimulatedWorker;
+
+    /// These jobs run in order, so one may wait for an earlier one.
+    template <class Job>
+    static std::future<std::invoke_result_t<Job>> async(Job job) {
+        auto task =
+            std::make_shared<std::packaged_task<std::invoke_result_t<Job>()>>(std::move(job));
+        std::shared_ptr<void>& worker = Process::current->async_worker;
+        if (!worker) worker = std::make_shared<SimulatedWorker>();
+        static_cast<SimulatedWorker*>(worker.get())->post([task] { (*task)(); });
+        return task->get_future();
+    }
+};
+
+/// Begins an operation that changes the volume.
+inline Volume& operate(const std::string& what) {
+    Volume& volume = Process::current->volume;
+    if (!volume.begin_operation()) throw DiskError::of_code("cannot " + what, EIO);
+    return volume;
+}
+
+class SimulatedFile {
+ public:
+    SimulatedFile(const std::string& path, int flags) : path_(path), inode_(volume_.find(path)) {
+        if (volume_.faults.opens_without_descriptor > 0) {
+            --volume_.faults.opens_without_descriptor;
+            ++volume_.errors_injected;
+            throw DiskError::of_code("cannot open " + path, EMFILE);
+        }
+        if (!inode_ && (flags & O_CREAT) && volume_.find(Volume::parent_of(path)))
+            inode_ = operate("open " + path).create(path);
+        if (!inode_) throw DiskError::of_code("cannot open " + path, ENOENT);
+        if ((flags & O_TRUNC) && !inode_->visible.empty()) truncate(0);
+    }
+    SimulatedFile(const SimulatedFile&) = delete;
+    ~SimulatedFile() {
+        if (holds_lock_) inode_->is_locked = false;
+    }
+
+    std::string read_all() const { return inode_->visible; }
+    void seek(std::uint64_t offset) { offset_ = offset; }
+    void write(std::string_view bytes) {
+        if (bytes.empty()) return;
+        operate("write " + path_);
+        const std::size_t overwritten =
+            inode_->visible.size() - std::min(inode_->visible.size(), offset_);
+        const std::string_view fitting =
+            bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
+        Process::current->scheduler.note(fitting);
+        inode_->change({offset_, std::string(fitting)});
+        offset_ += fitting.size();
+        if (fitting.size() == bytes.size()) return;
+        ++volume_.errors_injected;
+        throw DiskError::of_code("cannot write " + path_, ENOSPC);
+    }
+    void truncate(std::uint64_t size) {
+        operate("cut " + path_);
+        inode_->change({size, std::nullopt});
+    }
+    void sync() {
+        if (volume_.begin_operation())
+            return inode_->is_directory ? volume_.sync_names(path_) : inode_->sync();
+        // As in Linux, what failed stays visible, and no later sync writes it.
+        if (Process::current->is_alive) inode_->unsynced.clear();
+        throw DiskError::of_code("cannot sync " + path_, EIO);
+    }
+    void sync_data() { sync(); }
+    bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
+    void require_in_place() const {
+        if (volume_.find(path_) != inode_) throw DiskError::of_removal(path_);
+    }
+
+ private:
+    Volume& volume_ = Process::current->volume;
+    std::string path_;
+    std::shared_ptr<Inode> inode_;
+    std::size_t offset_ = 0;
+    bool holds_lock_ = false;
+};
+
+/// Satisfies Disk.
+struct SimulatedDisk : SimulatedHost {
+    using File = SimulatedFile;
+
+    static bool exists(const std::string& path) { return volume().find(path) != nullptr; }
+    static std::vector<std::string> list(const std::string& directory) {
+        return volume().list(directory);
+    }
+    static std::uint64_t size_of(const std::string& file) {
+        return volume().find(file)->visible.size();
+    }
+    static std::optional<std::uint64_t> free_bytes(const std::string&) {
+        return volume().bytes_free();
+    }
+    static std::string absolute(const std::string& path) { return path; }
+    static bool is_in(const std::string& file, const std::string& directory) {
+        return Volume::parent_of(file) == directory;
+    }
+
+    static void make_directories(const std::string& directory) {
+        if (!exists(directory)) operate("make " + directory).create(directory, true);
+    }
+    static void sync_parents(const std::string&) { operate("sync /").sync_names(""); }
+    static void rename(const std::string& from, const std::string& to) {
+        if (!exists(from)) throw DiskError::of_code("cannot rename " + from, ENOENT);
+        operate("rename " + from).rename(from, to);
+    }
+    static void remove(const std::string& file) {
+        if (exists(file)) operate("remove " + file).remove(file);
+    }
+    static void discard(const std::string& file) {
+        if (exists(file) && Process::current->is_alive) volume().remove(file);
+    }
+
+ private:
+    static Volume& volume() { return Process::current->volume; }
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SIMULATED_DISK_HPP

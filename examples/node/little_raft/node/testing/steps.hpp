@@ -1,0 +1,153 @@
+// What each step of a schedule does to a simulated cluster.
+#ifndef LITTLE_RAFT_NODE_STEPS_HPP
+#define LITTLE_RAFT_NODE_STEPS_HPP
+
+#include "recoveries.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class Steps {
+ public:
+    explicit Steps(SimulatedCluster& cluster) : cluster_(cluster) {}
+
+    void take(const Step& step) {
+        Computer& at = cluster_.find(step.who);
+        world_.tell(to_text(step, at.id));
+        if (step.kind <= Step::remove) return call(step, at);
+        if (step.kind <= Step::switch_program) return disturb_process(step, at);
+        if (step.kind <= Step::slow_network) return disturb_network(step, at);
+        if (step.kind <= Step::delete_directory) return disturb_disk(step, at);
+        if (step.kind == Step::go_on_alone) return Recoveries(cluster_).go_on_alone(step);
+        if (cluster_.computers.size() < computers_max) Recoveries(cluster_).restore(step);
+    }
+
+    /// When the faults so far end by themselves.
+    Time faults_end() const { return faults_end_; }
+
+ private:
+    static constexpr std::size_t computers_max = 9;
+
+    void at_its_end(const Step& step, Action action) {
+        faults_end_ = std::max(faults_end_, world_.scheduler.now() + step.lasts);
+        world_.scheduler.after(step.lasts, std::move(action));
+    }
+
+    void call(const Step& step, Computer& at) {
+        Random random(step.seed);
+        const ReplicaId other = cluster_.find(random.index(computers_max)).id;
+        if (step.kind <= Step::submit_costly) return submit(step, at);
+        if (step.kind == Step::read) return clients_.read(at, step.lasts);
+        if (step.kind == Step::backup) return clients_.backup(at, step.lasts);
+        if (step.kind == Step::transfer)
+            return clients_.administer(at, Call::transfer, {other}, step.lasts);
+        if (step.kind == Step::remove)
+            return clients_.administer(at, Call::remove, {other}, step.lasts);
+        const bool is_new = cluster_.computers.size() < computers_max && !random.one_in(4);
+        const ReplicaId id = is_new ? cluster_.next_id() : other;
+        if (is_new) cluster_.initialize(cluster_.add_computer());
+        clients_.administer(at, Call::add,
+                            {id, Computer::address_of(id), step.kind == Step::add_learner},
+                            step.lasts);
+    }
+
+    /// All at once, or one after the other.
+    void submit(const Step& step, Computer& at) {
+        Random random(step.seed);
+        const Duration gap = draw_one_of<Duration>(random, {0ms, 300us, 3ms, 30ms});
+        const std::size_t count = step.kind == Step::submit_large ? 1 + step.count / 3 : step.count;
+        for (std::size_t i = 0; i < count; ++i) {
+            ObservedCommand command{0, world_.subject.make_command(random.next())};
+            if (step.kind == Step::submit_costly) command.cost = 1ms;
+            if (step.kind == Step::submit_large && !random.one_in(3))
+                command.padding.resize(Clients::large_command_bytes);
+            world_.scheduler.after(gap * static_cast<int>(i),
+                                   [this, &at, command, timeout = step.lasts] {
+                                       clients_.submit(at, command, timeout);
+                                   });
+        }
+    }
+
+    void disturb_process(const Step& step, Computer& at) {
+        Run* run = at.run();
+        const bool loses_power =
+            step.kind >= Step::power_loss && step.kind <= Step::power_loss_of_all;
+        if (step.kind == Step::kill || step.kind == Step::power_loss) {
+            at.crash(loses_power, step.lasts);
+        } else if (step.kind == Step::kill_in_write || step.kind == Step::power_loss_in_write) {
+            at.volume.faults.operations_until_crash = step.count;
+            at.volume.faults.crash = [&at, loses_power, step] {
+                at.crash(loses_power, step.lasts);
+            };
+        } else if (step.kind == Step::power_loss_of_all) {
+            for (Computer* computer : cluster_.active())
+                computer->crash(true, draw_duration(world_.random, step.lasts + 1ms));
+        } else if (run && step.kind == Step::pause) {
+            run->process->paused_until =
+                std::max(run->process->paused_until, world_.scheduler.now() + step.lasts);
+            run->stalled += step.lasts;
+            at_its_end(step, [] {});
+        } else if (run && step.kind == Step::clock_jump) {
+            run->process->clock_offset += step.count == 1 ? 1h : step.lasts;
+        } else if (step.kind == Step::switch_program) {
+            at.crash(false, step.lasts / 8);
+            at.runs_old_program = !at.runs_old_program;
+        } else if (run) {
+            const InProcess in_process(run->process.get());
+            at.stay_down_for(step.lasts);
+            run->loop->ask({Call::stop});
+        }
+    }
+
+    void disturb_network(const Step& step, const Computer& at) {
+        Wires& wires = world_.wires;
+        if (step.kind == Step::silence_connection) return wires.silence_one(at.id.value);
+        if (step.kind == Step::break_connection) return wires.break_one(at.id.value);
+        if (step.kind == Step::slow_network) {
+            wires.latency = 4ms * static_cast<int>(step.count);
+            return at_its_end(step, [&wires] { wires.latency = 1ms; });
+        }
+        auto is_inside = [&](std::size_t computer) {
+            return computer == at.id.value ||
+                   (step.kind == Step::partition && (step.seed >> computer & 1) == 1);
+        };
+        for (std::size_t from = 1; from <= computers_max; ++from)
+            for (std::size_t to = 1; to <= computers_max; ++to) {
+                if (is_inside(from) == is_inside(to) ||
+                    (step.kind == Step::deafen && is_inside(from)))
+                    continue;
+                at_its_end(step, [&wires, block = wires.blocked.emplace(from, to)] {
+                    wires.blocked.erase(block);
+                });
+            }
+    }
+
+    void disturb_disk(const Step& step, Computer& at) {
+        Volume::Faults& faults = at.volume.faults;
+        if (step.kind == Step::full_disk) {
+            faults.capacity = at.volume.bytes_used() + 40 * step.count;
+            at_its_end(step, [&faults] { faults.capacity.reset(); });
+        } else if (step.kind == Step::failing_disk) {
+            faults.operations_until_error = step.count;
+        } else if (step.kind == Step::hung_disk) {
+            faults.hangs_until = world_.scheduler.now() + step.lasts;
+        } else if (step.kind == Step::slow_disk) {
+            faults.latency = 10ms * static_cast<int>(step.count);
+            at_its_end(step, [&faults] { faults.latency = 1ms; });
+        } else if (step.kind == Step::no_descriptors) {
+            faults.opens_without_descriptor = step.count;
+        } else {
+            if (step.kind == Step::wipe) at.crash(true, step.lasts);
+            if (at.run()) at.run()->has_lost_directory = true;
+            cluster_.wipe(at);
+        }
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    Clients& clients_ = cluster_.clients;
+    Time faults_end_ = {};
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_STEPS_HPP

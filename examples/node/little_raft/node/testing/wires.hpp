@@ -1,0 +1,150 @@
+// The network between simulated computers, as TCP shows it: streams of bytes that arrive in order,
+// late, or no more.
+#ifndef LITTLE_RAFT_NODE_WIRES_HPP
+#define LITTLE_RAFT_NODE_WIRES_HPP
+
+#include <set>
+#include <system_error>
+
+#include "scheduler.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// One end of a connection.
+struct Port {
+    std::shared_ptr<Process> process;  ///< Whose it is.
+    std::weak_ptr<Port> other = {};
+    /// On their way to the other end, with the time of arrival. An empty one is the end.
+    std::deque<std::pair<Time, std::string>> in_transit = {};
+    std::string arrived = {};
+    bool has_ended = false;  ///< Nothing more arrives.
+    bool is_closed = false;  ///< By its process.
+    bool is_silent = false;  ///< Whatever it sends vanishes, as in a proxy that hangs.
+    std::size_t other_computer = 0;
+    Action on_news = {};  ///< Called once, in its process.
+
+    void wake() {
+        if (on_news) process->scheduler.after({}, std::exchange(on_news, nullptr), process.get());
+    }
+    void end() {
+        has_ended = true;
+        wake();
+    }
+};
+
+/// Where connections wait to be accepted.
+struct Backlog {
+    Port listener;
+    std::deque<std::shared_ptr<Port>> waiting = {};
+};
+
+class Wires {
+ public:
+    Wires(Scheduler& scheduler, std::uint64_t seed) : scheduler_(scheduler), random_(seed) {}
+
+    Duration latency = 1ms;  ///< At most.
+    /// From one computer to another. A pair is there once for each fault.
+    std::multiset<std::pair<std::size_t, std::size_t>> blocked;
+    std::map<std::size_t, std::weak_ptr<Backlog>> listeners;
+
+    /// False: nobody listens there. Otherwise `port` has its other end, unless nothing passes.
+    bool connect(const std::shared_ptr<Port>& port, std::size_t to) {
+        port->other_computer = to;
+        if (blocked.contains({port->process->computer, to}) ||
+            blocked.contains({to, port->process->computer}))
+            return true;
+        const std::shared_ptr<Backlog> backlog = listeners[to].lock();
+        if (!backlog || !backlog->listener.process->is_alive) return false;
+        auto accepted = std::make_shared<Port>(Port{backlog->listener.process, port});
+        accepted->other_computer = port->process->computer;
+        port->other = accepted;
+        backlog->waiting.push_back(accepted);
+        backlog->listener.wake();
+        std::erase_if(dialled_, [](const auto& earlier) { return earlier.expired(); });
+        dialled_.push_back(port);
+        return true;
+    }
+
+    void send(const std::shared_ptr<Port>& from, std::string bytes) {
+        if (from->is_silent) return;
+        scheduler_.note(bytes);
+        from->in_transit.emplace_back(scheduler_.now() + delay(), std::move(bytes));
+        if (from->in_transit.size() == 1) deliver_later(from);
+    }
+
+    void close(const std::shared_ptr<Port>& port) {
+        if (std::exchange(port->is_closed, true)) return;
+        port->end();
+        port->on_news = nullptr;
+        if (!port->process->has_lost_power) return send(port, {});
+        port->in_transit.clear();
+        end_later(port->other, keep_alive_timeout);
+    }
+
+    /// One of this computer's connections, at both ends.
+    void silence_one(std::size_t computer) {
+        for (const auto& port : pick(computer)) port->is_silent = true;
+    }
+    void break_one(std::size_t computer) {
+        for (const auto& port : pick(computer)) {
+            port->in_transit.clear();
+            port->end();
+        }
+    }
+
+    Duration delay() { return 20us + draw_duration(random_, latency); }
+
+ private:
+    /// As the real connections set them.
+    static constexpr Duration user_timeout = 3s, keep_alive_timeout = 6s;
+
+    std::vector<std::shared_ptr<Port>> pick(std::size_t computer) {
+        std::vector<std::vector<std::shared_ptr<Port>>> pairs;
+        for (const auto& dialled : dialled_) {
+            const std::shared_ptr<Port> port = dialled.lock(),
+                                        other = port ? port->other.lock() : nullptr;
+            if (other && !port->has_ended &&
+                (port->process->computer == computer || port->other_computer == computer))
+                pairs.push_back({port, other});
+        }
+        return pairs.empty() ? std::vector<std::shared_ptr<Port>>()
+                             : pairs[random_.index(pairs.size())];
+    }
+
+    void end_later(const std::weak_ptr<Port>& port, Duration after) {
+        scheduler_.after(after, [port] {
+            if (const auto alive = port.lock()) alive->end();
+        });
+    }
+
+    void deliver_later(const std::shared_ptr<Port>& from, Duration at_least = {}) {
+        const Duration wait = std::max(from->in_transit.front().first - scheduler_.now(), at_least);
+        scheduler_.after(wait, [this, from] { deliver(from); });
+    }
+
+    void deliver(const std::shared_ptr<Port>& from) {
+        if (from->in_transit.empty()) return;
+        if (blocked.contains({from->process->computer, from->other_computer})) {
+            if (scheduler_.now() < from->in_transit.front().first + user_timeout)
+                return deliver_later(from, 200ms);
+            from->in_transit.clear();
+            from->end();
+            return end_later(from->other, keep_alive_timeout - user_timeout);
+        }
+        const std::string bytes = std::move(from->in_transit.front().second);
+        from->in_transit.pop_front();
+        if (const auto to = from->other.lock(); to && !to->has_ended) {
+            to->arrived += bytes;
+            bytes.empty() ? to->end() : to->wake();
+        }
+        if (!from->in_transit.empty()) deliver_later(from);
+    }
+
+    Scheduler& scheduler_;
+    Random random_;
+    std::vector<std::weak_ptr<Port>> dialled_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_WIRES_HPP

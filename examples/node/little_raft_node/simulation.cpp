@@ -1,0 +1,2 @@
+// With LITTLE_RAFT_NODE_TESTING_COMPILED, the simulation is compiled here, once.
+#include "../little_raft/node/testing/search_impl.hpp"

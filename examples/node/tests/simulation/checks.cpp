@@ -1,0 +1,200 @@
+// The simulation of the node, and what check_node says of machines with mistakes.
+#include <doctest/doctest.h>
+
+#include <map>
+#include <mutex>
+#include <random>
+#include <set>
+
+#include "little_raft_node_testing.hpp"
+#include "locks.hpp"
+#ifdef LITTLE_RAFT_RAPIDCHECK
+#include <rapidcheck.h>
+#endif
+
+namespace {
+
+using namespace little_raft;
+using namespace little_raft::testing;
+using namespace node::detail::simulation;
+
+int draw_number(Random& random) { return static_cast<int>(random.below(50)); }
+
+template <class M>
+std::string report_on(const std::string& cause) {
+    const NodeCheck check = check_node<M>(draw_number);
+    CHECK_FALSE(check.passed);
+    CHECK_MESSAGE(check.text.find(cause) != check.text.npos, check.text);
+    return check.text;
+}
+
+template <class M>
+void require_passes() {
+    const NodeCheck check = check_node<M>(draw_number, {.schedules = 2, .rounds = 10});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+struct ForgetsCount {
+    using Command = int;
+    void apply(int more) { sum += more, ++count; }
+    std::string save() const { return std::to_string(sum); }
+    void load(std::string_view bytes) { sum = std::stoi(std::string(bytes)); }
+    int sum = 0, count = 0;
+};
+
+class HidesCount {
+ public:
+    using Command = int;
+    int apply(int more) { return (sum_ += more) / ++count_; }
+    std::string save() const { return std::to_string(sum_); }
+    void load(std::string_view bytes) { sum_ = std::stoi(std::string(bytes)); }
+
+ private:
+    int sum_ = 0, count_ = 0;
+};
+
+struct LoadsOnTop {
+    using Command = int;
+    void apply(int number) { all.push_back(number); }
+    std::string save() const { return node::to_bytes(all); }
+    void load(std::string_view bytes) {
+        const auto saved = node::from_bytes<std::vector<int>>(bytes).value();
+        all.insert(all.end(), saved.begin(), saved.end());
+    }
+    std::vector<int> all;
+};
+
+template <class Unit>
+struct Stamps {
+    using Command = int;
+    void apply(int key) {
+        seen[key] = std::chrono::time_point_cast<Unit>(std::chrono::system_clock::now());
+    }
+    std::map<int, std::chrono::sys_time<Unit>> seen;
+};
+
+struct RarelyRandom {
+    using Command = int;
+    bool apply(int number) { return number > 40 && std::random_device()() % 4 == 0; }
+    int unused = 0;
+};
+
+struct TakesAny {
+    using Command = int;
+    int apply(int number) {
+        if (number < 40 || waiting.empty()) return waiting.insert(number), -1;
+        return waiting.extract(waiting.begin()).value();
+    }
+    std::unordered_set<int> waiting;
+};
+
+class TakesAnyInPrivate {
+ public:
+    using Command = int;
+    int apply(int number) { return inner_.apply(number); }
+    std::string save() const { return node::to_bytes(inner_); }
+    void load(std::string_view bytes) { inner_ = node::from_bytes<TakesAny>(bytes).value(); }
+
+ private:
+    TakesAny inner_;
+};
+
+struct HasCache {
+    using Command = int;
+    int apply(int number) {
+        return sum += squares.try_emplace(number, number * number).first->second;
+    }
+    std::string save() const { return std::to_string(sum); }
+    void load(std::string_view bytes) { sum = std::stoi(std::string(bytes)); }
+    bool operator==(const HasCache& other) const { return sum == other.sum; }
+    int sum = 0;
+    std::map<int, int> squares;
+};
+
+struct HasOddMembers {
+    using Command = int;
+    struct Base {
+        int inherited = 0;
+    };
+    struct Derived : Base {
+        int own = 0;
+    };
+    struct WithArray {
+        int few[3] = {};
+    };
+    struct WithLargeArray {
+        char many[5000] = {};
+    };
+    int apply(int number) { return sum += number; }
+    std::string save() const { return std::to_string(sum); }
+    void load(std::string_view bytes) { sum = std::stoi(std::string(bytes)); }
+    int sum = 0;
+    std::unique_ptr<int> pointer = std::make_unique<int>();
+    Derived derived;
+    WithArray small;
+    WithLargeArray large;
+};
+
+Subject locks() {
+    return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
+}
+
+}  // namespace
+
+TEST_CASE("schedules") {
+    const NodeCheck check = check_node<Locks>(draw_lock_command, {.schedules = 200});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+TEST_CASE("same_seed_same_trace") {
+    std::set<std::uint64_t> traces;
+    for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+        const RunResult first = run_schedule(locks(), draw_schedule(seed), true);
+        const RunResult second = run_schedule(locks(), draw_schedule(seed), true);
+        CHECK(first.trace == second.trace);
+        CHECK(first.story == second.story);
+        traces.insert(first.trace);
+    }
+    CHECK(traces.size() == 12);
+}
+
+TEST_CASE("report_of_a_schedule") {
+    // Only the cluster gets to see it, and only once a replica loads a snapshot.
+    const NodeCheck check = check_node<HidesCount>(draw_number, {.rounds = 0});
+    REQUIRE_FALSE(check.passed);
+    CHECK_MESSAGE(check.text.starts_with("This does not hold: replicas give the same answers"),
+                  check.text);
+    CHECK(check.text.find("LITTLE_RAFT_SEED=") != check.text.npos);
+    CHECK_MESSAGE(std::count(check.text.begin(), check.text.end(), '\n') < 15, check.text);
+}
+
+TEST_CASE("finds_a_missing_member") {
+    const std::string text =
+        report_on<ForgetsCount>("because a member is missing from save() or load().");
+    CHECK_MESSAGE(text.find("member 2 of the machine is 1 and 0") != text.npos, text);
+    report_on<HidesCount>("because a member is missing from save() or load();");
+    report_on<LoadsOnTop>("load() keeps a part of the earlier state");
+}
+
+TEST_CASE("finds_clocks_and_random_numbers") {
+    report_on<Stamps<std::chrono::nanoseconds>>("a clock");
+    report_on<Stamps<std::chrono::seconds>>("a clock");
+    report_on<RarelyRandom>("a random number");
+}
+
+TEST_CASE("finds_hash_order") {
+    report_on<TakesAny>("because apply depends on the order of an unordered container");
+    report_on<TakesAnyInPrivate>("because apply depends on the order of an unordered container");
+}
+
+TEST_CASE("passes_correct_machines") {
+    require_passes<HasCache>();
+    require_passes<HasOddMembers>();
+    const NodeCheck check =
+        check_node(draw_lock_command, {.schedules = 2, .rounds = 0}, Locks{{{1, 1}}});
+    CHECK_MESSAGE(check.passed, check.text);
+#ifdef LITTLE_RAFT_RAPIDCHECK
+    CHECK(check_node<HasCache>(rc::gen::inRange(0, 50), {.schedules = 2}).passed);
+    CHECK_FALSE(check_node<TakesAny>(rc::gen::inRange(0, 100)).passed);
+#endif
+}

@@ -1,0 +1,43 @@
+// Runs schedules of the node's simulation until one breaks a law.
+//
+//     node_soak FIRST_SEED SCHEDULES [SECONDS]    ends after so many schedules or seconds
+//
+// After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
+#include <iostream>
+
+#include "little_raft/node/util/numbers.hpp"
+#include "locks.hpp"
+
+int main(int argc, char** argv) {
+    using namespace little_raft;
+    using namespace node::detail::simulation;
+    auto argument = [&](int place) {
+        return place < argc ? node::to_positive(argv[place]) : std::nullopt;
+    };
+    if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
+        std::cerr << "Usage: node_soak FIRST_SEED SCHEDULES [SECONDS], each a number from 1 on\n";
+        return 2;
+    }
+    const Subject subject =
+        make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
+    const Time began = Clock::now();
+    auto seconds = [&] { return static_cast<std::uint64_t>((Clock::now() - began) / 1s); };
+    std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
+    while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
+        const Schedule schedule = draw_schedule(*argument(1) + count++);
+        const RunResult result = run_schedule(subject, schedule);
+        if (!result.law.empty()) {
+            const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
+            std::cout << shrink_and_describe(subject, schedule, result, shrink_time) << result.law
+                      << '|' << count << "|\n";
+            return 1;
+        }
+        answers += result.answers;
+        recoveries += result.has_recovered;
+        if (std::exchange(minutes, seconds() / 60) < seconds() / 60)
+            std::cout << count << " schedules so far" << std::endl;
+    }
+    std::cout << count << " schedules in " << seconds() << " s broke no law: " << answers
+              << " commands were answered, and " << recoveries
+              << " clusters had the disks to recover\n";
+}
