@@ -12,7 +12,7 @@ source tests/build/building.sh
 background_legs=(ratchet hygiene must-not-compile tidy)
 ci_legs=(format lint budget tests extended compat asan asan-services tsan tsan-services determinism schedules workloads
     current consumers packages "${background_legs[@]}")
-nightly_legs=(volume targets traces services planted)
+nightly_legs=(volume targets traces services node-soak planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -143,6 +143,15 @@ leg_volume() {
     build explore
     LITTLE_RAFT_EXPLORE='replicas=3 terms=2 transitions=0 crashes=0' run_directly explore
     compiler=clang++ sanitize=address,undefined stdlib=libc++ many_schedules 92000 2
+}
+
+# Other schedules each day; LITTLE_RAFT_SEED names the first one.
+leg_node-soak() {
+    local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000}
+    build_type=Release configure
+    build_targets node_soak
+    "$build_dir/tests/node/simulation/node_soak" "$seed" 1000000 1800
+    compiler=clang++ sanitize=address,undefined build_and_test node_simulation
 }
 
 # ----- Running legs ------------------------------------------------------------------------------
