@@ -111,11 +111,21 @@ class Finale {
         });
     }
 
+    /// One that was wiped before the cluster began may well lead that.
+    bool leads_second_cluster(const Computer& computer) {
+        const auto all = cluster_.active();
+        return computer.is_wiped &&
+               std::none_of(all.begin(), all.end(), [&](const Computer* other) {
+                   return !other->is_wiped &&
+                          other->status().identity == computer.status().identity;
+               });
+    }
+
     /// The healthy members, as the leader of the latest term knows them.
     std::vector<Computer*> members() {
         std::optional<NodeStatus> leader;
         for (const Computer* computer : cluster_.active()) {
-            if (!computer->run() || computer->is_wiped) continue;
+            if (!computer->run() || leads_second_cluster(*computer)) continue;
             const NodeStatus status = computer->status();
             if (status.raft.role == Role::leader &&
                 (!leader || status.raft.term > leader->raft.term))
@@ -165,8 +175,8 @@ class Finale {
     void come_to_rest() {
         auto is_over = [&] {
             if (find_unfinished().empty() || !has_healthy_majority()) return true;
-            if (!cluster_.clients.has_open_calls())
-                cluster_.clients.submit(cluster_.find(0), draw_command(), 10s);
+            if (const auto all = members(); !all.empty() && !cluster_.clients.has_open_calls())
+                cluster_.clients.submit(*all.front(), draw_command(), 10s);
             return false;
         };
         const bool has_ended = cluster_.run_until(is_over, recovery_time);
