@@ -2,7 +2,8 @@
 #ifndef KV_CHANGES_HPP
 #define KV_CHANGES_HPP
 
-#include "admin.hpp"
+#include "../base/parts.hpp"
+#include "../machine/machine.hpp"
 #include "little_raft/node/cluster/leader_transfer.hpp"
 #include "little_raft/node/cluster/membership_change.hpp"
 
@@ -24,14 +25,14 @@ struct Changes {
     void begin(const Words& words, Time now, const Ended& ended) {
         if (equals_nocase(words[1], "transfer")) {
             if (words.size() != 3) return ended("ERR usage: RAFT TRANSFER id");
-            ReplicaId to = Admin::to_replica(words[2]).value_or(ReplicaId{});
+            ReplicaId to = to_replica(words[2]).value_or(ReplicaId{});
             return transfer.begin(to, now, logged("TRANSFER", to, "begins", ended));
         }
         bool adds = equals_nocase(words[1], "add");
         bool learner = adds && words.size() == 5 && equals_nocase(words[4], "learner");
         if (words.size() != (adds ? 4u : 3u) && !learner)
             return ended("ERR usage: RAFT ADD id host:port@peer_port [LEARNER], or RAFT REMOVE id");
-        auto id = Admin::to_replica(words[2]);
+        auto id = to_replica(words[2]);
         if (!id) return ended("ERR an id is a number from 1 on");
         if (!adds) return members.remove(*id, now, logged("REMOVE", *id, "done", ended));
         auto address = Address::parse(words[3]);
@@ -40,6 +41,12 @@ struct Changes {
     }
 
  private:
+    static std::optional<ReplicaId> to_replica(std::string_view text) {
+        auto id = to_integer(text);
+        return id && *id > 0 ? std::optional(ReplicaId{static_cast<std::uint64_t>(*id)})
+                             : std::nullopt;
+    }
+
     static node::OnOutcome logged(const char* verb, ReplicaId id, const char* success,
                                   const Ended& ended) {
         return [=](const node::Outcome& outcome) {

@@ -4,7 +4,9 @@
 
 #include <asio/read_until.hpp>
 
-#include "admin.hpp"
+#include "../base/parts.hpp"
+#include "../machine/machine.hpp"
+#include "../net/figures.hpp"
 
 namespace kv {
 

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "../base/parts.hpp"
+#include "../machine/machine.hpp"
 #include "../net/client.hpp"
 
 namespace kv {
@@ -21,6 +22,12 @@ struct Waiter {
     bool runs_script = false;
     bool waits = true;
 };
+
+inline std::uint64_t bytes_of(const Words& words) {
+    std::uint64_t bytes = 128;
+    for (std::string_view word : words) bytes += word.size();
+    return bytes;
+}
 
 /// Waiters by ticket, a number that counts up.
 struct Waiters {
@@ -53,6 +60,11 @@ struct Waiters {
             ++first;
         }
         return taken;
+    }
+    /// Requests wait with their clients rather than be refused by the library's limits.
+    bool has_enough(const little_raft::Options<Machine>& raft) const {
+        return waiters.size() >= raft.uncommitted_entries_max / 2 ||
+               bytes >= raft.uncommitted_bytes_max / 2;
     }
 };
 

@@ -1,0 +1,127 @@
+// Checks each request, and hands it to the part that carries it out.
+#ifndef KV_DISPATCH_HPP
+#define KV_DISPATCH_HPP
+
+#include "admin.hpp"
+#include "multi.hpp"
+#include "raft_commands.hpp"
+
+namespace kv {
+
+class Dispatcher {
+ public:
+    /// All of these outlive it.
+    Dispatcher(const ServerOptions& options, Connections& connections, Writes& writes, Reads& reads,
+               Admin& admin, RaftCommands& raft, ServerFigures& figures, Responder& responder,
+               std::string& reply)
+        : options_(options),
+          connections_(connections),
+          writes_(writes),
+          reads_(reads),
+          admin_(admin),
+          raft_(raft),
+          figures_(figures),
+          responder_(responder),
+          reply_(reply) {}
+
+    /// False: not yet. The order of the checks is that of Redis.
+    bool take_request(const std::shared_ptr<Client>& client, const Words& words) {
+        if (client->awaits != Client::Awaits::nothing) return false;
+        if (client->open_slots() >= options_.pipeline_max) {
+            responder_.answer_now(
+                client, "ERR pipeline too deep: " + std::to_string(options_.pipeline_max) +
+                            " requests are unanswered; nothing was done from this one on");
+            client->closes = true;
+            return true;
+        }
+        const CommandSpec* spec = find_command(words[0]);
+        reply_.clear();
+        if (!spec && is_http(words[0])) {
+            client->closes = true;
+            connections_.mark_dirty(client);
+            return true;
+        }
+        if (!spec)
+            reply_unknown_command(reply_, words);
+        else if (!fits(*spec, words.size()))
+            commands::reply_arity(reply_, words[0]);
+        else if (!client->authenticated && !Admin::is_for_all(spec->name))
+            reply_error(reply_, "NOAUTH Authentication required.");
+        else if (client->transaction.is_open && !Transaction::is_never_queued(spec->name))
+            transactions_.queue(client->transaction, *spec, words);
+        else
+            return take_command(client, *spec, words);
+        if (client->transaction.is_open && reply_.starts_with('-'))
+            client->transaction.is_spoiled = true;
+        responder_.answer_now(client);
+        return true;
+    }
+
+    std::string complete(Client& client, const std::string& reply) {
+        return transactions_.complete(client, reply);
+    }
+
+    void count_waiters() {
+        figures_.clients = connections_.count();
+        figures_.waiting_writes = writes_.count();
+        figures_.waiting_reads = reads_.count();
+    }
+
+ private:
+    bool take_command(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                      const Words& words) {
+        if (spec.kind == Kind::write)
+            return writes_.take(client, words, writes_.needs_of(spec, words));
+        if (spec.kind == Kind::read) return reads_.take(client, spec, words);
+        if (spec.kind == Kind::script) return writes_.take_script(client, spec, words);
+        if (spec.kind == Kind::transaction) return transactions_.take(client, spec, words);
+        bool is_idle = client->reads + client->writes == 0;
+        if (spec.name == "raft" && Changes::is_asked(words)) {
+            raft_.ask_leader(client, words);
+        } else if (spec.name == "raft" && Backup::is_asked(words)) {
+            if (!is_idle) return false;
+            raft_.take_backup(client);
+        } else {
+            // The replies to what is under way are still in the old protocol.
+            if (Admin::sets_protocol(spec.name) && !is_idle) return false;
+            ask_admin(*client, spec.name, words);
+            responder_.answer_now(client);
+        }
+        return true;
+    }
+
+    void ask_admin(Client& client, std::string_view name, const Words& words) {
+        count_waiters();
+        admin_.serve(client, name, words);
+    }
+
+    /// A browser that was lured into talking to this port: nothing that it goes on to say counts.
+    bool is_http(std::string_view word) {
+        bool http = equals_nocase(word, "post") || equals_nocase(word, "host:");
+        if (http) spdlog::warn("a client that speaks HTTP was hung up on");
+        return http;
+    }
+
+    const ServerOptions& options_;
+    Connections& connections_;
+    Writes& writes_;
+    Reads& reads_;
+    Admin& admin_;
+    RaftCommands& raft_;
+    ServerFigures& figures_;
+    Responder& responder_;
+    std::string& reply_;
+    TransactionCommands transactions_{
+        options_,
+        writes_,
+        reads_,
+        responder_,
+        reply_,
+        [this](Client& client, std::string_view name, const Words& words) {
+            ask_admin(client, name, words);
+        }};
+};
+
+}  // namespace kv
+
+#endif  // KV_DISPATCH_HPP

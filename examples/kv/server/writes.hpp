@@ -1,0 +1,223 @@
+// The writes of clients, from their admission to their reply, and the server's own writes of the
+// time.
+#ifndef KV_WRITES_HPP
+#define KV_WRITES_HPP
+
+#include "responder.hpp"
+
+namespace kv {
+
+/// To a client whose write was not carried out and will not be: where to send it.
+inline void reply_not_leader(std::string& reply, ReplicaId id, const Transport& transport,
+                             std::size_t key_slot) {
+    auto leader = transport.leader();
+    auto member = leader ? transport.members().find(*leader) : transport.members().end();
+    if (leader == id)
+        reply_error(reply, "TRYAGAIN the leader changed; nothing was written, try again");
+    else if (!leader && transport.was_removed())
+        reply_error(reply,
+                    "CLUSTERDOWN this replica was removed; nothing was written, ask another");
+    else if (member == transport.members().end())
+        reply_error(reply, "CLUSTERDOWN no leader is known; nothing was written, try again");
+    else
+        reply_error(reply,
+                    "MOVED " + std::to_string(key_slot) + " " + member->second.client_text());
+}
+
+class Writes {
+ public:
+    /// What decides whether a write is taken.
+    struct Needs {
+        std::size_t key_slot = 0;
+        bool grows = false, is_new = false, runs_script = false;
+        std::uint64_t growth = 0;
+    };
+
+    /// All of these outlive it.
+    Writes(const ServerOptions& options, ReplicaId id, const Transport& transport, Machine& machine,
+           const Storage& storage, ServerFigures& figures, Responder& responder, std::string& reply,
+           bool& needs_poll, std::function<Time()> now)
+        : options_(options),
+          id_(id),
+          transport_(transport),
+          machine_(machine),
+          storage_(storage),
+          figures_(figures),
+          responder_(responder),
+          reply_(reply),
+          needs_poll_(needs_poll),
+          now_(std::move(now)) {}
+
+    std::size_t count() const { return writes_.waiters.size(); }
+
+    Needs needs_of(const CommandSpec& spec, const Words& words) const {
+        return {slot_of(spec, words), spec.grows, spec.is_new, spec.kind == Kind::script,
+                growth_of(spec, machine_.store(), words)};
+    }
+
+    bool is_full() const {
+        return options_.memory_max > 0 && machine_.store().used_bytes() > options_.memory_max;
+    }
+
+    /// If so, the reason stands in reply_.
+    bool refuses(const Needs& needs) {
+        reply_.clear();
+        if (!is_leader())
+            reply_not_leader(reply_, id_, transport_, needs.key_slot);
+        else if (needs.is_new && may_have_old_members())
+            reply_error(reply_,
+                        "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
+                        "and start all members; nothing was written");
+        else if (needs.runs_script && !machine_.prepare_scripts())
+            reply_error(reply_,
+                        "OOM the address space is too small for scripts; nothing was written");
+        else if (needs.grows && is_full())
+            reply_error(reply_, commands::out_of_memory);
+        return !reply_.empty();
+    }
+
+    /// False: not yet.
+    bool take(const std::shared_ptr<Client>& client, const Words& words, const Needs& needs) {
+        if (has_to_wait(*client, needs)) return false;
+        if (refuses(needs)) return responder_.answer_now(client), true;
+        std::uint64_t wall = wall_clock();
+        if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
+        Time deadline = now_() + options_.write_timeout;
+        std::uint64_t ticket =
+            writes_.add({client, client->open_slot(), needs.key_slot,
+                         bytes_of(words) + needs.growth, deadline, needs.runs_script});
+        machine_.write(ticket, wall, words);
+        needs_poll_ = true;
+        ++client->writes;
+        return true;
+    }
+
+    bool take_script(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                     const Words& words) {
+        Needs needs = needs_of(spec, words);
+        if (has_to_wait(*client, needs)) return false;
+        std::string packed = pack_command(0, words);
+        return take(client, Batch{false, is_full(), {}, {packed}}.words(), needs);
+    }
+
+    void end(std::uint64_t ticket, Outcome how, std::string_view reply) {
+        auto waiter = writes_.take(ticket);
+        if (!waiter) return;
+        if (ticket == time_proposed_) {
+            time_proposed_.reset();
+            if (how == Outcome::overloaded)
+                retry_time_at_ = now_() + std::chrono::milliseconds(100);
+        }
+        if (!waiter->client || !waiter->client->is_open) return;
+        --waiter->client->writes;
+        ++figures_.writes_ended[static_cast<std::size_t>(how)];
+        reply_.clear();
+        if (how == Outcome::not_leader) reply_not_leader(reply_, id_, transport_, waiter->key_slot);
+        if (how == Outcome::overloaded)
+            reply_error(reply_, "TRYAGAIN too many writes wait; nothing was written, try again");
+        if (how == Outcome::unknown)
+            reply_error(reply_,
+                        "UNKNOWN the outcome of this write is unknown: it may have been "
+                        "carried out, or may be yet, or never");
+        responder_.answer(*waiter, how == Outcome::done ? reply : reply_);
+    }
+
+    void end_all() {
+        while (!writes_.waiters.empty()) end(writes_.first, Outcome::unknown, {});
+    }
+
+    /// Tells those who have waited too long that nobody knows. Looked at now and then.
+    void expire(Time now) {
+        if (now < expire_at_) return;
+        expire_at_ = now + std::chrono::milliseconds(50);
+        for (std::uint64_t i = 0; i < writes_.waiters.size(); ++i) {
+            const Waiter& waiter = writes_.waiters[i];
+            if (!waiter.waits) continue;
+            if (waiter.deadline > now) return;
+            // Those that are through at the front go with it.
+            std::size_t before = writes_.waiters.size();
+            end(writes_.first + i, Outcome::unknown, {});
+            i -= before - writes_.waiters.size();
+        }
+    }
+
+    /// Until deadlines are looked at again, or a key expires.
+    std::chrono::milliseconds longest_pause() const {
+        std::uint64_t pause = 100;
+        if (auto next = machine_.store().next_expiry(); next && may_propose_time())
+            pause = std::min(pause, *next - std::min(*next, wall_clock()));
+        return std::chrono::milliseconds(pause);
+    }
+
+    void propose_time_if_due() {
+        if (machine_.store().next_expiry()) propose_time(wall_clock());
+    }
+
+ private:
+    bool is_leader() const { return transport_.leader() == id_; }
+
+    /// Safety: version 0.1.0 skips entries that it does not know. It takes part in no first start,
+    /// and in no cluster that has an identity.
+    bool may_have_old_members() const {
+        return storage_.identity().empty() && !storage_.is_marked();
+    }
+
+    bool has_to_wait(const Client& client, const Needs& needs) const {
+        if (!is_leader()) return false;
+        // The identity is on its way through the log.
+        if (needs.is_new && may_have_old_members() && transport_.all_know_identities()) return true;
+        // Liveness: one poll may apply all scripts that are under way, and each may use all of its
+        // steps. A client with a long pipeline leaves room for others.
+        std::size_t scripts_max = client.writes > 0 ? 2 : 4;
+        if (needs.runs_script && writes_.scripts >= scripts_max) return true;
+        return client.reads > 0 || writes_.has_enough(options_.raft);
+    }
+
+    /// The leader's clock, as commands carry it.
+    static std::uint64_t wall_clock() {
+        using namespace std::chrono;
+        auto now = system_clock::now().time_since_epoch();
+        return static_cast<std::uint64_t>(duration_cast<milliseconds>(now).count());
+    }
+
+    bool may_propose_time() const {
+        return is_leader() && !time_proposed_ && now_() >= retry_time_at_;
+    }
+
+    /// The time is a command of its own where no write tells it in time: when a key expires, and
+    /// when the store's clock is ahead, because that of a leader was.
+    void propose_time(std::uint64_t wall) {
+        if (!may_propose_time()) return;
+        auto next = machine_.store().next_expiry();
+        bool expires = next && *next <= wall, ahead = is_ahead(wall);
+        if (!expires && !ahead) return;
+        time_proposed_ = writes_.add({{}, 0, 0, 0, now_() + options_.write_timeout});
+        machine_.write(*time_proposed_, wall, ahead ? Words{Machine::clock_word} : Words{});
+        needs_poll_ = true;
+    }
+
+    /// By more than the clocks of replicas differ as a rule. Safety: version 0.1.0 knows no way
+    /// back for its clock, and where there is an identity, it takes no part.
+    bool is_ahead(std::uint64_t wall) const {
+        return machine_.store().time() > wall + 1000 && !storage_.identity().empty();
+    }
+
+    const ServerOptions& options_;
+    ReplicaId id_;
+    const Transport& transport_;
+    Machine& machine_;
+    const Storage& storage_;
+    ServerFigures& figures_;
+    Responder& responder_;
+    std::string& reply_;
+    bool& needs_poll_;
+    std::function<Time()> now_;
+    Waiters writes_;
+    Time expire_at_ = {};
+    std::optional<std::uint64_t> time_proposed_;
+    Time retry_time_at_ = {};
+};
+
+}  // namespace kv
+
+#endif  // KV_WRITES_HPP
