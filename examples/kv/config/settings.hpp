@@ -3,6 +3,7 @@
 #define KV_SETTINGS_HPP
 
 #include <CLI/CLI.hpp>
+#include <set>
 
 #include "../legacy/raft_db.hpp"
 #include "../net/options.hpp"
@@ -99,7 +100,6 @@ inline constexpr std::uint64_t milliseconds_max = 9'000'000'000'000;
 inline void add_members(CLI::App& app, Settings& s) {
     app.set_config("--config", "", "A file with these options, as name=value in lines");
     add_number(app, "--id", s.id, "This replica's id, a number from 1 on that no other ever had")
-        ->required()
         ->check(CLI::PositiveNumber);
     app.add_option("--bootstrap,--members", s.bootstrap,
                    "For the first start of a new cluster: its members as id=address, separated by "
@@ -340,6 +340,10 @@ inline std::map<ReplicaId, Address> parse_members(const std::vector<std::string>
         for (const std::string& word : to_words(text))
             if (auto member = parse_member(word); !members.insert(member).second)
                 refuse("replica " + std::to_string(member.first.value) + " is named twice");
+    std::set<std::string> addresses;
+    for (const auto& [id, address] : members)
+        if (!addresses.insert(address.text()).second)
+            refuse("two members have the address " + address.text());
     return members;
 }
 
@@ -356,10 +360,12 @@ inline std::string read_secret(const std::string& path) {
 }
 
 inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
+    if (s.id == 0 && !s.inspect) refuse("--id is required");
+    if (s.cluster.empty() || s.cluster.size() > 255) refuse("--cluster takes 1 to 255 bytes");
     if (s.join && !members.empty()) refuse("--bootstrap and --join exclude each other");
     if (members.size() > node::members_max) refuse("--bootstrap names more than 100 members");
     auto self = members.find({s.id});
-    if (!members.empty() && self == members.end())
+    if (!members.empty() && self == members.end() && !s.inspect)
         refuse("--bootstrap does not name replica " + std::to_string(s.id));
     if (s.join && s.address.empty()) refuse("--join needs --address");
     if (s.offline_count() > 1)
@@ -396,7 +402,6 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (!s.secret_file.empty()) s.transport.secret = read_secret(s.secret_file);
     if (!all && s.secret_file.empty())
         refuse("the replicas have to know each other by --secret-file or by TLS");
-    if (s.cluster.empty() || s.cluster.size() > 255) refuse("--cluster takes 1 to 255 bytes");
     s.transport.frame_max = s.server.request_bytes_max + (16u << 20);
 
     if (s.heartbeat_ms >= s.election_ms) refuse("--heartbeat must be below --election-timeout");

@@ -37,6 +37,11 @@ TEST_CASE("init_and_inspect") {
     check_offline(cluster, {"--inspect"}, 0,
                   identity + "\nmembers: " + member +
                       "\nsnapshot: none\nlast entry: term 1, index " + last + "\n");
+    const Ran without_id =
+        run_command({settings.server, "--dir", cluster.directory(0), "--inspect"});
+    CHECK_MESSAGE((without_id.code == 0 && without_id.output.find(identity) != std::string::npos),
+                  without_id.output);
+    check_offline(cluster, {"--inspect", "--members", "2=127.0.0.1:7002"}, 0, identity);
     cluster.start(0);
     CHECK(log_says(cluster, 0, "founds a second, empty cluster"));
 }
