@@ -12,6 +12,9 @@ if(LITTLE_RAFT_RAPIDCHECK)
     find_package(rapidcheck QUIET)
 endif()
 find_package(Python3 3.11 QUIET)
+if(LITTLE_RAFT_EXTENDED_TESTS AND NOT Python3_FOUND)
+    message(FATAL_ERROR "The tests need Python 3.11 or later")
+endif()
 
 set(CMAKE_CXX_EXTENSIONS OFF)
 include(support/tests.cmake)
@@ -28,7 +31,7 @@ set(files_of_simulator kit kit_costs kit_laws kit_members metamorphic swarm swar
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
-file(GLOB strays CONFIGURE_DEPENDS *.cpp)
+file(GLOB strays CONFIGURE_DEPENDS *.cpp addons/*/*.cpp kit/*/*.cpp protocol/*/*.cpp simulation/*/*.cpp unit/*/*.cpp)
 if(strays)
     message(FATAL_ERROR "${strays} would not be run: a test belongs in the folder of its group")
 endif()

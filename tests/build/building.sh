@@ -149,6 +149,7 @@ run_tests() { # TEST_OR_GROUP...
     local groups jobs excluded status=0
     local -x ASAN_OPTIONS=${ASAN_OPTIONS:-}
     excluded=$(unfit_for_sanitizer)
+    [[ -z $excluded ]] || look_up 1 "$@" | sed -nE "/$excluded/s/^/Left out under this sanitizer: /p"
     mapfile -t groups < <(look_up 2 "$@")
     need_for_groups "${groups[@]}" || return 1
     # Freed memory is kept briefly, so that the server's limits on memory can be seen.

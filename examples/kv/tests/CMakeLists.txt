@@ -61,7 +61,8 @@ set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES PR
 
 # The check of histories must fail where nothing is replicated.
 little_raft_add_test(kv.control kv kv_tests kv_tests --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
-set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as")
+set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as"
+                     FAIL_REGULAR_EXPRESSION "Status: SUCCESS")
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     foreach(name IN ITEMS requests frames)
