@@ -23,11 +23,13 @@ file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
 target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_settings)
 
-# Files that instantiate the same templates share a program. Any other file is a program of its own.
-set(shared_programs replica storage simulator)
-set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions start transfer transitions)
+# Files that instantiate the same templates share a program, unless a leg needs only some of them. Any other file is a program
+# of its own.
+set(shared_programs replica storage simulator swarms)
+set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions)
 set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps)
-set(files_of_simulator kit kit_costs kit_laws kit_members metamorphic swarm swarm_members)
+set(files_of_simulator kit kit_costs kit_laws kit_members)
+set(files_of_swarms metamorphic swarm swarm_members)
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
@@ -94,7 +96,7 @@ target_compile_options(little_raft_test_determinism PRIVATE
 target_link_libraries(little_raft_test_determinism PRIVATE little_raft_test_compiled)
 
 # The build type Quick of tests/run optimizes only what runs for longer than it compiles.
-set(long_runs explore kit_users linearizability membership sessions)
+set(long_runs explore kit_machines kit_users linearizability membership sessions)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     set(long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
 endif()

@@ -82,7 +82,10 @@ look_up() { # COLUMN NAME...
         "$build_dir/tests.txt" | sort -u
 }
 
-build_targets() { with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"; }
+build_targets() {
+    local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1 # Huge pages make clang a little faster.
+    with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"
+}
 
 build() { # TEST_OR_GROUP...
     local name targets start=$SECONDS

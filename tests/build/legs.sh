@@ -9,10 +9,12 @@
 source tests/build/building.sh
 
 # These only compute, and have no timeouts. They take the processor time that the others leave.
-background_legs=(ratchet hygiene must-not-compile tidy)
-ci_legs=(format lint budget tests extended compat asan asan-services tsan tsan-services determinism schedules workloads
-    current consumers packages "${background_legs[@]}")
-nightly_legs=(volume targets traces services node-soak planted)
+background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
+# These use what the background has built, so they wait for it.
+last_legs=(asan determinism)
+ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads current packages
+    "${background_legs[@]}" "${last_legs[@]}")
+nightly_legs=(volume sanitized-kit targets traces services node-soak planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -85,11 +87,21 @@ test_sanitized_services() {
     return "$status"
 }
 
+# Each of these compiles the kit for types of its own, so only the nightly run repeats them with sanitizers.
+kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug)
+
+# Sets asan_tests. The node's simulation has its sanitizers in node-soak.
+leg_asan-build() {
+    compiler=clang++ sanitize=address,undefined stdlib=libc++
+    configure
+    mapfile -t asan_tests < <(look_up 1 "${header_groups[@]}" | grep -vxFf <(look_up 1 "${kit_tests[@]}" node_simulation))
+    build "${asan_tests[@]}"
+}
+
 leg_asan() {
     local with_rapidcheck
-    compiler=clang++ sanitize=address,undefined stdlib=libc++
-    # Nothing is optimized here but what lives by volume, so that few states are walked.
-    LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' build_and_test "${header_groups[@]}"
+    leg_asan-build
+    run_tests "${asan_tests[@]}"
     stdlib=libstdc++
     mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
     build_and_test "${with_rapidcheck[@]}"
@@ -103,8 +115,7 @@ leg_asan-services() {
 
 leg_tsan() {
     compiler=clang++ sanitize=thread
-    LITTLE_RAFT_SEED=4 LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' \
-        build_and_test start swarm swarm_members explore file_storage example_counter
+    build_and_test start file_storage example_counter
 }
 
 leg_tsan-services() {
@@ -112,10 +123,20 @@ leg_tsan-services() {
     test_sanitized_services
 }
 
-# The builds of tests, asan and tsan have the kit compiled already.
-leg_determinism() {
+leg_sanitized-kit() {
+    local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # Few states, since sanitizers make each costly.
+    compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${kit_tests[@]}"
+    compiler=clang++ sanitize=thread
+    LITTLE_RAFT_SEED=4 LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 build_and_test swarm swarm_members explore
+    compare_traces 'g++ libstdc++' 'clang++ libstdc++ thread'
+}
+
+# The builds of tests and asan have the kit compiled already.
+leg_determinism() { compare_traces 'g++ libstdc++' 'clang++ libc++ address,undefined'; }
+
+compare_traces() { # 'COMPILER STDLIB [SANITIZER]'...
     local setting programs=()
-    for setting in 'g++ libstdc++' 'clang++ libc++ address,undefined' 'clang++ libstdc++ thread'; do
+    for setting; do
         read -r compiler stdlib sanitize <<<"$setting"
         configure
         build determinism
@@ -135,8 +156,6 @@ many_schedules() { # NUMBER SEED
     LITTLE_RAFT_SCHEDULES=$(($1 - few)) LITTLE_RAFT_THREADS=$threads run_directly swarm
     LITTLE_RAFT_SCHEDULES=$few LITTLE_RAFT_THREADS=$threads run_directly swarm_members
 }
-
-leg_schedules() { many_schedules 100000 3; }
 
 leg_volume() {
     many_schedules 900000 3
@@ -206,10 +225,10 @@ summarize() { # LEG...
 }
 
 run_legs() { # LEG_OR_all_OR_nightly...
-    local leg legs=() beside=()
+    local leg legs=() beside=() last=()
     for leg; do
         case $leg in
-            all) legs+=("${ci_legs[@]}") beside=("${background_legs[@]}") ;;
+            all) legs+=("${ci_legs[@]}") beside=("${background_legs[@]}") last=("${last_legs[@]}") ;;
             nightly) legs+=("${nightly_legs[@]}") ;;
             *) legs+=("$leg") ;;
         esac
@@ -219,7 +238,8 @@ run_legs() { # LEG_OR_all_OR_nightly...
     # An installation at low priority would hold up the others.
     if ((${#beside[@]} > 0)); then
         need_for_build
-        tests/build/need clang++ libc++ patch valgrind deb:clang-tidy-14 deb:nlohmann-json3-dev
+        tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:clang-tidy-14 deb:llvm deb:nlohmann-json3-dev \
+            deb:libraft-dev deb:libuv1-dev
     fi
     (
         self=$BASHPID
@@ -227,9 +247,10 @@ run_legs() { # LEG_OR_all_OR_nightly...
         for leg in "${beside[@]}"; do run_leg "$leg"; done
     ) >.build/logs/background 2>&1 &
     for leg in "${legs[@]}"; do
-        if ! is_one_of "$leg" "${beside[@]}"; then run_leg "$leg"; fi
+        if ! is_one_of "$leg" "${beside[@]}" "${last[@]}"; then run_leg "$leg"; fi
     done
     wait
     cat .build/logs/background
+    for leg in "${last[@]}"; do run_leg "$leg"; done
     summarize "${legs[@]}"
 }
