@@ -20,7 +20,7 @@
 #include <future>
 
 #include "little_raft/node/api/administer.hpp"
-#include "little_raft/node/api/callbacks.hpp"
+#include "little_raft/node/api/call_ends.hpp"
 #include "little_raft/node/api/command_line.hpp"
 #include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft/node/engine/engine.hpp"
@@ -82,21 +82,36 @@ class Node {
 
     /// The command takes effect once, and after those that were submitted here before.
     void submit(const Command& command, Callback<Answer> done, Timeout timeout = {}) {
-        submit_to({{}, std::move(done)}, command, timeout);
+        submit_to(std::move(done), command, timeout);
     }
     std::future<Answer> submit(const Command& command, Timeout timeout = {}) {
         return submit_to({}, command, timeout);
+    }
+    /// The cheapest form: it calls `handler(NodeResult<Answer>)`, which may be move-only.
+    template <class Handler>
+    void submit_then(const Command& command, Handler handler, Timeout timeout = {}) {
+        Call call{Call::submit};
+        node::detail::end_in_handler<Answer>(call, DecodeAnswer(), std::move(handler), options_);
+        ask_with_command(call, command, timeout);
     }
 
     /// Calls `look(const M&)` on a state that has every command that was answered before, on any
     /// replica. What `look` returns or throws is the result; it must not point into the state.
     template <class Read>
     void read(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
-        read_to({{}, std::move(done)}, std::move(look), timeout);
+        read_to(std::move(done), std::move(look), timeout);
     }
     template <class Read>
     std::future<ResultOf<Read>> read(Read look, Timeout timeout = {}) {
         return read_to({}, std::move(look), timeout);
+    }
+    /// As submit_then. What `look` throws becomes a NodeError of the kind `threw`.
+    template <class Read, class Handler>
+    void read_then(Read look, Handler handler, Timeout timeout = {}) {
+        Call call{Call::read};
+        node::detail::end_in_handler<ResultOf<Read>>(call, reading(std::move(look)),
+                                                     std::move(handler), options_);
+        ask(call, timeout);
     }
 
     /// Adds a replica that was started with `join`. Unless it is a learner, it votes once it has
@@ -150,53 +165,10 @@ class Node {
  private:
     using Call = node::Call;
 
-    template <class T>
-    struct Receiver {
-        std::promise<T> promise;
-        Callback<T> done;  // Without one, the caller has the future.
-    };
-
-    /// A call under way. It may end after the node is gone.
-    template <class T, class Make>
-    struct Pending {
-        Receiver<T> receiver;
-        Make make;
-        std::weak_ptr<const NodeOptions> options;
-
-        void set_result(const NodeError* error, std::string_view bytes) {
-            try {
-                if (error) {
-                    receiver.promise.set_exception(copy_of(*error));
-                } else if constexpr (std::is_void_v<T>) {
-                    make(bytes);
-                    receiver.promise.set_value();
-                } else {
-                    receiver.promise.set_value(make(bytes));
-                }
-            } catch (...) {
-                receiver.promise.set_exception(std::current_exception());
-            }
-        }
-
-        /// It shares no text with the original, whose release would look like a race to
-        /// ThreadSanitizer.
-        static std::exception_ptr copy_of(const NodeError& error) {
-            return std::make_exception_ptr(NodeError(error.kind, error.what()));
-        }
-
-        void call_back() {
-            try {
-                receiver.done(receiver.promise.get_future());
-            } catch (const std::exception& thrown) {
-                log().error("a callback threw: {}", thrown.what());
-            } catch (...) {
-                log().error("a callback threw");
-            }
-        }
-
-        node::Logger log() const {
-            const auto alive = options.lock();
-            return {alive ? alive->on_event : nullptr};
+    struct DecodeAnswer {
+        auto operator()([[maybe_unused]] std::string_view bytes) const {
+            if constexpr (!std::is_void_v<Answer>)
+                return node::decoded<Answer>(bytes, "the answer");
         }
     };
 
@@ -218,64 +190,53 @@ class Node {
         return error ? file : path;
     }
 
-    std::future<Answer> submit_to(Receiver<Answer> receiver, const Command& command,
-                                  Timeout timeout) {
+    template <class Read>
+    auto reading(Read look) const {
+        return [machine = machine_, look = std::move(look)](std::string_view) mutable {
+            return std::invoke(look, *machine);
+        };
+    }
+
+    std::future<Answer> submit_to(Callback<Answer> done, const Command& command, Timeout timeout) {
         Call call{Call::submit};
-        auto future = prepare(call, std::move(receiver), timeout,
-                              []([[maybe_unused]] std::string_view bytes) {
-                                  if constexpr (!std::is_void_v<Answer>)
-                                      return node::decoded<Answer>(bytes, "the answer");
-                              });
-        try {
-            // Safety: in the log, a command that cannot be read would stop every replica.
-            call.bytes = node::to_bytes(command);
-            if (!node::detail::decodes<Command>(call.bytes))
-                throw std::invalid_argument("the command cannot be decoded again");
-        } catch (const std::exception& wrong) {
-            call.fail(NodeError::refused, wrong.what());
-            return future;
-        }
-        engine_.ask(std::move(call));
+        auto future = node::detail::end_in_future(call, DecodeAnswer(), std::move(done), options_);
+        ask_with_command(call, command, timeout);
         return future;
     }
 
     template <class Read>
-    std::future<ResultOf<Read>> read_to(Receiver<ResultOf<Read>> receiver, Read look,
-                                        Timeout timeout) {
+    std::future<ResultOf<Read>> read_to(Callback<ResultOf<Read>> done, Read look, Timeout timeout) {
         Call call{Call::read};
         auto future =
-            prepare(call, std::move(receiver), timeout,
-                    [machine = machine_, look = std::move(look)](std::string_view) mutable {
-                        return std::invoke(look, *machine);
-                    });
-        engine_.ask(std::move(call));
+            node::detail::end_in_future(call, reading(std::move(look)), std::move(done), options_);
+        ask(call, timeout);
         return future;
     }
 
     std::future<void> order(Call call, Callback<void> done = {}) {
-        Duration timeout =
-            call.kind == Call::transfer ? options_->timeout : options_->change_timeout;
-        auto future = prepare<void>(call, {{}, std::move(done)}, timeout, [](std::string_view) {});
-        engine_.ask(std::move(call));
+        auto future = node::detail::end_in_future(
+            call, [](std::string_view) {}, std::move(done), options_);
+        ask(call, call.kind == Call::transfer ? options_->timeout : options_->change_timeout);
         return future;
     }
 
-    /// Gives the call its deadline and its end. `make` turns the bytes of an answer into the
-    /// result.
-    template <class T, class Make>
-    std::future<T> prepare(Call& call, Receiver<T> receiver, Timeout timeout, Make make) {
-        auto future = receiver.done ? std::future<T>() : receiver.promise.get_future();
-        call.calls_back = static_cast<bool>(receiver.done);
+    void ask_with_command(Call& call, const Command& command, Timeout timeout) {
+        try {
+            call.bytes = engine_.take_spare_buffer();
+            node::append_bytes(call.bytes, command);
+            // Safety: in the log, a command that cannot be read would stop every replica.
+            if (!node::detail::decodes<Command>(call.bytes))
+                throw std::invalid_argument("the command cannot be decoded again");
+        } catch (const std::exception& wrong) {
+            return call.fail(NodeError::refused, wrong.what());
+        }
+        ask(call, timeout);
+    }
+
+    void ask(Call& call, Timeout timeout) {
         const Time now = Clock::now();
         call.deadline = now + std::min(timeout.value_or(options_->timeout), never - now);
-        auto pending = std::make_shared<Pending<T, Make>>(
-            Pending<T, Make>{std::move(receiver), std::move(make), options_});
-        call.ended = [pending](const NodeError* error, std::string_view bytes) {
-            pending->set_result(error, bytes);
-            if (pending->receiver.done)
-                node::detail::CallbackNesting::call([pending] { pending->call_back(); });
-        };
-        return future;
+        engine_.ask(std::move(call));
     }
 
     std::shared_ptr<const NodeOptions> options_;

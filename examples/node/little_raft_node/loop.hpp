@@ -1,1 +1,2 @@
 #include "../little_raft/node/engine/loop.hpp"  // IWYU pragma: export
+#include "mailbox.hpp"

@@ -45,6 +45,14 @@ void submit(auto& node, const Counter::Command& command, auto done) {
         node.submit(command, [done](auto answer) { done(has_value(std::move(answer))); });
 }
 
+void read(auto& node, auto done) {
+    const auto handler = [done](auto result) { done(result.has_value()); };
+    if constexpr (requires { node.read_then(sum_of, handler); })
+        node.read_then(sum_of, handler);
+    else
+        node.read(sum_of, [done](auto answer) { done(has_value(std::move(answer))); });
+}
+
 /// All requests begin on the node's loop, as they do in the other programs.
 class Client {
  public:
@@ -62,7 +70,7 @@ class Client {
     void request(Clock::time_point began) {
         const auto done = [this, began](bool succeeded) { on_response(began, succeeded); };
         if (load_.reads)
-            node_.read(sum_of, [done](auto answer) { done(has_value(std::move(answer))); });
+            read(node_, done);
         else
             submit(node_, command_, done);
     }

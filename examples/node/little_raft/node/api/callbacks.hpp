@@ -3,7 +3,8 @@
 #define LITTLE_RAFT_NODE_CALLBACKS_HPP
 
 #include <deque>
-#include <functional>
+
+#include "../util/unique_function.hpp"
 
 namespace little_raft::node::detail {
 
@@ -16,7 +17,8 @@ class CallbackNesting {
         if (postponed_) return postponed_->push_back(std::move(callback));
         const CallbackNesting level;
         if (depth_ < depth_max) return callback();
-        std::deque<std::function<void()>> queue{std::move(callback)};
+        std::deque<UniqueFunction<void()>> queue;
+        queue.push_back(std::move(callback));
         for (postponed_ = &queue; !queue.empty(); queue.pop_front()) queue.front()();
     }
 
@@ -30,7 +32,7 @@ class CallbackNesting {
     }
 
     static inline thread_local int depth_ = 0;
-    static inline thread_local std::deque<std::function<void()>>* postponed_ = nullptr;
+    static inline thread_local std::deque<UniqueFunction<void()>>* postponed_ = nullptr;
 };
 
 }  // namespace little_raft::node::detail

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "../util/limits.hpp"
+#include "../util/unique_function.hpp"
 #include "little_raft.hpp"
 
 namespace little_raft {
@@ -55,24 +56,34 @@ struct Service {
     std::string shape = {};  ///< A detail::MachineShape as bytes. Empty: types are not checked.
 };
 
+namespace detail {
+
+/// Called once, and does not throw. For a read, no error means that the state may be read now.
+using CallEnd = UniqueFunction<void(const NodeError*, std::string_view answer)>;
+
+/// Both do nothing if the call has ended.
+inline void succeed(CallEnd& ended, std::string_view answer) {
+    if (ended) CallEnd(std::move(ended))(nullptr, answer);
+}
+inline void fail(CallEnd& ended, NodeError::Kind how, const std::string& why) {
+    if (!ended) return;
+    const NodeError error(how, why);
+    CallEnd(std::move(ended))(&error, {});
+}
+
+}  // namespace detail
+
 struct Call {
     enum Kind : unsigned char { submit, read, add, remove, transfer, backup, stop } kind;
     std::string bytes = {};  ///< A command, or the path of a backup.
     Member member = {};
     Time deadline = {};
-    /// Called once, and does not throw. For a read, no error means that the state may be read now.
-    std::function<void(const NodeError*, std::string_view answer)> ended = [](auto, auto) {};
+    detail::CallEnd ended = [](auto, auto) {};
     bool calls_back = false;  ///< `ended` runs the user's callback, which belongs on the loop.
     bool is_shed = false;     ///< The mailbox was full, so the loop only ends it.
 
-    void succeed(std::string_view answer = {}) {
-        if (ended) std::exchange(ended, nullptr)(nullptr, answer);
-    }
-    void fail(NodeError::Kind how, const std::string& why) {
-        if (!ended) return;
-        NodeError error(how, why);
-        std::exchange(ended, nullptr)(&error, {});
-    }
+    void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
+    void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }
     bool has_ended() const { return !ended; }
     /// About what it takes in memory.
     std::size_t size() const { return sizeof(Call) + bytes.size(); }

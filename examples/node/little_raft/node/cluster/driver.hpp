@@ -107,7 +107,7 @@ class Driver {
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
-        transport_.flush();
+        flush();
         if (is_stopping() && go_on_stopping()) return end({});
         wake_at(due);
     }
@@ -161,6 +161,13 @@ class Driver {
             if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
             if (due > at || now() - began >= repeat_within) return due;
         }
+    }
+
+    /// An answer often causes the next command. If that has asked for a turn already, the commit
+    /// notice waits for it, and both leave in one write.
+    void flush() {
+        holds_back_ = woken_ && !holds_back_ && !is_stopping() && !transport_.has_urgent();
+        if (!holds_back_) transport_.flush();
     }
 
     /// While this replica takes no part, it promises nothing.
@@ -270,6 +277,7 @@ class Driver {
                                                        options_.change_timeout,
                                                        options_.raft.election_timeout_range.min};
 
+    bool holds_back_ = false;  // The last turn has not flushed.
     Health health_;
     Term handed_over_in_;
     std::optional<Time> stop_asked_;

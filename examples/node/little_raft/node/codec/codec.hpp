@@ -251,7 +251,7 @@ void take(Reader& in, T& value, [[maybe_unused]] int depth) {
         value = from_number<T>(number);
         if (codec::to_number(value) != number) in.refuse();  // It does not fit.
     } else if constexpr (std::is_same_v<T, std::string>) {
-        value = in.bytes();
+        value = std::string(in.bytes());  // Assigning would grow it, which costs more.
     } else if constexpr (is_a<T, std::chrono::duration>) {
         typename T::rep count{};
         codec::take(in, count, depth);

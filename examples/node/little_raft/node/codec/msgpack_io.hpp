@@ -36,6 +36,11 @@ inline void make_room(std::string& out, std::size_t bytes) {
 
 namespace detail {
 
+// A token's first byte. Each tag of a range doubles the width of the number that follows.
+inline constexpr std::uint64_t fixint_max = 0x7f;
+inline constexpr std::uint64_t bin8_tag = 0xc4, bin32_tag = 0xc6;
+inline constexpr std::uint64_t uint8_tag = 0xcc, uint64_tag = 0xcf;
+
 /// What Writer::number writes.
 constexpr std::size_t size_of_number(std::uint64_t value) {
     if (value <= INT8_MAX) return 1;
@@ -58,7 +63,10 @@ class Writer {
     explicit Writer(std::string& out) : sink_{&out}, packer_(sink_) {}
 
     Writer& number(std::uint64_t value) {
-        packer_.pack_uint64(value);
+        if (value <= detail::fixint_max)
+            put_byte(value);
+        else
+            packer_.pack_uint64(value);
         return *this;
     }
 
@@ -96,16 +104,18 @@ class Writer {
  private:
     struct Sink {
         std::string* out;
-        void write(const char* data, std::size_t size) {
-            if (size > 2) {
-                out->append(data, size);
-            } else {  // Most headers and numbers, for which append() costs more.
-                for (const char byte : std::string_view(data, size)) out->push_back(byte);
-            }
-        }
+        void write(const char* data, std::size_t size) { out->append(data, size); }
     };
 
+    /// Most numbers and headers are written without the packer, which costs three times as much.
+    void put_byte(std::uint64_t byte) { sink_.out->push_back(static_cast<char>(byte)); }
+
     void begin_bytes(std::size_t size) {
+        if (size > UINT8_MAX) return begin_many_bytes(size);
+        put_byte(detail::bin8_tag);
+        put_byte(size);
+    }
+    void begin_many_bytes(std::size_t size) {
         if (size > UINT32_MAX) throw std::length_error("a value takes 4 GiB or more");
         packer_.pack_bin(static_cast<std::uint32_t>(size));
     }
@@ -123,8 +133,9 @@ class Reader {
 
     std::uint64_t number() {
         const std::uint64_t tag = next_byte();
-        if (tag <= fixint_max) return tag;
-        if (tag >= uint8_tag && tag <= uint64_tag) return big_endian(1U << (tag - uint8_tag));
+        if (tag <= detail::fixint_max) return tag;
+        if (tag >= detail::uint8_tag && tag <= detail::uint64_tag)
+            return big_endian(1U << (tag - detail::uint8_tag));
         return fail();
     }
 
@@ -137,7 +148,8 @@ class Reader {
     /// A view into the bytes that are read. More than `max` of them make no sense.
     std::string_view bytes(std::size_t max = std::string_view::npos) {
         const std::uint64_t tag = next_byte();
-        const std::uint64_t size = is_bin(tag) ? big_endian(1U << (tag - bin8_tag)) : fail();
+        const std::uint64_t size =
+            is_bin(tag) ? big_endian(1U << (tag - detail::bin8_tag)) : fail();
         if (size > max || size > rest_.size()) fail();
         return failed_ ? std::string_view() : advance(static_cast<std::size_t>(size));
     }
@@ -163,12 +175,9 @@ class Reader {
     bool complete() const { return !failed_ && rest_.empty(); }
 
  private:
-    // A token's first byte. Each tag of a range doubles the width of the number that follows.
-    static constexpr std::uint64_t fixint_max = 0x7f;
-    static constexpr std::uint64_t bin8_tag = 0xc4, bin32_tag = 0xc6;
-    static constexpr std::uint64_t uint8_tag = 0xcc, uint64_tag = 0xcf;
-
-    static bool is_bin(std::uint64_t tag) { return tag >= bin8_tag && tag <= bin32_tag; }
+    static bool is_bin(std::uint64_t tag) {
+        return tag >= detail::bin8_tag && tag <= detail::bin32_tag;
+    }
 
     std::uint64_t next_byte() {
         return rest_.empty() ? fail() : static_cast<unsigned char>(advance(1).front());

@@ -3,9 +3,9 @@
 #define LITTLE_RAFT_NODE_LOOP_HPP
 
 #include "../cluster/driver.hpp"
-#include "../util/mailbox.hpp"
 #include "admin_requests.hpp"
 #include "backups.hpp"
+#include "inbox.hpp"
 #include "setup.hpp"
 
 namespace little_raft::node {
@@ -43,20 +43,14 @@ class BasicLoop {
                     std::move(on_end)) {}
     BasicLoop(const BasicLoop&) = delete;
 
-    /// From any thread, like status().
-    void ask(Call call) {
-        if (call.kind != Call::stop && is_too_much(mailbox_bytes_)) {
-            if (!call.calls_back) return call.fail(NodeError::not_done, too_many_calls);
-            call.is_shed = true;
-            std::string().swap(call.bytes);
-        }
-        const std::size_t bytes = call.size();
-        mailbox_bytes_ += bytes;
-        if (mailbox_.put(std::move(call))) return;
-        mailbox_bytes_ -= bytes;
-        // NOLINTNEXTLINE(bugprone-use-after-move): a closed mailbox takes nothing.
-        call.fail(NodeError::not_done, "not done: this replica has stopped");
+    /// From any thread, like the next two.
+    void ask(Call&& call) {
+        const Inbox::Put put = inbox_.put(call);
+        if (put == Inbox::Put::full) call.fail(NodeError::not_done, too_many_calls);
+        if (put == Inbox::Put::closed)
+            call.fail(NodeError::not_done, "not done: this replica has stopped");
     }
+    std::string take_spare_buffer() { return inbox_.take_spare_buffer(); }
     NodeStatus status() {
         std::lock_guard lock(mutex_);
         return published_;
@@ -80,19 +74,13 @@ class BasicLoop {
 
     /// Deadlines and repetitions are looked at this often.
     static constexpr std::chrono::milliseconds tick{20};
+    static constexpr const char* stops = "not done: this replica stops";
     static constexpr const char* too_many_calls = "not done: too many calls wait";
 
-    /// Bounds the mailbox, and the reads that wait. It leaves room for all that Commands takes.
-    bool is_too_much(std::size_t bytes) const {
-        return bytes > command_bytes_max && bytes - command_bytes_max > options_.waiting_bytes_max;
-    }
-
-    std::vector<Call> take_calls() {
-        std::vector<Call> calls = mailbox_.take();
-        std::size_t bytes = 0;
-        for (const Call& call : calls) bytes += call.size();
-        mailbox_bytes_ -= bytes;
-        return calls;
+    /// Of the inbox, and of the reads that wait. It leaves room for all that Commands takes.
+    std::size_t call_bytes_max() const {
+        return std::min(options_.waiting_bytes_max, SIZE_MAX - command_bytes_max) +
+               command_bytes_max;
     }
 
     // ----- What the driver calls -----------------------------------------------------------------
@@ -119,7 +107,9 @@ class BasicLoop {
 
     void before_poll(Time now) {
         watchdog_.on_turn();
-        for (Call& call : take_calls()) take(std::move(call));
+        inbox_.take_each(
+            [this](PendingCommand& command, std::string_view bytes) { take(command, bytes); },
+            [this](Call& call) { take(std::move(call)); });
         ask_leader(now);
     }
 
@@ -144,26 +134,33 @@ class BasicLoop {
 
     void on_end(const std::string& fault) {
         publish_end(fault);  // First, so that a callback knows better than to ask again.
-        mailbox_.close();
+        inbox_.close();
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         log_.tell(fault.empty() ? Event::info : Event::critical, why);
         expire(never, why);
-        for (Call& call : take_calls()) call.fail(NodeError::not_done, "not done: " + why);
+        auto refuse = [&](auto& call, auto...) {
+            fail(call.ended, NodeError::not_done, "not done: " + why);
+        };
+        inbox_.take_each(refuse, refuse);
         watchdog_.stop();
         on_end_();
     }
 
     // ----- Calls ---------------------------------------------------------------------------------
 
-    void take(Call call) {
-        if (driver_.is_stopping())
-            return call.fail(NodeError::not_done, "not done: this replica stops");
+    void take(PendingCommand& command, std::string_view bytes) {
+        if (driver_.is_stopping()) return fail(command.ended, NodeError::not_done, stops);
+        commands_.add(std::move(command), bytes);
+    }
+
+    void take(Call&& call) {
+        if (driver_.is_stopping()) return call.fail(NodeError::not_done, stops);
         if (call.is_shed) return call.fail(NodeError::not_done, too_many_calls);
         switch (call.kind) {
             case Call::submit:
                 return commands_.add(std::move(call));
             case Call::read:
-                if (is_too_much(machine_.read_count() * call.size()))
+                if (machine_.read_count() * call.size() > call_bytes_max())
                     return call.fail(NodeError::not_done, "not done: too many reads wait");
                 return machine_.add_read(std::move(call));
             case Call::add:
@@ -249,8 +246,7 @@ class BasicLoop {
     std::function<void()> on_end_;
     // Handlers watch it, because a user's loop may call them when this is gone.
     const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
-    Mailbox<Call> mailbox_{[this] { driver_.wake(); }};
-    std::atomic<std::size_t> mailbox_bytes_ = 0;
+    Inbox inbox_{call_bytes_max(), [this] { driver_.wake(); }};
 
     Service service_;  // Until the machine takes it.
     std::optional<StoredTypes<Disk>> types_;

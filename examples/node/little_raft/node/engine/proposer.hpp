@@ -15,6 +15,7 @@
 
 #include "../util/crypto.hpp"
 #include "session_table.hpp"
+#include "waiting_commands.hpp"
 
 namespace little_raft::node {
 
@@ -41,14 +42,18 @@ class Commands {
         pipelines_ = version >= detail::version_of_ordered_batches;
     }
 
-    void add(Call call) {
-        if (call.bytes.size() > command_bytes_max)
-            return call.fail(NodeError::refused, "the command takes over 16 MiB");
-        if (!waiting_.empty() && waiting_bytes_ + call.size() > bytes_max_)
-            return call.fail(NodeError::not_done, "not done: too many commands wait");
+    /// The bytes are in the command, or else beside it.
+    void add(detail::PendingCommand&& command, std::string_view small_command) {
+        if (command.size > command_bytes_max)
+            return detail::fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
+        if (!waiting_.empty() && waiting_.cost() + command.cost() > bytes_max_)
+            return detail::fail(command.ended, NodeError::not_done,
+                                "not done: too many commands wait");
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
-        waiting_bytes_ += call.size();
-        waiting_.push_back(std::move(call));
+        waiting_.add(std::move(command), small_command);
+    }
+    void add(Call call) {
+        add({call.deadline, std::move(call.ended), call.bytes.size()}, call.bytes);
     }
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
@@ -107,29 +112,31 @@ class Commands {
 
     /// Ends the calls whose deadline is `now` or earlier.
     void expire(Time now, const std::string& why) {
-        const std::string unknown = "outcome unknown: " + why;
-        for (Flight& flight : in_flight_)
-            fail_overdue(flight.calls, now, NodeError::unknown, unknown);
+        for (Flight& flight : in_flight_) flight.expire(now, why);
         while (!in_flight_.empty() && in_flight_.front().is_given_up()) {
             forget_first_batch();
             if (proposed_ > 0) repeat_at_ = Time{};  // If it was lost, the others were refused.
         }
-        fail_overdue(waiting_, now, NodeError::not_done, "not done: " + why);
-        for (const Call& call : waiting_)
-            if (call.has_ended()) waiting_bytes_ -= call.size();
-        std::erase_if(waiting_, std::mem_fn(&Call::has_ended));
+        waiting_.expire(now, "not done: " + why);
     }
 
  private:
     struct Flight {
         std::uint64_t sequence;
         SharedBytes commands;
-        std::vector<Call> calls;
-        std::size_t bytes;            // As its calls counted while they waited.
+        detail::CommandGroup group;
         bool may_be_applied = false;  // Although this process has not taken its answers.
 
+        void expire(Time now, const std::string& why) {
+            if (group.first_deadline > now) return;
+            for (detail::PendingCommand& command : group.commands)
+                if (command.deadline <= now && command.ended)
+                    detail::fail(command.ended, NodeError::unknown, "outcome unknown: " + why);
+        }
         bool is_given_up() const {
-            return std::all_of(calls.begin(), calls.end(), std::mem_fn(&Call::has_ended));
+            return std::none_of(
+                group.commands.begin(), group.commands.end(),
+                [](const detail::PendingCommand& command) { return bool(command.ended); });
         }
     };
 
@@ -174,19 +181,10 @@ class Commands {
         const bool has_room = pipelines_ && in_flight_.size() < tuning_.in_flight_max &&
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
-        std::string commands;
-        Writer out(commands);
-        std::vector<Call> calls;
-        std::size_t bytes = 0;
-        for (; !waiting_.empty() && bytes < tuning_.batch_bytes; waiting_.pop_front()) {
-            bytes += waiting_.front().size();
-            out.bytes(std::exchange(waiting_.front().bytes, {}));
-            calls.push_back(std::move(waiting_.front()));
-        }
-        waiting_bytes_ -= bytes;
-        in_flight_bytes_ += bytes;
-        in_flight_.push_back(
-            {++sequence_, SharedBytes(std::move(commands)), std::move(calls), bytes});
+        detail::CommandGroup group = waiting_.take_first();
+        SharedBytes commands = group.take_batch();
+        in_flight_bytes_ += group.cost;
+        in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
         return true;
     }
 
@@ -197,18 +195,19 @@ class Commands {
             return;
         Flight& flight = in_flight_[sequence - in_flight_.front().sequence];
         flight.may_be_applied = true;
-        if (&flight != &in_flight_.front() || answers.size() != flight.calls.size()) return;
+        auto& commands = flight.group.commands;
+        if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
         for (std::size_t i = 0; i < answers.size(); ++i) {
             if (answers[i].threw)
-                flight.calls[i].fail(NodeError::threw, answers[i].bytes);
+                detail::fail(commands[i].ended, NodeError::threw, answers[i].bytes);
             else
-                flight.calls[i].succeed(answers[i].bytes);
+                detail::succeed(commands[i].ended, answers[i].bytes);
         }
         forget_first_batch();
     }
 
     void forget_first_batch() {
-        in_flight_bytes_ -= in_flight_.front().bytes;
+        in_flight_bytes_ -= in_flight_.front().group.cost;
         in_flight_.pop_front();
         if (proposed_ > 0) --proposed_;
         restart_timer();
@@ -220,8 +219,7 @@ class Commands {
         nonce_ = draw_nonce_();
         while (std::any_of(in_flight_.begin(), in_flight_.end(),
                            std::mem_fn(&Flight::may_be_applied))) {
-            fail_overdue(in_flight_.front().calls, never, NodeError::unknown,
-                         "outcome unknown: this replica was away for too long");
+            in_flight_.front().expire(never, "this replica was away for too long");
             forget_first_batch();
         }
         propose_at_once();
@@ -233,9 +231,9 @@ class Commands {
     detail::Tuning tuning_;
     bool pipelines_ = false;
 
-    std::deque<Call> waiting_;
+    detail::WaitingCommands waiting_{tuning_.batch_bytes};
     std::deque<Flight> in_flight_;  // With consecutive sequences, up to sequence_.
-    std::size_t waiting_bytes_ = 0, in_flight_bytes_ = 0;
+    std::size_t in_flight_bytes_ = 0;
     std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
     std::uint64_t probed_up_to_ = 0;
     std::optional<Time> repeat_at_;

@@ -41,7 +41,8 @@ class ReplicatedState {
             batch_->bytes_applied = commands.size() - in.remaining();
             if (in.remaining() > 0 && should_pause()) return false;
         }
-        Answers answers = std::exchange(batch_, std::nullopt)->answers;
+        Answers answers = std::move(batch_->answers);
+        batch_.reset();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
         return true;
     }

@@ -137,12 +137,12 @@ class SimulatedStream {
         };
         if (!port_->arrived.empty() || port_->has_ended) port_->wake();
     }
-    void write(std::string_view bytes, const OnBytes& handler) {
+    bool write(std::string_view bytes, const OnEnd& handler) {
         const bool is_broken = port_->has_ended;
         if (!is_broken && port_->process->is_alive) wires().send(port_, std::string(bytes));
-        post([handler, is_broken, count = bytes.size()] {
-            handler(is_broken ? broken() : std::error_code(), count);
-        });
+        if (!is_broken && !port_->process->random.one_in(4)) return true;
+        post([handler, is_broken] { handler(is_broken ? broken() : std::error_code()); });
+        return false;
     }
     void close() { wires().close(port_); }
     std::string complaint_of(std::error_code) const { return {}; }

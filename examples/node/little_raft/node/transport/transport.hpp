@@ -163,38 +163,43 @@ class Transport {
     void send_note(ReplicaId to, std::string note) {
         Link* link = link_with_room(to);
         if (!link) return;
+        has_urgent_ = true;
         std::size_t bytes = note.size();
         auto write = [note = std::move(note)](std::string& out) {
             out.append(note_magic).append(note);
         };
-        if (bytes <= Channel::part_max && !link->channel().sends_parts())
-            return link->channel().send(std::move(write));
+        if (!link->channel().is_busy_for(bytes)) return link->channel().send(write);
         link->channel().send_in_parts(std::move(write), bytes);
     }
     std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
 
     /// Sends what was queued. Call it after each poll.
     void flush() {
+        has_urgent_ = false;
         for (auto& [id, link] : links_)
             if (link->is_welcomed()) link->channel().flush();
     }
+
+    /// Whether more than heartbeats and commit notices was queued since then.
+    bool has_urgent() const { return has_urgent_; }
 
     // ----- What the library calls ----------------------------------------------------------------
 
     void send_message(ReplicaId to, const Message& message) {
         term_ = message.term;
+        const auto* append = std::get_if<Append>(&message.body);
+        has_urgent_ |= !append || !append->entries.empty();
         if (const auto* chunk = std::get_if<Install>(&message.body))
             snapshots_sent_.note(to, *chunk, Network::now());
         Link* link = link_with_room(to);
         if (!link) return;
         Channel& channel = link->channel();
         std::size_t bytes = bytes_of_entries(message);
-        bool in_parts = bytes > Channel::part_max || channel.sends_parts();
-        if (!in_parts || !link->takes_parts())
+        // Entries that must wait anyway stay shared until their turn.
+        if (!channel.is_busy_for(bytes) || !link->takes_parts())
             return channel.send([&](std::string& out) { encode_message(message, out); });
         channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
-        const auto* append = std::get_if<Append>(&message.body);
-        if (!append) return;
+        if (!append || !channel.sends_parts()) return;
         // Liveness: meanwhile the other side hears that this one leads, and answers that. Safety:
         // it is told nothing else, since the rest holds only once the entries have arrived.
         Message beat = message;
@@ -405,6 +410,7 @@ class Transport {
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;
+    bool has_urgent_ = false;
     Term term_;  // Of what was sent last: this replica's, or one before.
     Transfers snapshots_sent_{home_.log, "sent to"},
         snapshots_received_{home_.log, "received from"};

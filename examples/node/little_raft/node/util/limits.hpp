@@ -22,7 +22,8 @@ struct Tuning {
     std::uint64_t segment_bytes = std::uint64_t{8} << 20;
     /// More than there can be members. Sessions of processes that have ended expire first.
     std::uint64_t sessions_max = 256;
-    std::size_t batch_bytes = std::size_t{256} << 10;
+    /// So a message with one batch needs no parts; see Channel.
+    std::size_t batch_bytes = std::size_t{252} << 10;
     /// Of one replica's batches. Enough for 2 Gbit/s at a round trip of 30 ms.
     std::size_t in_flight_max = 64, in_flight_bytes_max = std::size_t{8} << 20;
 };

@@ -1,0 +1,103 @@
+// How the end of a call reaches the user: through a future, a callback or a handler. It may come
+// after the node is gone. `make` turns the bytes of an answer into the result.
+#ifndef LITTLE_RAFT_NODE_CALL_ENDS_HPP
+#define LITTLE_RAFT_NODE_CALL_ENDS_HPP
+
+#include <future>
+
+#include "callbacks.hpp"
+#include "options.hpp"
+#include "result.hpp"
+
+namespace little_raft::node::detail {
+
+/// Nobody is there to catch what a user's callback throws, so that is logged.
+void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
+    auto log = [&] {
+        const auto alive = options.lock();
+        return Logger{alive ? alive->on_event : nullptr};
+    };
+    try {
+        callback();
+    } catch (const std::exception& thrown) {
+        log().error("a callback threw: {}", thrown.what());
+    } catch (...) {
+        log().error("a callback threw");
+    }
+}
+
+template <class T>
+void fulfil(std::promise<T>& promise, auto& make, const NodeError* error, std::string_view bytes) {
+    try {
+        if (error) {
+            // It shares no text with the original, whose release would look like a race to
+            // ThreadSanitizer.
+            promise.set_exception(std::make_exception_ptr(NodeError(error->kind, error->what())));
+        } else if constexpr (std::is_void_v<T>) {
+            make(bytes);
+            promise.set_value();
+        } else {
+            promise.set_value(make(bytes));
+        }
+    } catch (...) {
+        promise.set_exception(std::current_exception());
+    }
+}
+
+/// Without a callback, it returns the future.
+template <class T, class Make>
+std::future<T> end_in_future(Call& call, Make make, std::function<void(std::future<T>)> callback,
+                             std::weak_ptr<const NodeOptions> options) {
+    std::promise<T> promise;
+    call.calls_back = static_cast<bool>(callback);
+    std::future<T> future = callback ? std::future<T>() : promise.get_future();
+    call.ended = [promise = std::move(promise), make = std::move(make),
+                  callback = std::move(callback), options = std::move(options)](
+                     const NodeError* error, std::string_view bytes) mutable {
+        detail::fulfil(promise, make, error, bytes);
+        if (!callback) return;
+        CallbackNesting::call(
+            [ready = promise.get_future(), to = std::move(callback), options]() mutable {
+                detail::call_and_log(options, [&] { to(std::move(ready)); });
+            });
+    };
+    return future;
+}
+
+template <class T>
+NodeResult<T> to_result(auto& make, const NodeError* error, std::string_view bytes) {
+    if (error) return NodeResult<T>(*error);
+    try {
+        if constexpr (std::is_void_v<T>) {
+            make(bytes);
+            return NodeResult<T>(std::in_place);
+        } else {
+            return NodeResult<T>(std::in_place, make(bytes));
+        }
+    } catch (const std::exception& thrown) {
+        return NodeResult<T>(NodeError(NodeError::threw, thrown.what()));
+    } catch (...) {
+        return NodeResult<T>(NodeError(NodeError::threw, "what is no std::exception was thrown"));
+    }
+}
+
+/// It allocates nothing if the handler is small.
+template <class T, class Make, class Handler>
+void end_in_handler(Call& call, Make make, Handler handler,
+                    std::weak_ptr<const NodeOptions> options) {
+    static_assert(std::is_invocable_v<Handler&, NodeResult<T>>,
+                  "little_raft: a handler takes a NodeResult");
+    call.calls_back = true;
+    call.ended = [make = std::move(make), handler = std::move(handler),
+                  options = std::move(options)](const NodeError* error,
+                                                std::string_view bytes) mutable {
+        CallbackNesting::call([result = detail::to_result<T>(make, error, bytes),
+                               to = std::move(handler), of_node = std::move(options)]() mutable {
+            detail::call_and_log(of_node, [&] { to(std::move(result)); });
+        });
+    };
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CALL_ENDS_HPP

@@ -1,0 +1,47 @@
+// What the handlers of submit_then and read_then get.
+#ifndef LITTLE_RAFT_NODE_RESULT_HPP
+#define LITTLE_RAFT_NODE_RESULT_HPP
+
+#include <optional>
+#include <variant>
+
+#include "request.hpp"
+
+namespace little_raft {
+
+/// An answer, or why there is none. T may be void.
+template <class T>
+class NodeResult {
+ public:
+    explicit NodeResult(NodeError error) : held_(std::in_place_index<1>, std::move(error)) {}
+    template <class... Value>
+    explicit NodeResult(std::in_place_t, Value&&... value)
+        : held_(std::in_place_index<0>, std::forward<Value>(value)...) {}
+
+    bool has_value() const { return held_.index() == 0; }
+
+    /// Throws the error, if that is what it has.
+    decltype(auto) value() & { return value_of(*this); }
+    decltype(auto) value() const& { return value_of(*this); }
+    T value() && {
+        if constexpr (std::is_void_v<T>)
+            value_of(*this);
+        else
+            return std::move(value_of(*this));
+    }
+
+    /// Throws std::bad_variant_access if it has a value.
+    const NodeError& error() const { return std::get<1>(held_); }
+
+ private:
+    static decltype(auto) value_of(auto& result) {
+        if (!result.has_value()) throw result.error();
+        if constexpr (!std::is_void_v<T>) return std::get<0>(result.held_);
+    }
+
+    std::variant<std::conditional_t<std::is_void_v<T>, std::monostate, T>, NodeError> held_;
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_RESULT_HPP

@@ -1,0 +1,121 @@
+// Where any thread leaves calls for the loop.
+#ifndef LITTLE_RAFT_NODE_INBOX_HPP
+#define LITTLE_RAFT_NODE_INBOX_HPP
+
+#include <mutex>
+
+#include "waiting_commands.hpp"
+
+namespace little_raft::node::detail {
+
+class Inbox {
+ public:
+    enum class Put { taken, full, closed };
+
+    /// `wake` is called under the lock, for the first call that waits.
+    Inbox(std::size_t bytes_max, std::function<void()> wake)
+        : bytes_max_(bytes_max), wake_(std::move(wake)) {}
+
+    /// The call is left as it was unless it is taken. Beyond the bound, one with a callback is
+    /// taken as shed, because that belongs on the loop.
+    Put put(Call& call) {
+        std::lock_guard lock(mutex_);
+        if (is_closed_) return Put::closed;
+        if (call.kind != Call::stop && bytes_ > bytes_max_) {
+            if (!call.calls_back) return Put::full;
+            call.is_shed = true;
+            std::string().swap(call.bytes);
+        }
+        bytes_ += call.size();
+        const bool was_empty = waiting_.commands.empty() && waiting_.others.empty();
+        if (call.kind == Call::submit && !call.is_shed)
+            put_command(call);
+        else
+            waiting_.others.emplace_back(std::move(call), waiting_.commands.size());
+        if (was_empty) wake_();
+        return Put::taken;
+    }
+
+    std::string take_spare_buffer() {
+        std::lock_guard lock(mutex_);
+        return std::move(spare_buffer_);  // What is left was empty, and stays so.
+    }
+
+    /// On the loop. In the order in which they were put, it calls `on_command(command, bytes)`, as
+    /// for Commands::add, and `on_other(call)`.
+    void take_each(const auto& on_command, const auto& on_other) {
+        Contents taken = std::exchange(emptied_, {});
+        {
+            std::lock_guard lock(mutex_);
+            std::swap(taken, waiting_);
+            bytes_ = 0;
+        }
+        std::string_view small = taken.small_commands;
+        std::size_t next = 0;
+        auto take_commands_before = [&](std::size_t end) {
+            for (; next < end; ++next) {
+                const std::size_t size =
+                    taken.commands[next].own_bytes ? 0 : taken.commands[next].size;
+                on_command(taken.commands[next], small.substr(0, size));
+                small.remove_prefix(size);
+            }
+        };
+        for (auto& [call, commands_before] : taken.others) {
+            take_commands_before(commands_before);
+            on_other(call);
+        }
+        take_commands_before(taken.commands.size());
+        if (std::max(next, taken.others.size()) > kept_calls_max ||
+            taken.small_commands.size() > kept_bytes_max)
+            return;
+        taken.commands.clear();
+        taken.small_commands.clear();
+        taken.others.clear();
+        emptied_ = std::move(taken);
+    }
+
+    /// Nothing more is put, and nobody is woken any more. What is there can still be taken.
+    void close() {
+        std::lock_guard lock(mutex_);
+        is_closed_ = true;
+    }
+
+ private:
+    struct Contents {
+        std::vector<PendingCommand> commands;
+        std::string small_commands;
+        std::vector<std::pair<Call, std::size_t>> others;  // Each after so many commands.
+    };
+    /// Up to this size, a copy into the shared buffer costs less than an allocation.
+    static constexpr std::size_t small_command_bytes_max = 2048;
+    /// The memory of a larger burst is given back.
+    static constexpr std::size_t kept_calls_max = 8192, kept_bytes_max = std::size_t{1} << 20;
+
+    void put_command(Call& call) {
+        const std::size_t size = call.bytes.size();
+        std::unique_ptr<std::string> own_bytes;
+        if (size > small_command_bytes_max) {
+            own_bytes = std::make_unique<std::string>(std::move(call.bytes));
+        } else {
+            waiting_.small_commands += call.bytes;
+            call.bytes.clear();
+            spare_buffer_ = std::move(call.bytes);
+        }
+        waiting_.commands.push_back(
+            {call.deadline, std::move(call.ended), size, std::move(own_bytes)});
+    }
+
+    std::size_t bytes_max_;
+    std::function<void()> wake_;
+    Contents emptied_;  // Kept for its memory.
+
+    std::mutex mutex_;  // Of those below.
+    Contents waiting_;
+    std::size_t bytes_ = 0;
+    std::string spare_buffer_;
+    bool is_closed_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_INBOX_HPP

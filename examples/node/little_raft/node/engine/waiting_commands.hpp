@@ -1,0 +1,113 @@
+// The commands that are yet to be proposed, in groups of which each becomes one batch.
+#ifndef LITTLE_RAFT_NODE_WAITING_COMMANDS_HPP
+#define LITTLE_RAFT_NODE_WAITING_COMMANDS_HPP
+
+#include <algorithm>
+#include <deque>
+
+#include "../api/request.hpp"
+#include "../codec/msgpack_io.hpp"
+
+namespace little_raft::node::detail {
+
+struct PendingCommand {
+    Time deadline;
+    CallEnd ended;
+    std::size_t size;
+    std::unique_ptr<std::string> own_bytes = {};  ///< Null: they are in a shared buffer.
+
+    /// About what it takes in memory.
+    std::size_t cost() const { return sizeof(Call) + size; }
+};
+
+struct CommandGroup {
+    std::vector<PendingCommand> commands = {};
+    std::string small_commands = {};
+    std::size_t cost = 0;
+    Time first_deadline = never;
+
+    /// As Batch::commands. Afterwards the group has no bytes.
+    SharedBytes take_batch() {
+        std::size_t size = 0;
+        for (const PendingCommand& command : commands) size += size_of_bytes(command.size);
+        std::string batch;
+        batch.reserve(size);
+        Writer out(batch);
+        visit([&](PendingCommand& command, std::string_view bytes) {
+            out.bytes(bytes);
+            command.own_bytes.reset();
+        });
+        std::string().swap(small_commands);
+        return SharedBytes(std::move(batch));
+    }
+
+    void add(PendingCommand&& command, std::string_view small_command) {
+        cost += command.cost();
+        first_deadline = std::min(first_deadline, command.deadline);
+        small_commands += small_command;
+        commands.push_back(std::move(command));
+    }
+
+    /// Calls `use(command, bytes)` for each.
+    void visit(const auto& use) {
+        std::string_view small = small_commands;
+        for (PendingCommand& command : commands) {
+            const bool is_small = !command.own_bytes;
+            const std::string_view bytes =
+                is_small ? small.substr(0, command.size) : *command.own_bytes;
+            small.remove_prefix(is_small ? bytes.size() : 0);
+            use(command, bytes);
+        }
+    }
+};
+
+class WaitingCommands {
+ public:
+    /// A group exceeds `group_cost_max` only with a single command.
+    explicit WaitingCommands(std::size_t group_cost_max) : group_cost_max_(group_cost_max) {}
+
+    bool empty() const { return groups_.empty(); }
+    std::size_t cost() const { return cost_; }
+
+    void add(PendingCommand&& command, std::string_view small_command) {
+        if (empty() || groups_.back().cost + command.cost() > group_cost_max_)
+            groups_.emplace_back().commands.reserve(last_group_size_);
+        cost_ += command.cost();
+        groups_.back().add(std::move(command), small_command);
+    }
+
+    /// Precondition: !empty().
+    CommandGroup take_first() {
+        CommandGroup group = std::move(groups_.front());
+        groups_.pop_front();
+        cost_ -= group.cost;
+        last_group_size_ = group.commands.size();
+        return group;
+    }
+
+    /// Ends those whose deadline is `now` or earlier, as not done.
+    void expire(Time now, const std::string& why) {
+        for (CommandGroup& group : groups_) {
+            if (group.first_deadline > now) continue;
+            CommandGroup kept;
+            group.visit([&](PendingCommand& command, std::string_view bytes) {
+                if (command.deadline <= now) return fail(command.ended, NodeError::not_done, why);
+                const bool is_small = !command.own_bytes;
+                kept.add(std::move(command), is_small ? bytes : std::string_view());
+            });
+            cost_ -= group.cost - kept.cost;
+            group = std::move(kept);
+        }
+        std::erase_if(groups_, [](const CommandGroup& group) { return group.commands.empty(); });
+    }
+
+ private:
+    std::size_t group_cost_max_;
+    std::deque<CommandGroup> groups_;
+    std::size_t cost_ = 0;
+    std::size_t last_group_size_ = 0;  // The next one is likely the same.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_WAITING_COMMANDS_HPP

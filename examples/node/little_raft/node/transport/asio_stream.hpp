@@ -1,0 +1,157 @@
+// A stream of bytes between two replicas, on Asio and OpenSSL.
+#ifndef LITTLE_RAFT_NODE_ASIO_STREAM_HPP
+#define LITTLE_RAFT_NODE_ASIO_STREAM_HPP
+
+#include <netinet/tcp.h>
+
+#include <asio/post.hpp>
+#include <optional>
+
+#include "sockets.hpp"
+#include "tls_session.hpp"
+
+namespace little_raft::node::detail {
+
+/// One TCP connection, with or without TLS. Each handler is called once, with an error code,
+/// and keeps the stream alive. One read and one write may be under way at a time.
+class AsioStream {
+ public:
+    AsioStream(tcp::socket socket, asio::ssl::context& context, bool tls)
+        : socket_(std::move(socket)), context_(tls ? &context : nullptr) {}
+    AsioStream(const AsioStream&) = delete;
+
+    tcp::socket& socket() { return socket_; }
+    /// The machine at the other end.
+    std::string remote_host() {
+        std::error_code unknown;
+        return socket().remote_endpoint(unknown).address().to_string();
+    }
+
+    template <class Handler>
+    void connect(const tcp::endpoint& to, Handler handler) {
+        if (const std::error_code error = open_socket(socket(), to.protocol()))
+            return asio::post(socket().get_executor(), [handler, error] { handler(error); });
+        socket().async_connect(to, [this, handler](std::error_code error) {
+            handler(socket().is_open() ? error : make_error_code(asio::error::operation_aborted));
+        });
+    }
+
+    /// Comes before the first read or write. Without TLS, it may call the handler at once.
+    template <class Handler>
+    void start(bool dialled, Handler handler) {
+        set_option(IPPROTO_TCP, TCP_NODELAY, 1);
+        // A connection that is stuck is given up, so that a new one finds its way when it can. The
+        // kernel's own timeout is a quarter of an hour.
+        set_option(IPPROTO_TCP, TCP_USER_TIMEOUT, 3000);
+        // Whoever only listens notices in this way that nobody is there any more.
+        set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
+        set_option(IPPROTO_TCP, TCP_KEEPIDLE, 3);
+        set_option(IPPROTO_TCP, TCP_KEEPINTVL, 1);
+        set_option(IPPROTO_TCP, TCP_KEEPCNT, 3);
+        std::error_code error;
+        socket_.non_blocking(true, error);
+        if (error) return post(std::move(handler), error);
+        if (!context_) return handler(error);
+        tls_.emplace(socket_, *context_, dialled);
+        handshake(std::move(handler), false);
+    }
+
+    /// The handler also gets the count of bytes.
+    template <class Handler>
+    void read_some(char* into, std::size_t room, Handler handler) {
+        if (!tls_) return socket_.async_read_some(asio::buffer(into, room), std::move(handler));
+        read_with_tls(into, room, std::move(handler), false);
+    }
+
+    /// True: all is written, and the handler is not called.
+    template <class Handler>
+    bool write(std::string_view bytes, Handler handler) {
+        // A large write takes turns with the rest of the loop.
+        constexpr std::size_t at_once_max = 256 * 1024;
+        std::error_code error;
+        std::size_t written = 0;
+        while (!error && written < bytes.size() && written < at_once_max) {
+            const std::string_view rest = bytes.substr(written);
+            written += tls_ ? tls_->write_some(rest, error)
+                            : socket_.write_some(asio::buffer(rest.data(), rest.size()), error);
+        }
+        if (!error && written == bytes.size() && written < at_once_max) return true;
+        auto go_on = [this, rest = bytes.substr(written),
+                      handler = std::move(handler)](std::error_code failure) mutable {
+            if (failure || write(rest, handler)) handler(failure);
+        };
+        if (error == asio::error::would_block)
+            socket_.async_wait(tcp::socket::wait_write, std::move(go_on));
+        else
+            post(std::move(go_on), error);
+        return false;
+    }
+
+    void close() {
+        std::error_code ignored;
+        socket_.close(ignored);
+    }
+
+    /// What TLS has against the other side; empty if the connection only broke. A dialer hears
+    /// only when it reads that its own certificate was refused.
+    std::string complaint_of(std::error_code error) const {
+        if (error.category() != asio::error::get_ssl_category()) return {};
+        if (tls_->verify_result() == X509_V_OK) return "TLS: " + error.message();
+        return std::string("TLS: its certificate is refused: ") +
+               X509_verify_cert_error_string(tls_->verify_result());
+    }
+
+ private:
+    void set_option(int level, int name, int value) {
+        ::setsockopt(socket_.native_handle(), level, name, &value, sizeof(value));
+    }
+
+    template <class Handler, class... Results>
+    void post(Handler handler, Results... results) {
+        asio::post(socket_.get_executor(),
+                   [handler = std::move(handler), results...]() mutable { handler(results...); });
+    }
+
+    /// Calls `go_on(error)` when TLS can. It makes no use of this stream after an error.
+    template <class GoOn>
+    void await_tls(GoOn go_on) {
+        if (tls_->waits_to_write())
+            return socket_.async_wait(tcp::socket::wait_write, std::move(go_on));
+        socket_.async_read_some(
+            tls_->wait_buffer(),
+            [this, go_on = std::move(go_on)](std::error_code error, std::size_t count) mutable {
+                tls_->on_arrived(count);
+                go_on(socket_.is_open() ? error : make_error_code(asio::error::operation_aborted));
+            });
+    }
+
+    template <class Handler>
+    void handshake(Handler handler, bool has_waited) {
+        const std::error_code error = tls_->handshake();
+        if (error != asio::error::would_block)
+            return has_waited ? handler(error) : post(std::move(handler), error);
+        await_tls([this, handler = std::move(handler)](std::error_code failure) mutable {
+            failure ? handler(failure) : handshake(std::move(handler), true);
+        });
+    }
+
+    template <class Handler>
+    void read_with_tls(char* into, std::size_t room, Handler handler, bool has_waited) {
+        std::error_code error;
+        const std::size_t count = tls_->read_some(into, room, error);
+        if (error != asio::error::would_block)
+            return has_waited ? handler(error, count) : post(std::move(handler), error, count);
+        await_tls(
+            [this, into, room, handler = std::move(handler)](std::error_code failure) mutable {
+                failure ? handler(failure, 0) : read_with_tls(into, room, std::move(handler), true);
+            });
+    }
+
+    tcp::socket socket_;
+    asio::ssl::context* context_;  // Null: no TLS.
+    std::optional<TlsSession> tls_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ASIO_STREAM_HPP

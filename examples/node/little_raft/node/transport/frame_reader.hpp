@@ -1,0 +1,115 @@
+// Finds the frames in the bytes that arrive on one connection.
+#ifndef LITTLE_RAFT_NODE_FRAME_READER_HPP
+#define LITTLE_RAFT_NODE_FRAME_READER_HPP
+
+#include <algorithm>
+#include <span>
+
+#include "frames.hpp"
+
+namespace little_raft::node::detail::frames {
+
+/// Safety: its memory grows with what arrives, never by much more, whatever a length claims.
+class FrameReader {
+ public:
+    void set_key(std::string key) { tags_.key = std::move(key); }
+    /// Also of a frame in parts.
+    void set_frame_max(std::size_t frame_max) { frame_max_ = frame_max; }
+
+    /// Where the next bytes go. A read ends with a large frame, so that nothing must be moved.
+    std::span<char> room() {
+        if (part_missing_ > 0) return std::span(joined_).last(part_missing_);
+        std::size_t size = joined_.empty() ? chunk : small_chunk;
+        if (filled_ >= length_size) {
+            const std::size_t missing = length_size + read_length(in_) - filled_;
+            if (missing + filled_ > chunk) size = std::min(missing, part_max);
+        }
+        if (in_.size() < filled_ + size) in_.resize(filled_ + size);
+        return std::span(in_).subspan(filled_, size);
+    }
+
+    /// So many bytes are in room(). False: they make no sense, or `on_frame` has returned false.
+    bool on_arrived(std::size_t count, const auto& on_frame) {
+        if (part_missing_ > 0) {
+            part_missing_ -= count;
+            return part_missing_ > 0 || end_part(on_frame);
+        }
+        std::string_view rest(in_.data(), filled_ + count);
+        while (rest.size() >= length_size) {
+            const std::size_t size = read_length(rest);
+            if (size > frame_max_) return false;
+            if (rest.size() < length_size + size) {
+                if (can_join_in_place(rest) &&
+                    !begin_part(std::exchange(rest, {}).substr(length_size), size))
+                    return false;
+                break;
+            }
+            if (!take_frame(rest.substr(length_size, size), on_frame)) return false;
+            rest.remove_prefix(length_size + size);
+        }
+        keep(rest);
+        return true;
+    }
+
+ private:
+    static constexpr std::size_t chunk = 64 * 1024, small_chunk = 4096;
+    static constexpr std::size_t kept_max = std::size_t{2}
+                                            << 20;  // Of each buffer, between frames.
+
+    bool can_join_in_place(std::string_view begun) const {
+        return tags_.key.empty() && begun.size() >= part_head_size &&
+               begun.substr(length_size).starts_with(part_magic) &&
+               length_size + read_length(begun) <= part_head_size + part_max;
+    }
+
+    bool take_frame(std::string_view frame, const auto& on_frame) {
+        if (!tags_.key.empty()) {
+            if (frame.size() < tag_size) return false;
+            const std::string_view tag = frame.substr(frame.size() - tag_size);
+            frame.remove_suffix(tag_size);
+            if (!equals_secret(tags_.next(frame), tag)) return false;
+        }
+        if (!frame.starts_with(part_magic)) return on_frame(frame);
+        return begin_part(frame, frame.size()) && end_part(on_frame);
+    }
+
+    /// `arrived` is the beginning of a part's frame of this size.
+    bool begin_part(std::string_view arrived, std::size_t size) {
+        if (size == part_magic.size() || joined_.size() + size - part_magic.size() > frame_max_)
+            return false;
+        is_last_part_ = arrived[part_magic.size()] != '\0';
+        joined_ += arrived.substr(part_magic.size() + 1);
+        part_missing_ = size - arrived.size();
+        joined_.resize(joined_.size() + part_missing_);
+        return true;
+    }
+
+    bool end_part(const auto& on_frame) {
+        if (!is_last_part_) return true;
+        const bool is_taken = on_frame(std::string_view(joined_));
+        joined_.clear();
+        if (joined_.capacity() > kept_max) joined_.shrink_to_fit();
+        return is_taken;
+    }
+
+    void keep(std::string_view rest) {
+        filled_ = rest.size();
+        if (in_.size() > kept_max && filled_ < chunk)
+            std::string(rest).swap(in_);
+        else if (!rest.empty() && rest.data() != in_.data())
+            std::memmove(in_.data(), rest.data(), rest.size());
+    }
+
+    Tags tags_;
+    std::size_t frame_max_ = 0;
+    std::string in_;  // Of which filled_ bytes have arrived.
+    std::size_t filled_ = 0;
+    std::string
+        joined_;  // A frame in parts, of which the last part_missing_ bytes are yet to come.
+    std::size_t part_missing_ = 0;
+    bool is_last_part_ = false;
+};
+
+}  // namespace little_raft::node::detail::frames
+
+#endif  // LITTLE_RAFT_NODE_FRAME_READER_HPP

@@ -1,0 +1,116 @@
+// The frames that wait to be sent on one connection.
+#ifndef LITTLE_RAFT_NODE_FRAME_WRITER_HPP
+#define LITTLE_RAFT_NODE_FRAME_WRITER_HPP
+
+#include <deque>
+#include <functional>
+#include <utility>
+
+#include "../codec/msgpack_io.hpp"
+#include "frames.hpp"
+
+namespace little_raft::node::detail::frames {
+
+class FrameWriter {
+ public:
+    using Write = std::function<void(std::string&)>;  ///< Appends a frame's content to a string.
+
+    void set_key(std::string key) { tags_.key = std::move(key); }
+    /// With those that take() has returned last.
+    std::size_t queued() const { return out_.size() + taken_size_ + later_bytes_; }
+    bool has_later() const { return !later_.empty(); }
+    bool has_large() const { return large_count_ > 0; }
+
+    void add(const auto& write) {
+        const std::size_t begin = out_.size();
+        out_.append(length_size, '\0');
+        write(out_);
+        if (!tags_.key.empty())
+            out_ += tags_.next(std::string_view(out_).substr(begin + length_size));
+        write_length(&out_[begin], out_.size() - begin - length_size);
+    }
+
+    /// It goes behind all others that were added in this way, and in parts if it is large. It is
+    /// written when its turn comes, so that several do not take their time and memory at once. It
+    /// has about so many bytes.
+    void add_later(Write write, std::size_t bytes) {
+        later_bytes_ += bytes;
+        large_count_ += bytes > part_max;
+        later_.push_back({std::move(write), bytes});
+    }
+
+    /// The next bytes to send, which stay valid until the next call. Empty: there are none.
+    std::string_view take() {
+        while (has_later() && out_.size() < part_max && !can_send_in_place()) advance_later();
+        took_part_ = can_send_in_place() && (!took_part_ || out_.empty());
+        taken_.clear();
+        if (!took_part_) taken_.swap(out_);
+        const std::string_view bytes = took_part_ ? take_part_in_place() : taken_;
+        taken_size_ = bytes.size();
+        return bytes;
+    }
+
+ private:
+    struct Later {
+        Write write;
+        std::size_t bytes;
+    };
+
+    std::size_t large_left() const { return large_.size() - sent_of_large_; }
+    /// The last part is copied, so that large_ can go with it.
+    bool can_send_in_place() const { return tags_.key.empty() && large_left() > part_max; }
+
+    /// Its head overwrites bytes that have left.
+    std::string_view take_part_in_place() {
+        char* head = &large_[sent_of_large_ - part_head_size];
+        write_length(head, part_head_size - length_size + part_max);
+        part_magic.copy(head + length_size, part_magic.size());
+        head[part_head_size - 1] = '\0';
+        sent_of_large_ += part_max;
+        return {head, part_head_size + part_max};
+    }
+
+    void advance_later() {
+        const Later& next = later_.front();
+        if (next.bytes <= part_max) {
+            add(next.write);
+        } else if (large_.empty()) {
+            make_room(large_, next.bytes + part_max);
+            large_.resize(sent_of_large_ = part_head_size);
+            return next.write(large_);
+        } else if (!add_part()) {
+            return;
+        }
+        later_bytes_ -= next.bytes;
+        large_count_ -= next.bytes > part_max;
+        later_.pop_front();
+    }
+
+    /// True: that was the last one.
+    bool add_part() {
+        const bool is_last = large_left() <= part_max;
+        const std::string_view part = std::string_view(large_).substr(sent_of_large_, part_max);
+        add([&](std::string& out) {
+            out.append(part_magic).append(1, is_last ? '\1' : '\0').append(part);
+        });
+        sent_of_large_ += part.size();
+        if (!is_last) return false;
+        large_.clear();
+        sent_of_large_ = 0;
+        if (large_count_ == 1) large_.shrink_to_fit();
+        return true;
+    }
+
+    Tags tags_;
+    std::string out_, taken_;
+    std::size_t taken_size_ = 0;
+    bool took_part_ = false;  // Parts and other frames take turns.
+    std::deque<Later> later_;
+    std::size_t later_bytes_ = 0, large_count_ = 0;
+    std::string large_;  // Room for a head, and the first of later_ while it leaves in parts.
+    std::size_t sent_of_large_ = 0;
+};
+
+}  // namespace little_raft::node::detail::frames
+
+#endif  // LITTLE_RAFT_NODE_FRAME_WRITER_HPP

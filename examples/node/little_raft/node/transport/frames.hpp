@@ -1,0 +1,43 @@
+// What a connection carries: frames of four bytes for the length, then the content and, once there
+// is a key, a tag.
+//
+// A large frame may travel in parts, which are frames of their own: "kv part ", a byte that is 1 in
+// the last one, and some of its bytes. So others need not wait for all of it, and neither side is
+// busy with it for long at a time.
+#ifndef LITTLE_RAFT_NODE_FRAMES_HPP
+#define LITTLE_RAFT_NODE_FRAMES_HPP
+
+#include "../util/crypto.hpp"
+
+namespace little_raft::node::detail::frames {
+
+inline constexpr std::size_t length_size = 4, tag_size = 16, part_max = 256 * 1024;
+inline constexpr std::string_view part_magic = "kv part ";
+/// From the start of a part's frame to its bytes.
+inline constexpr std::size_t part_head_size = length_size + part_magic.size() + 1;
+
+inline void write_length(char* at, std::size_t length) {
+    for (std::size_t i = 0; i < length_size; ++i) at[i] = static_cast<char>(length >> (24 - 8 * i));
+}
+
+/// Precondition: there are so many bytes.
+inline std::size_t read_length(std::string_view bytes) {
+    std::size_t length = 0;
+    for (char byte : bytes.substr(0, length_size))
+        length = length << 8 | static_cast<unsigned char>(byte);
+    return length;
+}
+
+/// Of the frames in one direction. Their number makes one that is repeated or left out show.
+struct Tags {
+    std::string key;  ///< Empty: frames have no tags.
+    std::uint64_t count = 0;
+
+    std::string next(std::string_view content) {
+        return hmac(key + std::to_string(count++), content).substr(0, tag_size);
+    }
+};
+
+}  // namespace little_raft::node::detail::frames
+
+#endif  // LITTLE_RAFT_NODE_FRAMES_HPP

@@ -1,0 +1,82 @@
+// As C++23's std::move_only_function, with room for a few captures.
+#ifndef LITTLE_RAFT_NODE_UNIQUE_FUNCTION_HPP
+#define LITTLE_RAFT_NODE_UNIQUE_FUNCTION_HPP
+
+#include <cstddef>
+#include <memory>
+#include <new>
+#include <type_traits>
+#include <utility>
+
+namespace little_raft::node::detail {
+
+template <class Signature>
+class UniqueFunction;
+
+template <class... Arguments>
+class UniqueFunction<void(Arguments...)> {
+ public:
+    UniqueFunction() = default;
+    UniqueFunction(std::nullptr_t) {}
+    template <class F>
+    requires(!std::is_same_v<F, UniqueFunction> && std::is_invocable_v<F&, Arguments...>)
+        UniqueFunction(F function) {
+        if constexpr (sizeof(F) <= sizeof(room_) && alignof(F) <= alignof(void*) &&
+                      std::is_nothrow_move_constructible_v<F>)
+            hold(std::move(function));
+        else
+            hold([held = std::make_unique<F>(std::move(function))](Arguments... arguments) {
+                (*held)(arguments...);
+            });
+    }
+    UniqueFunction(UniqueFunction&& other) noexcept { take(other); }
+    UniqueFunction& operator=(UniqueFunction&& other) noexcept {
+        UniqueFunction old(std::move(*this));
+        take(&other == this ? old : other);
+        return *this;
+    }
+    ~UniqueFunction() {
+        if (operations_) operations_->destroy(room_);
+    }
+
+    explicit operator bool() const { return operations_ != nullptr; }
+    /// Precondition: it holds a function.
+    void operator()(Arguments... arguments) { operations_->call(room_, arguments...); }
+
+ private:
+    struct Operations {
+        void (*call)(void* function, Arguments...);
+        void (*move)(void* from, void* to);  // Also destroys `from`.
+        void (*destroy)(void* function);
+    };
+
+    template <class F>
+    static F& at(void* room) {
+        return *std::launder(static_cast<F*>(room));
+    }
+
+    template <class F>
+    void hold(F function) {
+        static constexpr Operations operations{
+            [](void* held, Arguments... arguments) { at<F>(held)(arguments...); },
+            [](void* from, void* to) {
+                new (to) F(std::move(at<F>(from)));
+                at<F>(from).~F();
+            },
+            [](void* held) { at<F>(held).~F(); }};
+        new (room_) F(std::move(function));
+        operations_ = &operations;
+    }
+
+    void take(UniqueFunction& other) {
+        operations_ = std::exchange(other.operations_, nullptr);
+        if (operations_) operations_->move(other.room_, room_);
+    }
+
+    const Operations* operations_ = nullptr;
+    alignas(void*) std::byte room_[7 * sizeof(void*)];
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_UNIQUE_FUNCTION_HPP
