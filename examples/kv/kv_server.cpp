@@ -69,7 +69,7 @@ int recover(const kv::Settings& s) {
     if (s.inspect) return kv::inspect(s.directory) ? 0 : 1;
     if (s.init) kv::initialize(s.storage());
     if (!s.restore.empty()) kv::restore(s.storage(), s.restore);
-    if (s.alone) kv::go_on_alone(s.storage());
+    if (s.alone) kv::go_on_alone(s.storage(), s.skip);
     if (!s.moves.empty()) kv::move_members(s.storage(), kv::parse_members(s.moves));
     if (s.downgrade) kv::downgrade(s.storage());
     return 0;

@@ -143,8 +143,8 @@ with_sanitizer_reports() { # COMMAND...
 # UndefinedBehaviorSanitizer probes memory through a pipe, so without a free descriptor it reports valid objects.
 unfit_for_sanitizer() {
     case $sanitize in
-        *thread*) echo '^kv.(control|script_address_limit|limit_reads|limit_output|overwrites|traitor)$' ;;
-        ?*) echo '^kv.(control|script_address_limit)$|^node.*_without_descriptors$' ;;
+        *thread*) echo '^kv.(control|.*_address_limit|limit_reads|limit_output|overwrites|traitor)$' ;;
+        ?*) echo '^kv.(control|.*_address_limit)$|^node.*_without_descriptors$' ;;
     esac
 }
 

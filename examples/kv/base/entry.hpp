@@ -16,6 +16,9 @@ using node::make_room, node::Reader, node::SharedBytes, node::Writer;
 struct CommandId {
     std::uint64_t process = 0;
     std::uint64_t number = 0;
+
+    /// As an operator gives it to --skip.
+    std::string text() const { return std::to_string(process) + "." + std::to_string(number); }
     friend bool operator==(const CommandId&, const CommandId&) = default;
 };
 

@@ -24,7 +24,7 @@ struct Settings {
     std::string log_level = "info", log_file;
     std::string restore;
     bool init = false, inspect = false, alone = false, downgrade = false;
-    std::vector<std::string> moves;
+    std::vector<std::string> moves, skip;
     node::Start start;
     ServerOptions server;
     TransportOptions transport = default_transport_options();
@@ -138,6 +138,10 @@ inline void add_recovery(CLI::App& app, Settings& s) {
     app.add_flag("--alone", s.alone,
                  "Where a majority of the replicas is lost for good: make this one a new cluster, "
                  "print what may be lost, and end")
+        ->configurable(false);
+    app.add_option("--skip", s.skip, "With --alone: leave out these writes, as a fault names them")
+        ->type_name("WRITE")
+        ->needs("--alone")
         ->configurable(false);
     app.add_option("--move", s.moves,
                    "Tell this replica the new addresses of members, and end; to be said to all of "

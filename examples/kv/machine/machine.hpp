@@ -98,18 +98,14 @@ class Machine {
 
     /// The reply stands in reply_ until the library says, right afterwards, whose it is.
     void apply_transition(const Command& command) {
-        reply_.clear();
-        auto time = unpack_command(*command.body, words_);
-        if (!time) return reply_error(reply_, "ERR the log holds what is no command");
-        store_.advance(*time);
-        if (words_.empty()) return;
-        if (words_[0] == identity_word) return take_identity();
-        if (words_[0] == clock_word) return store_.set_clock(*time);
-        if (auto batch = Batch::parse(words_)) return run_logged(*batch);
-        const CommandSpec* spec = find_command(words_[0]);
-        if (spec && spec->name == "watch") return watch();
-        bool known = spec && spec->kind == Kind::write && fits(*spec, words_.size());
-        known ? spec->run(store_, words_, reply_) : reply_unknown_command(reply_, words_);
+        try {
+            apply(command);
+        } catch (const std::bad_alloc&) {
+            throw std::runtime_error(fmt::format(
+                "there is no memory for write {0}. Give the replica more; or, if all replicas fail "
+                "at it, stop them and run one with --alone --skip {0}",
+                command.id.text()));
+        }
     }
 
     void register_transition_state(CommandId id, little_raft::TransitionState state) {
@@ -201,6 +197,21 @@ class Machine {
     /// it.
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
+
+    void apply(const Command& command) {
+        reply_.clear();
+        auto time = unpack_command(*command.body, words_);
+        if (!time) return reply_error(reply_, "ERR the log holds what is no command");
+        store_.advance(*time);
+        if (words_.empty()) return;
+        if (words_[0] == identity_word) return take_identity();
+        if (words_[0] == clock_word) return store_.set_clock(*time);
+        if (auto batch = Batch::parse(words_)) return run_logged(*batch);
+        const CommandSpec* spec = find_command(words_[0]);
+        if (spec && spec->name == "watch") return watch();
+        bool known = spec && spec->kind == Kind::write && fits(*spec, words_.size());
+        known ? spec->run(store_, words_, reply_) : reply_unknown_command(reply_, words_);
+    }
 
     void run_logged(const Batch& batch) {
         store_.hide_wall_clock(true);

@@ -96,13 +96,28 @@ inline void restore(node::StorageOptions options, const std::string& file) {
     begin_cluster(storage, options.id, backup.last_included, std::move(store), news);
 }
 
-inline void go_on_alone(const node::StorageOptions& options) {
+/// Gives a machine the log without some writes.
+struct Skipping {
+    Machine& machine;
+    std::set<std::string> names;  ///< Of those that have not come yet.
+
+    void set_snapshot(const Snapshot& snapshot) { machine.set_snapshot(snapshot); }
+    void apply_transition(const Command& command) {
+        if (names.erase(command.id.text()) == 0) machine.apply_transition(command);
+    }
+};
+
+inline void go_on_alone(const node::StorageOptions& options, const std::vector<std::string>& skip) {
     require_data(options.directory);
     Storage storage = open_storage(options);
     auto ignore = [](auto...) {};
     Machine machine(storage, 0, ignore, ignore, [](const auto&) { return false; });
-    const node::History old = node::replay(storage, machine);
+    Skipping skipping{machine, {skip.begin(), skip.end()}};
+    const node::History old = node::replay(storage, skipping);
     if (!storage.error().empty()) throw DiskError(storage.error());
+    if (!skipping.names.empty())
+        throw DiskError("this replica's log has no write " + *skipping.names.begin() +
+                        " after its snapshot; nothing was changed");
     begin_cluster(storage, options.id, old.last, machine.store(),
                   fmt::format("it has.\nIts last write is of {} (entry {}). MAY BE LOST: whatever "
                               "was written later, though it was acknowledged.\n{}",

@@ -59,6 +59,28 @@ TEST_CASE("upgrade_not_begun_by_inspect") {
     CHECK(ask(cluster, 0, {"GET", "kept"}).is("$1"));
 }
 
+TEST_CASE("skip_address_limit") {
+    Cluster cluster({.replicas = 1, .start = false});
+    const std::filesystem::path limited = cluster.files() / "limited";
+    std::ofstream(limited) << "#!/bin/sh\nulimit -v 450000\nexec '" << settings.server
+                           << "' \"$@\"\n";
+    std::filesystem::permissions(limited, std::filesystem::perms::owner_all);
+    cluster.set_server(limited);
+    cluster.start(0);
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    Client(cluster.client_address(0)).call({"SETRANGE", "large", "500000000", "x"});
+    REQUIRE(log_says(cluster, 0, "--alone --skip "));
+    cluster.process(0).kill_now();
+    const std::string log = read_file(cluster.log(0));
+    std::string name;
+    std::istringstream(log.substr(log.find("--skip ") + 7)) >> name;
+    check_offline(cluster, {"--skip", name}, 2, "requires --alone");
+    check_offline(cluster, {"--alone", "--skip", name, "1.1"}, 1, "has no write 1.1");
+    check_offline(cluster, {"--alone", "--skip", name}, 0, "with the 1 keys");
+    cluster.start(0);
+    CHECK(ask(cluster, 0, {"GET", "kept"}).is("$1"));
+}
+
 TEST_CASE("restore_repeated") {
     Cluster cluster({.replicas = 1});
     REQUIRE(write(cluster, {"SET", "kept", std::string(500'000, 'x')}).is("+OK"));
