@@ -264,6 +264,7 @@ def test_command_lines(c):
         "--members 1=localhost": "host:port", "--members 1=localhost:65536": "host:port", "--join": "needs --address",
         f"--members {one},{one}": "named twice", f"--members {one} 2{one}": "two members have the address",
         f"--members 2{one}": "does not name replica 1", f"--members {one} --join": "exclude each other",
+        "--lease-drift 500": "must be below", "--snapshot-every 0 --heartbeat 500": "must be below",
         "--heartbeat 500": "must be below", "--timeout 5s": "takes a number", "--timeout 99999999999999": "a day at most",
         "--secret-file short": "16 bytes", "--secret-file absent": "cannot read", "--secret-file .": "cannot read",
         "--tls-ca short": "go together", "--alone=no": "takes no value", "--restore x": "needs --address",

@@ -27,7 +27,7 @@ inline constexpr const char* usage = R"(
   --heartbeat MS              (50)
   --election-timeout MS       (500)
   --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
-  --snapshot-every N          entries of the log (10000)
+  --snapshot-every N          entries of the log (10000); 0: never
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back
   --version                   print the version of little_raft
@@ -83,6 +83,12 @@ class CommandLine {
         if (text.empty()) return;
         number = to_positive(text).value_or(0);
         require(number > 0, name + " takes a number from 1 on, not '" + text + "'");
+    }
+    void take_from_zero(const std::string& name, std::uint64_t& number) {
+        const auto option = given_.find(name);
+        if (option == given_.end() || option->second != std::vector<std::string>{"0"}) return take(name, number);
+        given_.erase(option);
+        number = 0;
     }
     void take(const std::string& name, Duration& duration) {
         std::uint64_t milliseconds = 0;
@@ -155,7 +161,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--heartbeat", options.heartbeat);
     line.take("--election-timeout", options.election_timeout);
     line.take("--lease-drift", options.lease_drift);
-    line.take("--snapshot-every", options.snapshot_every);
+    line.take_from_zero("--snapshot-every", options.snapshot_every);
     line.take("--restore", options.restore);
     line.take("--alone", options.alone);
     line.take("--move", options.moves);
