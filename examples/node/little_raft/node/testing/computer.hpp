@@ -126,6 +126,7 @@ class Computer {
         reap();
         if (run_ || is_retired_) return {};
         errors_at_start_ = volume.errors_injected;
+        denials_at_start_ = volume.descriptors_denied;
         has_run_new_program |= !runs_old_program;
         run_ = std::make_unique<Run>(world_, make_process());
         const InProcess in_process(run_->process.get());
@@ -197,8 +198,10 @@ class Computer {
         down_until_ = std::max(down_until_, world_.scheduler.now() + 1s);
         const bool is_too_old =
             runs_old_program && fault.find("needs cluster version") != fault.npos;
+        const bool disk_has_failed = volume.errors_injected > errors_at_start_;
+        const bool could_not_open = !run_->loop && volume.descriptors_denied > denials_at_start_;
         world_.verdict.require(
-            is_excused || is_wiped || is_too_old || volume.errors_injected > errors_at_start_,
+            is_excused || is_wiped || is_too_old || disk_has_failed || could_not_open,
             "a replica on a working disk starts and runs",
             [&] { return fmt::format("replica {} says: {}", id.value, fault); });
     }
@@ -209,7 +212,7 @@ class Computer {
     std::shared_ptr<Process> offline_;
     NodeStatus last_status_;
     std::string start_failure_;
-    std::uint64_t errors_at_start_ = 0;
+    std::uint64_t errors_at_start_ = 0, denials_at_start_ = 0;
     Time down_until_ = {};
     bool is_retired_ = false, is_excused_ = false;
 };

@@ -78,7 +78,7 @@ class SimulatedFile {
     SimulatedFile(const std::string& path, int flags) : path_(path), inode_(volume_.find(path)) {
         if (volume_.faults.opens_without_descriptor > 0) {
             --volume_.faults.opens_without_descriptor;
-            ++volume_.errors_injected;
+            ++volume_.descriptors_denied;
             throw DiskError::of_code("cannot open " + path, EMFILE);
         }
         if (!inode_ && (flags & O_CREAT) && volume_.find(Volume::parent_of(path)))

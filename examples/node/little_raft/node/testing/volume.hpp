@@ -62,8 +62,10 @@ class Volume {
     };
 
     Faults faults;
-    /// A replica has no other reason to stop or not to start.
+    /// A replica has no other reason to stop.
     std::uint64_t errors_injected = 0;
+    /// A further reason not to start.
+    std::uint64_t descriptors_denied = 0;
 
     static std::string parent_of(const std::string& path) {
         return path.substr(0, path.rfind('/'));
