@@ -1,9 +1,8 @@
 // The simulation of the node, and what check_node says of machines with mistakes.
 #include <doctest/doctest.h>
 
+#include <iostream>
 #include <map>
-#include <mutex>
-#include <random>
 #include <set>
 
 #include "little_raft_node_testing.hpp"
@@ -75,8 +74,31 @@ struct Stamps {
 
 struct RarelyRandom {
     using Command = int;
-    bool apply(int number) { return number > 40 && std::random_device()() % 4 == 0; }
-    int unused = 0;
+    static inline Random outside{1};
+    void apply(int number) { is_lucky[number] = number > 40 && outside.one_in(4); }
+    std::unordered_map<int, bool> is_lucky;
+};
+
+struct SavesLater {
+    using Command = int;
+    int apply(int more) { return sum += more; }
+    auto save() const {
+        return [this] { return std::to_string(sum); };
+    }
+    void load(std::string_view bytes) { sum = std::stoi(std::string(bytes)); }
+    int sum = 0;
+};
+
+struct SavesCopyLater : SavesLater {
+    auto save() const {
+        return [copy = sum] { return std::to_string(copy); };
+    }
+};
+
+struct CountsBytes {
+    using Command = std::string;
+    void apply(const std::string& bytes) { count += bytes.size(); }
+    std::size_t count = 0;
 };
 
 struct TakesAny {
@@ -122,6 +144,10 @@ struct HasOddMembers {
     struct WithArray {
         int few[3] = {};
     };
+    struct WithReference {
+        int before = 0;
+        std::ostream& log = std::clog;
+    };
     struct WithLargeArray {
         char many[5000] = {};
     };
@@ -133,6 +159,7 @@ struct HasOddMembers {
     Derived derived;
     WithArray small;
     WithLargeArray large;
+    WithReference logger;
 };
 
 Subject locks() {
@@ -179,7 +206,19 @@ TEST_CASE("finds_a_missing_member") {
 TEST_CASE("finds_clocks_and_random_numbers") {
     report_on<Stamps<std::chrono::nanoseconds>>("a clock");
     report_on<Stamps<std::chrono::seconds>>("a clock");
-    report_on<RarelyRandom>("a random number");
+    // By chance, it may first show where a snapshot was loaded.
+    for (int attempt = 0; attempt < 8; ++attempt) report_on<RarelyRandom>("a random number");
+}
+
+TEST_CASE("finds_a_save_that_reads_the_machine_later") {
+    report_on<SavesLater>("because the function that save() returns reads the machine");
+    require_passes<SavesCopyLater>();
+}
+
+TEST_CASE("passes_large_commands") {
+    auto draw = [](Random& random) { return std::string(random.one_in(4) ? 2'000'000 : 1, 'x'); };
+    const NodeCheck check = check_node<CountsBytes>(draw, {.schedules = 1, .rounds = 0});
+    CHECK_MESSAGE(check.passed, check.text);
 }
 
 TEST_CASE("finds_hash_order") {

@@ -122,8 +122,6 @@ class Clients {
         }
     }
 
-    static constexpr std::size_t large_command_bytes = 300'000;
-
  private:
     struct Changes {
         std::uint64_t possible = 0;  // Calls that may have had an effect.
@@ -147,7 +145,7 @@ class Clients {
     void require_bounded(std::size_t bytes) {
         const Tuning& tuning = world_.setup.tuning;
         const std::size_t bound = world_.setup.waiting_bytes_max + tuning.in_flight_bytes_max +
-                                  tuning.batch_bytes + 3 * large_command_bytes;
+                                  tuning.batch_bytes + 3 * largest_call_;
         world_.verdict.require(bytes <= bound, "memory is bounded", [&] {
             return fmt::format("a replica holds {} bytes of commands", bytes);
         });
@@ -160,6 +158,7 @@ class Clients {
         const Time now = world_.scheduler.now();
         open_.emplace(++calls_, OpenCall{run.process, &run, now, now + timeout, run.stalled,
                                          call.bytes.size()});
+        largest_call_ = std::max(largest_call_, call.bytes.size());
         call.deadline = SimulatedClock::now() + timeout;
         call.ended = [this, number = calls_, ended = std::move(ended)](const NodeError* error,
                                                                        std::string_view answer) {
@@ -173,6 +172,7 @@ class Clients {
     World& world_;
     Computers& computers_;
     std::uint64_t calls_ = 0;
+    std::size_t largest_call_ = 0;  // In bytes. Each limit may be exceeded by one command.
     std::map<std::uint64_t, OpenCall> open_;
     std::map<ReplicaId, Changes> additions_, removals_;
 };

@@ -23,6 +23,13 @@ struct AnyBaseOf {
     }
 };
 
+struct AnyReference {
+    template <class T>
+    operator T&() const {
+        std::abort();
+    }
+};
+
 template <class T, std::size_t... Each>
 constexpr bool takes_initializers(std::index_sequence<Each...>) {
     return requires { T{AnyFieldAt<Each>{}...}; };
@@ -31,10 +38,12 @@ template <class T, std::size_t... Before, std::size_t... After>
 constexpr bool takes_braces_between(std::index_sequence<Before...>, std::index_sequence<After...>) {
     return requires { T{AnyFieldAt<Before>{}..., {}, AnyFieldAt<After>{}...}; };
 }
-/// Braces in the place of a C array's first item stand for all of its items.
+/// Braces in the place of a C array's first item stand for all of its items. count_fields stops
+/// at a reference.
 template <class T, std::size_t... Each>
 constexpr bool has_one_member_for_each(std::index_sequence<Each...> all) {
-    return !takes_braces_between<T>(all, std::index_sequence<>()) &&
+    constexpr bool reference_follows = requires { T{AnyFieldAt<Each>{}..., AnyReference{}}; };
+    return !reference_follows && !takes_braces_between<T>(all, std::index_sequence<>()) &&
            (takes_braces_between<T>(std::make_index_sequence<Each>(),
                                     std::make_index_sequence<sizeof...(Each) - Each - 1>()) &&
             ...);

@@ -46,6 +46,7 @@ class MachineCheck {
     };
     struct Finding {
         std::string cause, detail;
+        bool operator==(const Finding&) const = default;
     };
 
     static constexpr const char* outside_input =
@@ -53,6 +54,8 @@ class MachineCheck {
         "number or a global variable";
     static constexpr const char* missing_member = "a member is missing from save() or load()";
     static constexpr const char* stale_state = "load() keeps a part of the earlier state";
+    static constexpr const char* late_save =
+        "the function that save() returns reads the machine, which has changed by the time it runs";
     static constexpr const char* hash_order =
         "apply depends on the order of an unordered container, which loading a snapshot changes";
 
@@ -113,11 +116,21 @@ class MachineCheck {
             const std::size_t step = 1 + commands.size() / snapshots;
             for (std::size_t count = commands.size() % step; count <= commands.size();
                  count += step)
-                if (auto finding = find_fault_of_snapshot(commands, count)) return finding;
+                if (auto finding = find_fault_of_snapshot(commands, count))
+                    return confirm(std::move(*finding), commands, count);
             return std::nullopt;
         } catch (const std::exception& thrown) {
             return Finding{"saving, loading or decoding throws", thrown.what()};
         }
+    }
+
+    /// A random number may first show beside a snapshot, but it does not show alike each time.
+    Finding confirm(Finding finding, const Commands& commands, std::size_t count) const {
+        constexpr int repetitions = 16;
+        for (int i = 0; i < repetitions; ++i)
+            if (find_fault_of_snapshot(commands, count) != finding)
+                return {outside_input, std::move(finding.detail)};
+        return finding;
     }
 
     /// The snapshot is taken after `count` commands.
@@ -132,6 +145,8 @@ class MachineCheck {
             return Finding{missing_member, when + *difference};
         if (const auto difference = find_difference(original, overwritten))
             return Finding{stale_state, when + *difference};
+        const SavedState saved = original.instance.service.save();
+        Copy late{subject_.make_machine(), original.answers};
         for (Copy* copy : {&original, &loaded, &loaded_twice, &overwritten})
             apply(*copy, commands, commands.size());
         if (const auto difference = find_difference(original, loaded)) {
@@ -147,6 +162,10 @@ class MachineCheck {
         if (const auto difference = find_difference(original, overwritten))
             return Finding{subject_.view(original.instance).is_complete ? hash_order : stale_state,
                            when + *difference};
+        late.instance.service.load(saved());
+        apply(late, commands, commands.size());
+        if (const auto difference = find_difference(original, late))
+            return Finding{late_save, when + *difference};
         return std::nullopt;
     }
 

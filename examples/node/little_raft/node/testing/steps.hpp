@@ -26,6 +26,7 @@ class Steps {
 
  private:
     static constexpr std::size_t computers_max = 9;
+    static constexpr std::size_t large_command_bytes = 300'000;
 
     void at_its_end(const Step& step, Action action) {
         faults_end_ = std::max(faults_end_, world_.scheduler.now() + step.lasts);
@@ -59,7 +60,7 @@ class Steps {
             ObservedCommand command{0, world_.subject.make_command(random.next())};
             if (step.kind == Step::submit_costly) command.cost = 1ms;
             if (step.kind == Step::submit_large && !random.one_in(3))
-                command.padding.resize(Clients::large_command_bytes);
+                command.padding.resize(large_command_bytes);
             world_.scheduler.after(gap * static_cast<int>(i),
                                    [this, &at, command, timeout = step.lasts] {
                                        clients_.submit(at, command, timeout);
