@@ -83,8 +83,7 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
                                 {"LITTLE_RAFT_SCHEDULES", &settings.schedules}})
         if (const char* text = std::getenv(name); text && !parse(text, *number))
             return {false, fmt::format("{} takes a number, not '{}'", name, text)};
-    if (const testing::NodeCheck alone = MachineCheck(subject, settings).run(); !alone)
-        return alone;
+    if (testing::NodeCheck alone = MachineCheck(subject, settings).run(); !alone) return alone;
     std::uint64_t answers = 0, recoveries = 0;
     for (std::uint64_t i = 0; i < settings.schedules; ++i) {
         const Schedule schedule = draw_schedule(settings.seed + i);
