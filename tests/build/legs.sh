@@ -12,9 +12,9 @@ source tests/build/building.sh
 background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 # These use what the background has built, so they wait for it.
 last_legs=(asan determinism)
-ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads current packages
+ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit targets traces services node-soak planted)
+nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -32,6 +32,8 @@ leg_budget() {
 }
 
 leg_ratchet() { tests/bench/ratchet; }
+leg_node-ratchet() { tests/bench/node/ratchet; }
+leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5; }
 leg_tests() { test_product; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }

@@ -64,6 +64,10 @@ class Driver {
         machine_.started();
         transport_.require_cluster_version(storage_.cluster_version());
         transport_.set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
+        // Followers have the longer way, so they get new entries before this disk does.
+        storage_.before_sync = [this] {
+            if (transport_.has_urgent()) transport_.flush();
+        };
         transport_.on_news = [this] { wake(); };
         transport_.on_leader = [this] { on_leader(); };
         if (storage_.has_log()) log_recovery();
@@ -163,10 +167,12 @@ class Driver {
         }
     }
 
-    /// An answer often causes the next command. If that has asked for a turn already, the commit
-    /// notice waits for it, and both leave in one write.
+    /// What is not urgent waits for one more turn, if that comes soon: an answer has caused the
+    /// next command, or a sync is about to end.
     void flush() {
-        holds_back_ = woken_ && !holds_back_ && !is_stopping() && !transport_.has_urgent();
+        constexpr std::chrono::milliseconds brief{2};
+        holds_back_ = !holds_back_ && !is_stopping() && !transport_.has_urgent() &&
+                      (woken_ || (!leads() && storage_.ends_sync_within(brief)));
         if (!holds_back_) transport_.flush();
     }
 

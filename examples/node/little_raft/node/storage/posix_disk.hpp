@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -62,6 +63,10 @@ class File {
         if (::ftruncate(fd_, static_cast<off_t>(size)) != 0)
             throw DiskError::of_errno("cannot cut " + path_);
     }
+    /// The system need not keep the first so many bytes in memory. Only a hint.
+    void drop_from_cache(std::uint64_t size) {
+        ::posix_fadvise(fd_, 0, static_cast<off_t>(size), POSIX_FADV_DONTNEED);
+    }
     /// False: another process holds the lock.
     bool lock(int kind = LOCK_EX) {
         if (::flock(fd_, kind | LOCK_NB) == 0) return true;
@@ -73,13 +78,26 @@ class File {
     /// leads to this file.
     void require_in_place() const {
         struct stat found {};
-        const bool exists = ::stat(path_.c_str(), &found) == 0;
+        const bool exists = identify(found);
         if (!exists && errno != ENOENT) throw DiskError::of_errno("cannot find " + path_);
         if (!exists || found.st_dev != opened_.st_dev || found.st_ino != opened_.st_ino)
             throw DiskError::of_removal(path_);
     }
 
  private:
+    /// It does not ask for the file's times. After that, Linux would stamp each write anew, and
+    /// each sync would have to write the inode too.
+    bool identify(struct stat& found) const {
+#ifdef STATX_INO
+        if (struct statx brief{}; ::statx(AT_FDCWD, path_.c_str(), 0, STATX_INO, &brief) == 0) {
+            found.st_dev = makedev(brief.stx_dev_major, brief.stx_dev_minor);
+            found.st_ino = brief.stx_ino;
+            return true;
+        }
+#endif
+        return ::stat(path_.c_str(), &found) == 0;
+    }
+
     std::string path_;
     int fd_;
     struct stat opened_ {};

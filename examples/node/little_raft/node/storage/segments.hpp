@@ -84,6 +84,9 @@ class BasicSegments {
         file_->require_in_place();
         unless_short_of_descriptors([&] { synced_.write(marker(), last(), end); });
         file_size_ = std::max(file_size_, end + batch_.size());
+        // The log is read only at a start, and pages that are used again cost less than new ones.
+        if (const std::uint64_t units = (end + size) / cache_unit; units > end / cache_unit)
+            file_->drop_from_cache(units * cache_unit);
         end += size;
         if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
     }
@@ -143,6 +146,7 @@ class BasicSegments {
     static constexpr std::size_t marker_size = 8, checksum_at = 16, checksum_size = 8,
                                  head_size = 24;
     static constexpr std::uint64_t zeros_max = std::uint64_t{512} << 10;
+    static constexpr std::uint64_t cache_unit = std::uint64_t{512} << 10;
 
     std::string path_of(std::uint64_t segment) const {
         return fmt::format("{}/raft.{}", directory_, segment);

@@ -223,6 +223,10 @@ class DiskStorage {
 
     /// True once a sync has ended of which the replica has not heard yet.
     bool has_ended() const { return busy_ && !works_; }
+    /// Whether a sync is under way, on a disk that usually needs less than this.
+    bool ends_sync_within(Duration time) { return works_ && figures().usual < time; }
+    /// Called on the loop, before each sync begins.
+    std::function<void()> before_sync = [] {};
     /// For how long the replica has waited for its sync.
     Duration waited() const { return works_ ? Disk::now() - sync_began_ : Duration{}; }
     /// Why the last sync failed. Empty: it did not.
@@ -318,6 +322,7 @@ class DiskStorage {
     }
 
     void begin() {
+        before_sync();
         job_ = std::exchange(next_, {});
         busy_ = works_ = true;
         sync_began_ = Disk::now();

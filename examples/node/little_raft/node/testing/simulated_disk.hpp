@@ -119,6 +119,7 @@ class SimulatedFile {
         throw DiskError::of_code("cannot sync " + path_, EIO);
     }
     void sync_data() { sync(); }
+    void drop_from_cache(std::uint64_t) {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
     void require_in_place() const {
         if (volume_.find(path_) != inode_) throw DiskError::of_removal(path_);

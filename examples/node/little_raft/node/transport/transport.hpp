@@ -23,6 +23,7 @@
 #include "event_log.hpp"
 #include "listener.hpp"
 #include "snapshot_log.hpp"
+#include "urgency.hpp"
 
 namespace little_raft::node {
 
@@ -163,7 +164,7 @@ class Transport {
     void send_note(ReplicaId to, std::string note) {
         Link* link = link_with_room(to);
         if (!link) return;
-        has_urgent_ = true;
+        urgency_.on_note();
         std::size_t bytes = note.size();
         auto write = [note = std::move(note)](std::string& out) {
             out.append(note_magic).append(note);
@@ -175,20 +176,19 @@ class Transport {
 
     /// Sends what was queued. Call it after each poll.
     void flush() {
-        has_urgent_ = false;
+        urgency_.on_flush();
         for (auto& [id, link] : links_)
             if (link->is_welcomed()) link->channel().flush();
     }
 
-    /// Whether more than heartbeats and commit notices was queued since then.
-    bool has_urgent() const { return has_urgent_; }
+    /// Whether somebody waits for what was queued since then; see Urgency.
+    bool has_urgent() const { return urgency_.is_urgent(); }
 
     // ----- What the library calls ----------------------------------------------------------------
 
     void send_message(ReplicaId to, const Message& message) {
         term_ = message.term;
-        const auto* append = std::get_if<Append>(&message.body);
-        has_urgent_ |= !append || !append->entries.empty();
+        urgency_.on_send(message);
         if (const auto* chunk = std::get_if<Install>(&message.body))
             snapshots_sent_.note(to, *chunk, Network::now());
         Link* link = link_with_room(to);
@@ -199,6 +199,7 @@ class Transport {
         if (!channel.is_busy_for(bytes) || !link->takes_parts())
             return channel.send([&](std::string& out) { encode_message(message, out); });
         channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
+        const auto* append = std::get_if<Append>(&message.body);
         if (!append || !channel.sends_parts()) return;
         // Liveness: meanwhile the other side hears that this one leads, and answers that. Safety:
         // it is told nothing else, since the rest holds only once the entries have arrived.
@@ -399,6 +400,7 @@ class Transport {
         if (usurps(*message)) return ++home_.counters.ignored, true;
         if (const auto* chunk = std::get_if<Install>(&message->body))
             snapshots_received_.note(message->from, *chunk, Network::now());
+        urgency_.on_receive(*message);
         received_.push_back(std::move(*message));
         return true;
     }
@@ -410,7 +412,7 @@ class Transport {
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;
-    bool has_urgent_ = false;
+    detail::Urgency<Append> urgency_;
     Term term_;  // Of what was sent last: this replica's, or one before.
     Transfers snapshots_sent_{home_.log, "sent to"},
         snapshots_received_{home_.log, "received from"};
