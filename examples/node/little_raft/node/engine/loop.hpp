@@ -89,7 +89,9 @@ class BasicLoop {
         return {storage_options<Disk>(options_), std::move(wake)};
     }
     TransportOptions<> transport_options(const Start& start) const {
-        return node::transport_options(options_, start);
+        TransportOptions<> options = node::transport_options(options_, start);
+        options.queue_max = Env::tuning().queue_bytes_max;
+        return options;
     }
     Machine make_machine(Storage& storage) {
         types_.emplace(storage, options_, service_.shape);

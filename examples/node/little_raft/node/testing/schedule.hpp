@@ -137,6 +137,8 @@ inline Setup draw_setup(Random& random) {
 inline Schedule draw_schedule(std::uint64_t seed) {
     Random random(mix(seed, 0));
     Schedule schedule{seed, draw_setup(random), {}};
+    // A full queue drops a batch, whose successor then arrives first.
+    if (seed % 3 == 0) schedule.setup.tuning.queue_bytes_max = 500;
     std::vector<Step::Kind> kinds;
     const std::uint64_t used_of_eight = 1 + random.below(5);
     for (std::size_t kind = 0; kind < std::size(step_kinds); ++kind) {

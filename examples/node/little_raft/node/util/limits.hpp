@@ -26,6 +26,8 @@ struct Tuning {
     std::size_t batch_bytes = std::size_t{252} << 10;
     /// Of one replica's batches. Enough for 2 Gbit/s at a round trip of 30 ms.
     std::size_t in_flight_max = 64, in_flight_bytes_max = std::size_t{8} << 20;
+    /// See TransportOptions::queue_max.
+    std::size_t queue_bytes_max = std::size_t{64} << 20;
 };
 
 }  // namespace detail
