@@ -61,6 +61,32 @@ TEST_CASE("frames_arrive_whole_and_in_order") {
     }
 }
 
+TEST_CASE("parts_of_two_frames_never_mix") {
+    Random random(1);
+    FrameWriter writer;
+    FrameReader reader;
+    reader.set_frame_max(8 << 20);
+    std::vector<std::string> sent, arrived;
+    auto add_later = [&](std::size_t size, std::size_t estimate) {
+        const std::string& frame = sent.emplace_back(size, static_cast<char>('a' + sent.size()));
+        writer.add_later([frame](std::string& out) { out += frame; }, estimate);
+    };
+    SUBCASE("the first is smaller than its estimate") {
+        add_later(part_max / 2, part_max + 1);
+        add_later(part_max + 9, part_max + 9);
+    }
+    SUBCASE("other frames take the turn before its last part") {
+        add_later(part_max + 9, part_max + 9);
+        add_later(part_max + 9, part_max + 9);
+        REQUIRE(feed(reader, writer.take(), random, arrived));
+        const std::string& other = *sent.emplace(sent.begin(), part_max, 'x');
+        writer.add([&](std::string& out) { out += other; });
+    }
+    for (std::string_view bytes; !(bytes = writer.take()).empty();)
+        REQUIRE(feed(reader, bytes, random, arrived));
+    CHECK((arrived == sent));
+}
+
 TEST_CASE("frames_beyond_the_limit_are_refused") {
     for (bool in_parts : {false, true}) {
         Random random(1);

@@ -77,6 +77,7 @@ class FrameWriter {
         } else if (large_.empty()) {
             make_room(large_, next.bytes + part_max);
             large_.resize(sent_of_large_ = part_head_size);
+            took_part_ = true;  // Safety: out_ goes first. It may hold the previous frame's end.
             return next.write(large_);
         } else if (!add_part()) {
             return;
