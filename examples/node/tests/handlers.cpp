@@ -111,7 +111,8 @@ TEST_CASE("lease_reads_need_no_follower") {
     Node<Length> replicas[] = {{loops[0], with_lease(1, 10ms)}, {loops[1], with_lease(2, 10ms)}};
     // On a busy machine the lease may be over before the read.
     CHECK(eventually([&] {
-        for (auto answer = replicas[0].submit("x"); answer.wait_for(0s) != std::future_status::ready;)
+        for (auto answer = replicas[0].submit("x");
+             answer.wait_for(0s) != std::future_status::ready;)
             for (asio::io_context& loop : loops) loop.run_for(2ms);
         const std::size_t leader = replicas[0].status().raft.role == Role::leader ? 0 : 1;
         auto sum = replicas[leader].read(&Length::sum, 200ms);

@@ -86,7 +86,8 @@ class CommandLine {
     }
     void take_from_zero(const std::string& name, std::uint64_t& number) {
         const auto option = given_.find(name);
-        if (option == given_.end() || option->second != std::vector<std::string>{"0"}) return take(name, number);
+        if (option == given_.end() || option->second != std::vector<std::string>{"0"})
+            return take(name, number);
         given_.erase(option);
         number = 0;
     }
