@@ -3,7 +3,9 @@
 #define LITTLE_RAFT_NODE_FRAME_READER_HPP
 
 #include <algorithm>
+#include <cstring>
 #include <span>
+#include <utility>
 
 #include "frames.hpp"
 
