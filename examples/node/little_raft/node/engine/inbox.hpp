@@ -92,6 +92,9 @@ class Inbox {
     static constexpr std::size_t kept_calls_max = 8192, kept_bytes_max = std::size_t{1} << 20;
 
     void put_command(Call& call) {
+        // Safety: if push_back threw, the bytes left behind would be taken for the next command's.
+        if (waiting_.commands.size() == waiting_.commands.capacity())
+            waiting_.commands.reserve(2 * waiting_.commands.size() + 1);
         const std::size_t size = call.bytes.size();
         std::unique_ptr<std::string> own_bytes;
         if (size > small_command_bytes_max) {
