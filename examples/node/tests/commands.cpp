@@ -192,6 +192,32 @@ TEST_CASE("pipeline_is_bounded") {
     CHECK(in_flight == node::detail::Tuning().in_flight_max);
 }
 
+TEST_CASE("batch_in_steps") {
+    for (bool gets_snapshot : {false, true}) {
+        std::string text;
+        node::detail::ReplicatedState state(
+            {[&](auto bytes) { return Answer{text += bytes}; },
+             [&] { return to_saved_state(text); }, [&](auto bytes) { text = bytes; }},
+            [](const auto&) {});
+        auto apply_a_step = [&](const Proposal& entry) {
+            return state.apply(entry, [] { return true; });
+        };
+        std::string commands;
+        Writer(commands).bytes("a").bytes("b");
+        const Proposal batch{{1}, 1, 1, Batch{SharedBytes(commands)}};
+        CHECK(apply_a_step({{}, 7, 0, OpenSession{}}));
+        const std::string before = state.save()();
+        CHECK(!apply_a_step(batch));
+        CHECK(text == "a");
+        if (gets_snapshot) {
+            state.load(before);
+            CHECK(!apply_a_step(batch));
+        }
+        for (int copies = 0; copies < 2; ++copies) CHECK(apply_a_step(batch));
+        CHECK(text == "ab");
+    }
+}
+
 TEST_CASE("commands_are_appended_once") {
     Opened side;
     const Proposal batch = side.next();

@@ -80,6 +80,21 @@ TEST_CASE("transport_large") {
     CHECK((entries == std::vector<std::size_t>{0, 0, 1, 1}));
 }
 
+TEST_CASE("transport_keeps_notes_in_order_and_responses_ahead") {
+    Pair pair;
+    std::string arrived;
+    pair.two.on_note = [&](ReplicaId, std::string_view note) {
+        if (!pair.two.receive_messages().empty()) arrived += '!';
+        arrived += note.front();
+    };
+    char letter = 'a';
+    for (std::size_t size : {200'000U, 200'000U, 1U, 600'000U, 1U})
+        pair.one.send_note({2}, std::string(size, letter++));
+    pair.one.send_message({2}, {{1}, {2}, {1}, AppendEntriesResponse{}});
+    pair.run_until([&] { return arrived.ends_with('e'); });
+    CHECK(arrived == "a!bcde");
+}
+
 TEST_CASE("secret_beyond_loopback") {
     // This only derives options, and opens no socket.
     const node::Start named{"replica.invalid:1"};

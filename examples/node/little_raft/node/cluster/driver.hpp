@@ -111,7 +111,7 @@ class Driver {
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
-        flush();
+        flush(now() - began);
         if (is_stopping() && go_on_stopping()) return end({});
         wake_at(due);
     }
@@ -168,10 +168,11 @@ class Driver {
     }
 
     /// What is not urgent waits for one more turn, if that comes soon: an answer has caused the
-    /// next command, or a sync is about to end.
-    void flush() {
+    /// next command, or a sync is about to end. After a long turn, the next may be as long.
+    void flush(Duration turn_took) {
         constexpr std::chrono::milliseconds brief{2};
-        holds_back_ = !holds_back_ && !is_stopping() && !transport_.has_urgent() &&
+        holds_back_ = !holds_back_ && turn_took < brief && !is_stopping() &&
+                      !transport_.has_urgent() &&
                       (woken_ || (!leads() && storage_.ends_sync_within(brief)));
         if (!holds_back_) transport_.flush();
     }

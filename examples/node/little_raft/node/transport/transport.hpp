@@ -196,10 +196,12 @@ class Transport {
         Channel& channel = link->channel();
         std::size_t bytes = bytes_of_entries(message);
         // Entries that must wait anyway stay shared until their turn.
-        if (!channel.is_busy_for(bytes) || !link->takes_parts())
+        // Liveness: responses and votes pass notes, of which megabytes may wait on a narrow link.
+        const auto* append = std::get_if<Append>(&message.body);
+        const bool keeps_order = append || std::holds_alternative<Install>(message.body);
+        if (!keeps_order || !channel.is_busy_for(bytes) || !link->takes_parts())
             return channel.send([&](std::string& out) { encode_message(message, out); });
         channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
-        const auto* append = std::get_if<Append>(&message.body);
         if (!append || !channel.sends_parts()) return;
         // Liveness: meanwhile the other side hears that this one leads, and answers that. Safety:
         // it is told nothing else, since the rest holds only once the entries have arrived.
