@@ -120,7 +120,13 @@ class SimulatedCluster {
         if (lost == lost_identities_.end() || lost->second.empty() ||
             computer.run()->has_lost_directory)
             return;
-        world.verdict.require(status.identity != lost->second, "a wiped member stays out", [&] {
+        auto is_of_old_cluster = [this](std::optional<ReplicaId> id) {
+            return id && !computers[id->value - 1].is_wiped;
+        };
+        const bool takes_part = status.identity == lost->second ||
+                                is_of_old_cluster(status.raft.leader) ||
+                                is_of_old_cluster(status.raft.voted_for);
+        world.verdict.require(!takes_part, "a wiped member stays out", [&] {
             return fmt::format("replica {} takes part again", computer.id.value);
         });
     }

@@ -116,9 +116,7 @@ class Steps {
                 if (is_inside(from) == is_inside(to) ||
                     (step.kind == Step::deafen && is_inside(from)))
                     continue;
-                at_its_end(step, [&wires, block = wires.blocked.emplace(from, to)] {
-                    wires.blocked.erase(block);
-                });
+                block(step, from, to);
             }
     }
 
@@ -136,11 +134,37 @@ class Steps {
             at_its_end(step, [&faults] { faults.latency = 1ms; });
         } else if (step.kind == Step::no_descriptors) {
             faults.opens_without_descriptor = step.count;
+        } else if (step.kind == Step::wipe && step.count % 3 == 0) {
+            wipe_initial_members(step);
         } else {
             if (step.kind == Step::wipe) at.crash(true, step.lasts);
             if (at.run()) at.run()->has_lost_directory = true;
             cluster_.wipe(at);
         }
+    }
+
+    /// They hear no later member until they have begun a second cluster, and restart before its
+    /// first election.
+    void wipe_initial_members(Step step) {
+        world_.tell("    and with it all initial members");
+        Random random(step.seed);
+        step.lasts = 1300ms + draw_duration(random, 600ms);
+        for (Computer* computer : cluster_.active()) {
+            if (!computer->is_initial_member()) continue;
+            computer->crash(false, {});
+            at_its_end(step, [computer] { computer->crash(false, {}); });
+            cluster_.wipe(*computer);
+            for (const Computer* later : cluster_.active()) {
+                if (later->is_initial_member()) continue;
+                block(step, computer->id.value, later->id.value);
+                block(step, later->id.value, computer->id.value);
+            }
+        }
+    }
+
+    void block(const Step& step, std::size_t from, std::size_t to) {
+        auto& blocked = world_.wires.blocked;
+        at_its_end(step, [&blocked, place = blocked.emplace(from, to)] { blocked.erase(place); });
     }
 
     SimulatedCluster& cluster_;
