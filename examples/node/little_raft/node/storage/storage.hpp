@@ -78,7 +78,7 @@ class DiskStorage {
     void close() {
         if (closes_.exchange(true)) return;
         worker_.post([this] { attempt([this] { log_->seal(); }); });
-        worker_.drain();
+        worker_.stop();
     }
 
     // ----- What the library calls ----------------------------------------------------------------

@@ -20,6 +20,7 @@ class SimulatedWorker {
     void drain() {
         while (!queue_->jobs.empty()) queue_->run_first();
     }
+    void stop() { drain(); }
 
  private:
     struct Queue {

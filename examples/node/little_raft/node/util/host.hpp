@@ -26,6 +26,7 @@ concept Host = requires(std::size_t count, std::function<void()> job, typename H
     H::sleep_for(Duration{});
     worker.post(job);
     worker.drain();
+    worker.stop();
     typename H::Watchdog;
 };
 

@@ -24,7 +24,11 @@ class LogThread {
 
     /// It and each Write are called in the thread, which outlives this if the log stalls.
     explicit LogThread(std::function<void(const std::string& line)> report_gap)
-        : thread_(work, shared_, std::move(report_gap)) {}
+        : thread_(work, shared_, std::move(report_gap)) {
+        // A program may exit at once, and LeakSanitizer reports a thread that is still starting.
+        std::unique_lock lock(shared_->mutex);
+        shared_->changed.wait(lock, [this] { return shared_->has_started; });
+    }
     ~LogThread() {
         const bool is_drained = drain();
         std::unique_lock lock(shared_->mutex);
@@ -73,12 +77,15 @@ class LogThread {
         std::mutex mutex;
         std::condition_variable changed;
         std::deque<Line> lines;  // The first one stays while it is written.
-        bool stops = false;
+        bool has_started = false, stops = false;
     };
 
     static void work(const std::shared_ptr<Shared>& shared,
                      const std::function<void(const std::string&)>& report_gap) {
-        for (std::unique_lock lock(shared->mutex);;) {
+        std::unique_lock lock(shared->mutex);
+        shared->has_started = true;
+        shared->changed.notify_all();
+        for (;;) {
             shared->changed.wait(lock, [&] { return shared->stops || !shared->lines.empty(); });
             if (shared->stops) return;
             const Line line = std::move(shared->lines.front());

@@ -12,8 +12,11 @@ namespace little_raft::node::detail {
 
 class WorkerThread {
  public:
-    /// Waits for the jobs that were posted.
-    ~WorkerThread() {
+    ~WorkerThread() { stop(); }
+
+    /// Waits for the jobs that were posted, and ends the thread. Later ones never run.
+    void stop() {
+        if (!thread_.joinable()) return;
         {
             std::lock_guard lock(mutex_);
             stops_ = true;
