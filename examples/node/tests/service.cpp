@@ -3,6 +3,7 @@
 //
 //     TAG append WORD   the length of the list then; apply fails for too-large and crash
 //     TAG block         waits for the node on its loop
+//     TAG flags         the values of this program's own options
 //     TAG exit          returns from main while the node runs
 //     TAG length, TAG list, TAG and any line for administer()
 #include <dlfcn.h>
@@ -68,7 +69,15 @@ int main(int argc, char** argv) {
         std::cout << kv_tests::BrokenDisk(argv[2], argv[3], "").lose_power(std::stod(argv[4]));
         return 0;
     }
-    auto options = little_raft::node_options(argc, argv);
+    std::string greeting = "hello";
+    std::uint16_t port = 80;
+    bool is_loud = false;
+    auto options = little_raft::node_options(
+        argc, argv, {},
+        {.flags = {{"--greeting TEXT", &greeting, "what clients are told"},
+                   {"--port N", &port, "where they connect"},
+                   {"--loud", &is_loud}},
+         .environment_prefix = "WORDS_"});
     if (inet_pton(AF_INET, options.bind.c_str(), &source.sin_addr) == 1)
         source.sin_family = AF_INET;
     little_raft::Node<Words>& node = global_node.emplace(options);
@@ -87,6 +96,8 @@ int main(int argc, char** argv) {
             node.read(line == "list" ? &Words::list : &Words::length, answer);
         else if (line == "block")
             node.read([&node](const Words&) { return node.submit("never").get(); }, answer);
+        else if (line == "flags")
+            reply(tag, fmt::format("{} {} {}", greeting, port, is_loud));
         else if (line == "exit")
             return 0;
         else

@@ -3,11 +3,13 @@
 #ifndef LITTLE_RAFT_NODE_COMMAND_LINE_HPP
 #define LITTLE_RAFT_NODE_COMMAND_LINE_HPP
 
+#include <cctype>
 #include <cstdlib>
 #include <map>
 
 #include "../util/text_file.hpp"
 #include "options.hpp"
+#include "program_options.hpp"
 
 namespace little_raft {
 
@@ -64,14 +66,23 @@ class CommandLine {
         }
     }
 
+    /// Options that are taken from now on may also come from variables with this prefix. Empty:
+    /// they may not.
+    void use_environment(std::string prefix) { environment_prefix_ = std::move(prefix); }
+
     void take(const std::string& name, bool& flag) {
+        if (const auto text = from_environment(name)) {
+            flag = text == "1" || text == "true";
+            require(flag || text == "0" || text == "false",
+                    variable_of(name) + " takes 1, true, 0 or false");
+        }
         auto option = given_.extract(name);
         if (!option) return;
         require(option.mapped().empty(), name + " takes no value");
         flag = true;
     }
     void take(const std::string& name, std::string& text) {
-        auto option = given_.extract(name);
+        auto option = extract(name);
         if (!option) return;
         require(option.mapped().size() == 1 && !option.mapped()[0].empty(),
                 name + " takes one value");
@@ -85,11 +96,18 @@ class CommandLine {
         require(number > 0, name + " takes a number from 1 on, not '" + text + "'");
     }
     void take_from_zero(const std::string& name, std::uint64_t& number) {
+        import_variable(name);
         const auto option = given_.find(name);
         if (option == given_.end() || option->second != std::vector<std::string>{"0"})
             return take(name, number);
         given_.erase(option);
         number = 0;
+    }
+    void take(const std::string& name, std::uint16_t& number) {
+        std::uint64_t wide = number;
+        take_from_zero(name, wide);
+        require(wide <= UINT16_MAX, name + " takes a number up to 65535");
+        number = static_cast<std::uint16_t>(wide);
     }
     void take(const std::string& name, Duration& duration) {
         std::uint64_t milliseconds = 0;
@@ -98,17 +116,18 @@ class CommandLine {
         if (milliseconds > 0) duration = std::chrono::milliseconds(milliseconds);
     }
     void take(const std::string& name, std::optional<Duration>& duration) {
+        import_variable(name);
         if (given_.contains(name)) take(name, duration.emplace());
     }
     void take(const std::string& name, std::vector<std::string>& words) {
-        auto option = given_.extract(name);
+        auto option = extract(name);
         if (!option) return;
         require(!option.mapped().empty(), name + " takes a value");
         words = std::move(option.mapped());
     }
     /// They are separated by blanks or commas.
     void take(const std::string& name, std::vector<Member>& members) {
-        auto option = given_.extract(name);
+        auto option = extract(name);
         if (!option) return;
         members.clear();
         for (std::string_view rest : option.mapped())
@@ -131,7 +150,31 @@ class CommandLine {
     }
 
  private:
-    std::map<std::string, std::vector<std::string>> given_;
+    using Given = std::map<std::string, std::vector<std::string>>;
+
+    std::string variable_of(const std::string& name) const {
+        std::string variable = environment_prefix_;
+        for (char c : name.substr(2))
+            variable +=
+                c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+        return variable;
+    }
+    /// An empty variable counts as none.
+    std::optional<std::string> from_environment(const std::string& name) const {
+        if (environment_prefix_.empty() || given_.contains(name)) return std::nullopt;
+        const char* text = std::getenv(variable_of(name).c_str());
+        return text && *text ? std::optional<std::string>(text) : std::nullopt;
+    }
+    void import_variable(const std::string& name) {
+        if (const auto text = from_environment(name)) given_[name] = {*text};
+    }
+    Given::node_type extract(const std::string& name) {
+        import_variable(name);
+        return given_.extract(name);
+    }
+
+    Given given_;
+    std::string environment_prefix_;
 };
 
 inline std::string read_secret_file(const std::string& path) {
@@ -163,6 +206,11 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--election-timeout", options.election_timeout);
     line.take("--lease-drift", options.lease_drift);
     line.take_from_zero("--snapshot-every", options.snapshot_every);
+    line.take("--accept-changed-types", options.accept_changed_types);
+    line.take("--cluster-version-max", options.cluster_version_max);
+    line.take("--secret-file", secret_file);
+    // Safety: a variable that stays set would repeat these at each start.
+    line.use_environment({});
     line.take("--restore", options.restore);
     line.take("--alone", options.alone);
     line.take("--move", options.moves);
@@ -170,9 +218,6 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--inspect", options.inspect);
     line.take("--replay", options.replay);
     line.take("--skip", options.skip);
-    line.take("--accept-changed-types", options.accept_changed_types);
-    line.take("--cluster-version-max", options.cluster_version_max);
-    line.take("--secret-file", secret_file);
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
 }
@@ -186,7 +231,8 @@ inline void take_options(CommandLine line, NodeOptions& options) {
 
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
 /// own. Exits after --help and --version, and with status 2 after a mistake.
-inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
+inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options,
+                                const NodeProgramOptions& own) {
     options.program = argc > 0 ? argv[0] : "node";
     std::vector<std::string> words;
     for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
@@ -196,15 +242,24 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
             std::exit(0);
         }
         if (words.back() != "--help" && words.back() != "-h") continue;
-        fmt::print("Usage: {} OPTION...\n{}", options.program, node::usage);
+        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(), node::usage);
         std::exit(0);
     }
     try {
-        node::take_options(node::CommandLine(words), options);
+        node::CommandLine line(words);
+        line.use_environment(own.environment_prefix);
+        for (const NodeProgramFlag& flag : own.flags) {
+            node::require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");
+            std::visit([&](auto* value) { line.take(flag.name(), *value); }, flag.value);
+        }
+        node::take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
         node::exit_for_mistake(options.program, mistake.what());
     }
     return options;
+}
+inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
+    return node_options(argc, argv, std::move(options), {});
 }
 
 }  // namespace little_raft

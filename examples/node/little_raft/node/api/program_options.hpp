@@ -1,0 +1,47 @@
+// What a program adds to the node's command line.
+#ifndef LITTLE_RAFT_NODE_PROGRAM_OPTIONS_HPP
+#define LITTLE_RAFT_NODE_PROGRAM_OPTIONS_HPP
+
+#include <fmt/format.h>
+
+#include <variant>
+#include <vector>
+
+#include "little_raft.hpp"
+
+namespace little_raft {
+
+/// An option of the program. It takes the place of a node's option with the same name.
+struct NodeProgramFlag {
+    std::string usage;  ///< The name, and a word for the value if it has one: "--port N".
+    /// What is there stays unless the option is given. A Duration is given in milliseconds.
+    std::variant<bool*, std::string*, std::uint16_t*, std::uint64_t*, Duration*,
+                 std::vector<std::string>*>
+        value;
+    std::string help = {};
+
+    std::string name() const { return usage.substr(0, usage.find(' ')); }
+};
+
+struct NodeProgramOptions {
+    std::vector<NodeProgramFlag> flags = {};
+    /// With "LOCKS_", the variable LOCKS_SECRET_FILE stands for --secret-file, and so on. The
+    /// command line comes first. Empty: the environment is not read.
+    std::string environment_prefix = {};
+
+    /// For --help.
+    std::string help() const {
+        std::string text = flags.empty() ? "" : "\n";
+        for (const NodeProgramFlag& flag : flags)
+            text += fmt::format("  {:<26}  {}\n", flag.usage, flag.help);
+        if (environment_prefix.empty()) return text;
+        return text + fmt::format(
+                          "\nOptions of a running replica may stand in the environment, as {0}DIR "
+                          "or {0}JOIN=1.\n",
+                          environment_prefix);
+    }
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_PROGRAM_OPTIONS_HPP
