@@ -270,19 +270,6 @@ TEST_CASE("commands_skipped") {
     CHECK(side.state == "ac");
 }
 
-TEST_CASE("snapshot_unreadable_for_a_while") {
-    Side side;
-    side.storage.write_snapshot({});
-    const std::string path = side.scratch.path + "/snapshot";
-    std::filesystem::rename(path, path + ".away");
-    std::filesystem::create_directory(path);
-    CHECK(!side.machine.get_snapshot());
-    std::filesystem::remove(path);
-    std::filesystem::rename(path + ".away", path);
-    CHECK(side.machine.get_snapshot());
-    CHECK(side.storage.error().empty());
-}
-
 TEST_CASE("read_joins_no_earlier_round") {
     Side side;
     side.machine.add_read(side.call(Call::read, ""));

@@ -19,8 +19,10 @@ class Inspection {
             !lock.emplace(directory + "/lock", O_RDONLY).lock(LOCK_SH))
             throw DiskError(directory + " is in use by another process");
         has_origin_ = attempt([&] { read_origin(directory); });
-        has_read_snapshot_ = attempt(
-            [&] { snapshot_ = SnapshotFile<Membership, Disk>(directory + "/snapshot").read(); });
+        has_read_snapshot_ = attempt([&] {
+            snapshot_ = history_of(open_checked<Membership, Disk>(directory + "/snapshot",
+                                                                  SnapshotCheck::with_checkpoint));
+        });
         attempt([&] { read_log(directory); });
     }
 
@@ -29,12 +31,11 @@ class Inspection {
     /// Lines of the form "name: value".
     std::string text() const {
         const std::string unknown = "unknown";
-        const LogPosition snapshot = snapshot_ ? snapshot_->last_included : LogPosition{};
         return fmt::format(
             "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}",
             has_origin_ ? describe_replica() : unknown, has_origin_ ? describe_identity() : unknown,
             history_ ? describe(history_->membership) : unknown,
-            has_read_snapshot_ ? describe(snapshot) : unknown,
+            has_read_snapshot_ ? describe(snapshot_.last) : unknown,
             history_ ? describe(history_->last) : unknown, notes_,
             found_damage() ? damage_ : "damage: none\n");
     }
@@ -70,7 +71,7 @@ class Inspection {
         if (!has_read_snapshot_) return;
         const auto stored = log.load();
         require_no_gap(snapshot_, stored);
-        history_ = follow_log(snapshot_, stored, [](const T&) {});
+        history_ = follow_log(snapshot_, stored);
         if (history_->last.index > Index{}) return;
         history_->membership.members = origin_.members;
         if (!origin_.next_identity.empty()) throw DiskError("a --restore did not finish");
@@ -100,7 +101,7 @@ class Inspection {
     }
 
     Origin origin_;
-    std::optional<SnapshotFile<>::Snapshot> snapshot_;
+    History snapshot_;
     bool has_origin_ = false, has_read_snapshot_ = false;
     std::optional<History> history_;
     std::string notes_, damage_;

@@ -22,8 +22,8 @@ bool has_history(const std::string& directory) {
     return !origin || origin->next_identity.empty() || !origin->identity.empty();
 }
 
-inline void require_no_gap(const auto& snapshot, const auto& stored) {
-    if (stored.last_included.index > (snapshot ? snapshot->last_included.index : Index{}))
+inline void require_no_gap(const History& snapshot, const auto& stored) {
+    if (stored.last_included.index > snapshot.last.index)
         throw DiskError("the snapshot is missing, or older than the log");
 }
 
@@ -35,56 +35,32 @@ inline void require_distinct_addresses(const Membership& membership) {
                             "; nothing was changed");
 }
 
-}  // namespace detail
-
-/// Reads a backup that is to be restored to this directory.
-template <class Disk = detail::PosixDisk>
-Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
-                                              const std::string& directory) {
-    if (detail::has_history<Disk>(directory))
+/// Checks a backup that is to be restored to this directory.
+template <class Disk = PosixDisk>
+auto open_backup(const std::string& file, const std::string& directory, const Logger& log = {}) {
+    if (has_history<Disk>(directory))
         throw DiskError("there is data in " + directory +
                         ": a backup is restored to a directory without");
-    auto snapshot = SnapshotFile<Membership, Disk>(file).read();
-    if (!snapshot) throw DiskError("there is no file " + file);
-    return std::move(*snapshot);
+    auto backup = open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);
+    if (!backup) throw DiskError("there is no file " + file);
+    return backup;
 }
 
-/// Gives the machine all that is stored, whether it was committed or not.
-template <class T, class Disk>
-History replay(DiskStorage<T, Membership, Disk>& storage, auto& machine) {
-    if (!storage.has_log()) throw DiskError("this replica has no log: choose one that has");
-    auto snapshot = storage.snapshot();
-    const auto stored = storage.load();
-    detail::require_no_gap(snapshot, stored);
-    if (snapshot) {
-        machine.set_snapshot(*snapshot);
-        snapshot->data = {};
-    }
-    History history = detail::follow_log(snapshot, stored, [&](const T& transition) {
-        if constexpr (std::is_same_v<decltype(machine.apply_transition(transition)), RaftApplyStep>)
-            while (machine.apply_transition(transition) != RaftApplyStep::done) continue;
-        else
-            machine.apply_transition(transition);
-    });
-    history.last.term = std::max(history.last.term, stored.term);
-    return history;
-}
-
-/// Makes this replica the only member of a new cluster. `save(identity)` returns the bytes of the
-/// state, with that identity in it.
+/// As begin_anew. `write(identity, draft)` writes the state, and finishes the draft.
 ///
 /// Safety: the new identity keeps the replicas of the old cluster away. The snapshot is of a later
 /// term than the log, so it replaces the log as a whole, as one from a leader would. Until it is
 /// there, nothing has changed.
 template <class T, class Disk>
-void begin_anew(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosition last,
-                const auto& save) {
+void force_new_cluster(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosition last,
+                       const auto& write) {
     const std::string identity = Disk::random_bytes(identity_size);
     storage.expect_identity(identity);
     storage.expect_move();
     const LogPosition at{{last.term.value + 1}, last.index + 1};
-    storage.write_snapshot(
-        {at, SharedBytes(save(identity)), {{{id, storage.start().address}}, {}}});
+    const auto draft = storage.snapshots().begin_own({at, {{{id, storage.start().address}}, {}}});
+    write(identity, *draft);
+    storage.install(*draft);
     try {
         storage.compact(at);
         storage.sync_and_wait();
@@ -94,6 +70,70 @@ void begin_anew(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosi
             error.what()));
     }
     storage.save_identity(identity);
+}
+
+/// The stored snapshot with other members, for DiskStorage::save_received. A checkpoint is shared.
+template <class T, class Disk>
+auto copy_snapshot(DiskStorage<T, Membership, Disk>& storage, const Membership& membership) {
+    const auto snapshot = storage.open_snapshot();
+    const SnapshotHead<Membership>& head = snapshot->head();
+    auto draft =
+        storage.snapshots().begin_received({head.last_included, membership, head.checkpoint});
+    SnapshotReader<Membership, Disk> reader(snapshot);
+    for_each_block<Disk>(0, head.data_size, ignore_bytes,
+                         [&](std::uint64_t at, std::string& block) {
+                             reader.read_checked(at, block);
+                             draft->write(at, block);
+                         });
+    draft->finish();
+    return draft;
+}
+
+}  // namespace detail
+
+/// Reads a backup that is to be restored to this directory, and that fits in memory.
+template <class Disk = detail::PosixDisk>
+Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
+                                              const std::string& directory) {
+    return detail::read_whole(detail::open_backup<Disk>(file, directory));
+}
+
+/// Gives the machine all that is stored, whether it was committed or not. One that streams its
+/// snapshots has `load_stored(open_snapshot)`.
+template <class T, class Disk>
+History replay(DiskStorage<T, Membership, Disk>& storage, auto& machine) {
+    if (!storage.has_log()) throw DiskError("this replica has no log: choose one that has");
+    const auto snapshot = storage.open_snapshot();
+    const auto stored = storage.load();
+    History history = detail::history_of(snapshot);
+    detail::require_no_gap(history, stored);
+    if constexpr (requires { machine.load_stored(snapshot); })
+        machine.load_stored(snapshot);
+    else if (snapshot)
+        machine.set_snapshot(detail::read_whole(snapshot));
+    history = detail::follow_log(
+        history, stored, [&](const T& transition, [[maybe_unused]] LogPosition at) {
+            if constexpr (requires { machine.register_raft_position(at); })
+                machine.register_raft_position(at);
+            if constexpr (std::is_same_v<decltype(machine.apply_transition(transition)),
+                                         RaftApplyStep>)
+                while (machine.apply_transition(transition) != RaftApplyStep::done) continue;
+            else
+                machine.apply_transition(transition);
+        });
+    history.last.term = std::max(history.last.term, stored.term);
+    return history;
+}
+
+/// Makes this replica the only member of a new cluster. `save(identity)` returns the bytes of the
+/// state, with that identity in it.
+template <class T, class Disk>
+void begin_anew(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosition last,
+                const auto& save) {
+    detail::force_new_cluster(storage, id, last, [&](const std::string& identity, auto& draft) {
+        draft.write(0, SharedBytes(save(identity)));
+        draft.finish();
+    });
 }
 
 /// Lines for the operator who has made a new cluster of the replica `id`.
@@ -124,18 +164,18 @@ bool move_members(DiskStorage<T, Membership, Disk>& storage, const std::vector<M
                     unknown.erase(member.id);
                 }
     };
-    auto snapshot = storage.snapshot();
-    if (snapshot) change(snapshot->membership);
+    History snapshot = detail::history_of(storage.open_snapshot());
+    change(snapshot.membership);
     auto stored = storage.load();
     for (auto& entry : stored.entries)
         if (auto* membership = std::get_if<Membership>(&entry.command)) change(*membership);
     if (!unknown.empty())
         throw DiskError(fmt::format("this replica knows no member {}; nothing was changed",
                                     unknown.begin()->first.value));
-    detail::require_distinct_addresses(
-        detail::follow_log(snapshot, stored, [](const T&) {}).membership);
+    detail::require_distinct_addresses(detail::follow_log(snapshot, stored).membership);
     storage.expect_move();
-    if (snapshot) storage.save_snapshot(std::move(*snapshot));
+    if (storage.open_snapshot())
+        storage.save_received(detail::copy_snapshot(storage, snapshot.membership));
     storage.append(stored.last_included.index + 1, stored.entries);
     storage.sync_and_wait();
     return changed;

@@ -154,9 +154,9 @@ std::size_t least_size(const T& value) {
 
 namespace codec {
 
-/// Each value takes at least one byte.
-template <class T>
-void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
+/// Each value takes at least one byte. Out is a Writer or a StreamWriter.
+template <class T, class Out>
+void put(Out& out, const T& value, [[maybe_unused]] int depth) {
     if constexpr (detail::WrittenAsIs<T>) {
         out.bytes(value);
     } else if constexpr (EncodesItself<T>) {
@@ -184,18 +184,23 @@ void put(Writer& out, const T& value, [[maybe_unused]] int depth) {
         static_assert(std::is_aggregate_v<T>,
                       "little_raft: this type is no plain struct, so it needs encode and decode");
         if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
-        out.nested(detail::least_size_of_fields(value), [&] {
+        const auto put_fields = [&] {
             node::with_fields(value,
                               [&](auto&... field) { (codec::put(out, field, depth + 1), ...); });
-        });
+        };
+        if constexpr (std::is_same_v<Out, Writer>)
+            out.nested(detail::least_size_of_fields(value), put_fields);
+        else
+            out.nested(put_fields);
     }
 }
 
-template <class T>
-void take(Reader& in, T& value, int depth);
+/// In is a Reader or a StreamReader.
+template <class T, class In>
+void take(In& in, T& value, int depth);
 
-template <std::size_t Kind = 0, class T>
-void take_variant(Reader& in, std::uint64_t kind, T& value, int depth) {
+template <std::size_t Kind = 0, class T, class In>
+void take_variant(In& in, std::uint64_t kind, T& value, int depth) {
     using Held = std::variant_alternative_t<Kind, T>;
     if (kind == Kind)
         return detail::with_blank<Held>([&](Held& blank) {
@@ -216,8 +221,8 @@ auto blank_item() {
         return typename T::value_type();
 }
 
-template <class T>
-void take_container(Reader& in, T& all, int depth) {
+template <class T, class In>
+void take_container(In& in, T& all, int depth) {
     detail::require_plain_container<T>();
     using Item = decltype(blank_item<T>());
     all.clear();
@@ -228,20 +233,19 @@ void take_container(Reader& in, T& all, int depth) {
         });
 }
 
-template <class T>
-void take_struct(Reader& in, T& value, int depth) {
+template <class T, class In>
+void take_struct(In& in, T& value, int depth) {
     if (depth >= depth_max) return in.refuse();
-    Reader inner(in.bytes());
-    auto take_if_there = [&](auto& field) {
-        if (inner.remaining() > 0) codec::take(inner, field, depth + 1);
-    };
-    node::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
-    inner.skip_rest();
-    if (inner.failed()) in.refuse();
+    in.nested([&](In& inner) {
+        auto take_if_there = [&](auto& field) {
+            if (inner.has_more()) codec::take(inner, field, depth + 1);
+        };
+        node::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
+    });
 }
 
-template <class T>
-void take(Reader& in, T& value, [[maybe_unused]] int depth) {
+template <class T, class In>
+void take(In& in, T& value, [[maybe_unused]] int depth) {
     if constexpr (EncodesItself<T>) {
         std::optional<T> decoded = T::decode(in.bytes());
         if (!decoded) return in.refuse();

@@ -41,6 +41,13 @@ inline constexpr std::uint64_t fixint_max = 0x7f;
 inline constexpr std::uint64_t bin8_tag = 0xc4, bin32_tag = 0xc6;
 inline constexpr std::uint64_t uint8_tag = 0xcc, uint64_tag = 0xcf;
 
+constexpr bool is_bin(std::uint64_t tag) { return tag >= bin8_tag && tag <= bin32_tag; }
+
+/// As the last `width` bytes of a token.
+inline void append_big_endian(std::string& out, std::uint64_t value, int width) {
+    while (width-- > 0) out.push_back(static_cast<char>(value >> (8 * width)));
+}
+
 /// What Writer::number writes.
 constexpr std::size_t size_of_number(std::uint64_t value) {
     if (value <= INT8_MAX) return 1;
@@ -94,6 +101,13 @@ class Writer {
         return *this;
     }
 
+    /// The first part of bytes(), for a caller that appends them itself.
+    void begin_bytes(std::size_t size) {
+        if (size > UINT8_MAX) return begin_many_bytes(size);
+        put_byte(detail::bin8_tag);
+        put_byte(size);
+    }
+
     /// So many more bytes can then be written without moving the string.
     void reserve(std::size_t more) {
         std::string& out = *sink_.out;
@@ -110,11 +124,6 @@ class Writer {
     /// Most numbers and headers are written without the packer, which costs three times as much.
     void put_byte(std::uint64_t byte) { sink_.out->push_back(static_cast<char>(byte)); }
 
-    void begin_bytes(std::size_t size) {
-        if (size > UINT8_MAX) return begin_many_bytes(size);
-        put_byte(detail::bin8_tag);
-        put_byte(size);
-    }
     void begin_many_bytes(std::size_t size) {
         if (size > UINT32_MAX) throw std::length_error("a value takes 4 GiB or more");
         packer_.pack_bin(static_cast<std::uint32_t>(size));
@@ -147,12 +156,25 @@ class Reader {
 
     /// A view into the bytes that are read. More than `max` of them make no sense.
     std::string_view bytes(std::size_t max = std::string_view::npos) {
-        const std::uint64_t tag = next_byte();
-        const std::uint64_t size =
-            is_bin(tag) ? big_endian(1U << (tag - detail::bin8_tag)) : fail();
+        const std::uint64_t size = begin_bytes();
         if (size > max || size > rest_.size()) fail();
         return failed_ ? std::string_view() : advance(static_cast<std::size_t>(size));
     }
+
+    /// The first part of bytes(): how many follow.
+    std::uint64_t begin_bytes() {
+        const std::uint64_t tag = next_byte();
+        return detail::is_bin(tag) ? big_endian(1U << (tag - detail::bin8_tag)) : fail();
+    }
+
+    /// Calls `take(Reader&)` for what Writer::nested wrote, and skips what that leaves.
+    void nested(const auto& take) {
+        Reader inner(bytes());
+        take(inner);
+        inner.skip_rest();
+        if (inner.failed()) refuse();
+    }
+    bool has_more() const { return !rest_.empty(); }
 
     /// Each item takes a byte at least, so no more than this many can follow: what a count that was
     /// read must not exceed before anything is reserved for it.
@@ -163,7 +185,7 @@ class Reader {
     /// Reads to the end: a later version may have written more than this one knows.
     void skip_rest() {
         while (!rest_.empty()) {
-            if (is_bin(static_cast<unsigned char>(rest_.front())))
+            if (detail::is_bin(static_cast<unsigned char>(rest_.front())))
                 bytes();
             else
                 number();
@@ -175,10 +197,6 @@ class Reader {
     bool complete() const { return !failed_ && rest_.empty(); }
 
  private:
-    static bool is_bin(std::uint64_t tag) {
-        return tag >= detail::bin8_tag && tag <= detail::bin32_tag;
-    }
-
     std::uint64_t next_byte() {
         return rest_.empty() ? fail() : static_cast<unsigned char>(advance(1).front());
     }

@@ -10,6 +10,21 @@ namespace little_raft::node {
 
 namespace detail {
 
+template <class Disk>
+std::string directory_of(const std::string& file) {
+    return std::filesystem::path(Disk::absolute(file)).parent_path();
+}
+
+/// Call it after a rename, with the directory opened before that.
+void sync_renamed(auto& directory) {
+    try {
+        directory.sync();
+    } catch (DiskError& error) {
+        error.code = 0;  // Nobody knows which of the two files is durable.
+        throw;
+    }
+}
+
 /// For a file that a running replica has written, and needs for its next start.
 template <class Disk>
 void require_present(const std::string& path) {
@@ -77,8 +92,7 @@ struct BasicCheckedFile {
     /// the old one.
     void write(std::string_view content, std::string_view more = {}) const {
         const std::string draft = path + ".new";
-        File directory(std::filesystem::path(Disk::absolute(path)).parent_path(),
-                       O_RDONLY | O_DIRECTORY);
+        File directory(directory_of<Disk>(path), O_RDONLY | O_DIRECTORY);
         File file(draft, O_WRONLY | O_CREAT | O_TRUNC);
         try {
             for (std::string_view part : {format, content, more}) file.write(part);
@@ -89,12 +103,7 @@ struct BasicCheckedFile {
             Disk::discard(draft);  // It may be what has filled the disk.
             throw;
         }
-        try {
-            directory.sync();
-        } catch (DiskError& error) {
-            error.code = 0;  // Nobody knows which of the two is durable.
-            throw;
-        }
+        sync_renamed(directory);
     }
 };
 

@@ -14,12 +14,17 @@ struct History {
 
 namespace detail {
 
-/// Follows the log from the snapshot on, and calls `on_transition` for each transition there.
+/// Of an OpenSnapshot, which may be null.
+History history_of(const auto& snapshot) {
+    if (!snapshot) return {};
+    return {snapshot->head().last_included, snapshot->head().membership};
+}
+
+/// Follows the log from the end of a snapshot on, and calls `on_transition(transition, position)`
+/// for each transition there.
 template <class T>
-History follow_log(const std::optional<Snapshot<SharedBytes, Membership>>& snapshot,
-                   const StoredState<T, Membership>& stored, const auto& on_transition) {
-    History history;
-    if (snapshot) history = {snapshot->last_included, snapshot->membership};
+History follow_log(History history, const StoredState<T, Membership>& stored,
+                   const auto& on_transition) {
     LogPosition at = stored.last_included;
     for (const auto& entry : stored.entries) {
         // Safety: a log that does not hold the snapshot's last entry is of an overruled leader.
@@ -28,11 +33,16 @@ History follow_log(const std::optional<Snapshot<SharedBytes, Membership>>& snaps
         if (!continues) continue;
         history.last = at;
         if (const auto* transition = std::get_if<T>(&entry.command))
-            on_transition(*transition);
+            on_transition(*transition, at);
         else
             history.membership = *std::get_if<Membership>(&entry.command);
     }
     return history;
+}
+
+template <class T>
+History follow_log(History snapshot, const StoredState<T, Membership>& stored) {
+    return follow_log(std::move(snapshot), stored, [](const T&, LogPosition) {});
 }
 
 }  // namespace detail

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <span>
 
 #include "../util/host.hpp"
 #include "disk_error.hpp"
@@ -27,17 +28,27 @@ class File {
     File(const File&) = delete;
     ~File() { ::close(fd_); }
 
-    std::string read_all() const {
+    std::uint64_t size() const {
         struct stat status {};
         if (::fstat(fd_, &status) != 0) throw DiskError::of_errno("cannot read " + path_);
-        std::string bytes(static_cast<std::size_t>(status.st_size), '\0');
-        for (std::size_t at = 0; at < bytes.size();) {
-            ssize_t count = ::pread(fd_, &bytes[at], bytes.size() - at, static_cast<off_t>(at));
+        return static_cast<std::uint64_t>(status.st_size);
+    }
+    /// Returns how many bytes there were, which is less only at the end. For any number of threads.
+    std::size_t read(std::uint64_t offset, std::span<char> into) const {
+        std::size_t done = 0;
+        while (done < into.size()) {
+            const ssize_t count =
+                ::pread(fd_, &into[done], into.size() - done, static_cast<off_t>(offset + done));
             if (count < 0 && errno == EINTR) continue;
             if (count < 0) throw DiskError::of_errno("cannot read " + path_);
-            if (count == 0) bytes.resize(at);
-            at += static_cast<std::size_t>(count);
+            if (count == 0) break;
+            done += static_cast<std::size_t>(count);
         }
+        return done;
+    }
+    std::string read_all() const {
+        std::string bytes(static_cast<std::size_t>(size()), '\0');
+        bytes.resize(read(0, bytes));
         return bytes;
     }
 
@@ -58,6 +69,17 @@ class File {
     /// Without the file's times, which would cost a write of their own.
     void sync_data() {
         if (::fdatasync(fd_) != 0) throw DiskError::of_errno("cannot sync " + path_);
+    }
+    /// Waits until earlier ranges have left for the disk, and sends this one off. Nothing becomes
+    /// durable, but a large file then never stands in the disk's queue before a sync of the log.
+    void write_back(std::uint64_t offset, std::uint64_t size) {
+        const auto at = static_cast<off_t>(offset);
+        const bool works =
+            ::sync_file_range(fd_, 0, at, SYNC_FILE_RANGE_WAIT_BEFORE) == 0 &&
+            ::sync_file_range(fd_, at, static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE) == 0;
+        // Safety: the system reports a failed write once, so the next sync might succeed.
+        if (!works && (errno == EIO || errno == ENOSPC || errno == EDQUOT))
+            throw DiskError::of_errno("cannot write " + path_);
     }
     void truncate(std::uint64_t size) {
         if (::ftruncate(fd_, static_cast<off_t>(size)) != 0)
@@ -131,6 +153,8 @@ concept Disk = Host<D> && requires(const std::string& path) {
     typename D::File;
     { D::exists(path) } -> std::same_as<bool>;
     { D::list(path) } -> std::same_as<std::vector<std::string>>;
+    { D::list_directories(path) } -> std::same_as<std::vector<std::string>>;
+    { D::is_same_file(path, path) } -> std::same_as<bool>;
     { D::size_of(path) } -> std::same_as<std::uint64_t>;
     { D::free_bytes(path) } -> std::same_as<std::optional<std::uint64_t>>;
     { D::absolute(path) } -> std::same_as<std::string>;
@@ -139,6 +163,7 @@ concept Disk = Host<D> && requires(const std::string& path) {
     D::sync_parents(path);
     D::rename(path, path);
     D::remove(path);
+    D::remove_tree(path);
     D::discard(path);
 };
 
@@ -153,6 +178,17 @@ struct PosixDisk : SystemHost {
         for (const auto& entry : std::filesystem::directory_iterator(directory))
             if (entry.is_regular_file()) names.push_back(entry.path().filename());
         return names;
+    }
+    static std::vector<std::string> list_directories(const std::string& directory) {
+        std::vector<std::string> names;
+        for (const auto& entry : std::filesystem::directory_iterator(directory))
+            if (entry.is_directory()) names.push_back(entry.path().filename());
+        return names;
+    }
+    /// Whether both exist, and are links to one file. Never throws.
+    static bool is_same_file(const std::string& one, const std::string& other) {
+        std::error_code absent;
+        return std::filesystem::equivalent(one, other, absent);
     }
     static std::uint64_t size_of(const std::string& file) {
         return std::filesystem::file_size(file);
@@ -191,6 +227,12 @@ struct PosixDisk : SystemHost {
     static void remove(const std::string& file) { std::filesystem::remove(file); }
     /// The same, but it never throws.
     static void discard(const std::string& file) { ::unlink(file.c_str()); }
+    /// A file, or a directory with all that it holds. It need not exist.
+    static void remove_tree(const std::string& path) {
+        std::error_code error;
+        std::filesystem::remove_all(path, error);
+        if (error) throw DiskError::of_code("cannot remove " + path, error.value());
+    }
 };
 
 }  // namespace detail

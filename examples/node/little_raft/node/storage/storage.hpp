@@ -2,7 +2,7 @@
 // meanwhile.
 //
 //     raft.index, raft.N   term, vote and log; see Segments
-//     snapshot             the last one
+//     snapshot             the last one; see SnapshotStore
 //     replica              whose directory this is, and how it began; see Origin
 //     lock                 held by the process that has the directory
 #ifndef LITTLE_RAFT_NODE_STORAGE_HPP
@@ -16,6 +16,7 @@
 #include "history.hpp"
 #include "origin_writer.hpp"
 #include "snapshot_file.hpp"
+#include "snapshot_store.hpp"
 #include "wal.hpp"
 
 namespace little_raft::node {
@@ -43,6 +44,9 @@ class DiskStorage {
  public:
     using Entries = std::vector<Entry<T, Config>>;
     using Snapshot = little_raft::Snapshot<SharedBytes, Config>;
+    using Snapshots = detail::SnapshotStore<Config, Disk>;
+    using Draft = typename Snapshots::Draft;
+    using OpenSnapshot = std::shared_ptr<const typename Snapshots::Open>;
 
     /// Opens the directory, makes it if there is none, and reads what is there. Throws DiskError if
     /// that fails, or if it is damaged or another replica's. `ended` is called in the storage's
@@ -50,8 +54,7 @@ class DiskStorage {
     DiskStorage(const StorageOptions& options, std::function<void()> ended)
         : ended_(std::move(ended)),
           directory_(Disk::absolute(options.directory)),
-          lock_(directory_),
-          file_(directory_ + "/snapshot") {
+          lock_(directory_) {
         auto found = Origin::read_from<Disk>(directory_);
         if (found) require_version(*found, options);
         if (found) log_size({options.on_event});
@@ -59,16 +62,15 @@ class DiskStorage {
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
         log_.emplace(directory_, Logger{options.on_event}, options.segment_bytes);
         stored_ = log_->load();
-        saved_snapshot_ = file_.read();
-        has_snapshot_ = saved_snapshot_.has_value();
-        has_log_ = has_snapshot_ || stored_.term.value > 0 || !stored_.entries.empty();
+        snapshots_.open({options.on_event});
+        has_log_ = snapshots_.latest() || stored_.term.value > 0 || !stored_.entries.empty();
         if (!found && has_log_) throw DiskError::of_damage(origin_path_ + " is missing");
         if (found) take_origin(*found, options);
         take_start(options);
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
         if (!found || to_bytes(*found) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
         origin_writer_.on_durable(origin_);
-        Disk::discard(file_.path() + ".new");  // What a crash has left may fill the disk.
+        snapshots_.remove_leftovers();
         Disk::sync_parents(directory_);
     }
 
@@ -122,9 +124,8 @@ class DiskStorage {
     /// newer one is durable. Throws DiskError.
     void write_snapshot(const Snapshot& snapshot) {
         if (has_failed_) throw DiskError(error());
-        origin_writer_.flush();  // See identity().
-        require_room(snapshot.data.size());
-        write_unless_older(snapshot);
+        const std::lock_guard lock(draft_mutex_);
+        install(*write_draft(snapshot, snapshots_.begin_own(head_of(snapshot))));
     }
 
     /// Nothing is written any more, and each sync fails.
@@ -138,9 +139,27 @@ class DiskStorage {
     std::optional<Snapshot> snapshot() {
         if (next_.snapshot) return *next_.snapshot;
         if (job_.snapshot) return *job_.snapshot;
-        if (saved_snapshot_) return std::exchange(saved_snapshot_, std::nullopt);
-        return has_snapshot_ ? file_.read() : std::nullopt;
+        const OpenSnapshot open = open_snapshot();
+        return open ? std::optional(detail::read_whole(open)) : std::nullopt;
     }
+
+    // ----- Snapshots that are not in memory ------------------------------------------------------
+    // These are as the three above, for finished drafts from snapshots().
+
+    Snapshots& snapshots() { return snapshots_; }
+    void save_received(std::shared_ptr<Draft> draft) { next_.received = std::move(draft); }
+    void install(Draft& draft) {
+        if (has_failed_) throw DiskError(error());
+        origin_writer_.flush();  // See identity().
+        snapshots_.install(draft);
+    }
+    /// Null if there is none. It does not wait for the disk.
+    OpenSnapshot open_snapshot() {
+        if (next_.received) return next_.received->finished();
+        return job_.received ? job_.received->finished() : snapshots_.latest();
+    }
+    /// Calls `ended`, for other threads whose work the loop waits for.
+    void wake_loop() const { ended_(); }
 
     // ----- How it began --------------------------------------------------------------------------
     // Little, and seldom written; it does not wait for the library's next sync.
@@ -154,12 +173,15 @@ class DiskStorage {
 
     /// Whether there was a log, or at least a term, when the directory was opened.
     bool has_log() const { return has_log_; }
-    /// These two look at what was found there. Call them before load() and snapshot().
+    /// These two look at what was found there. Call them before load().
     Index found_snapshot_index() const {
-        return saved_snapshot_ ? saved_snapshot_->last_included.index : Index{};
+        const OpenSnapshot found = snapshots_.latest();
+        return found ? found->head().last_included.index : Index{};
     }
     History follow_found_log(const auto& on_transition) const {
-        return detail::follow_log(saved_snapshot_, stored_, on_transition);
+        return detail::follow_log(
+            detail::history_of(snapshots_.latest()), stored_,
+            [&](const T& transition, LogPosition) { on_transition(transition); });
     }
 
     /// Whether this replica takes part in its cluster's first start; see FirstStart. Once it is
@@ -182,7 +204,8 @@ class DiskStorage {
     void save_identity(const std::string& identity) {
         if (identity == origin_.identity) return;
         if (!origin_.identity.empty() && identity != origin_.next_identity)
-            return fail(DiskError::of_damage(file_.path() + " belongs to another cluster").what());
+            return fail(
+                DiskError::of_damage(snapshots_.path() + " belongs to another cluster").what());
         origin_.identity = identity;
         save_origin();
     }
@@ -250,6 +273,7 @@ class DiskStorage {
     /// What one sync writes.
     struct Job : LogChanges<T, Config> {
         std::shared_ptr<const Snapshot> snapshot;
+        std::shared_ptr<Draft> received;
     };
 
     void require_version(const Origin& found, const StorageOptions& options) const {
@@ -364,24 +388,23 @@ class DiskStorage {
         }
     }
 
-    /// A snapshot that filled the disk, if only for a moment, could make a write of the log fail.
-    void require_room(std::uint64_t bytes) const {
-        if (Disk::free_bytes(directory_).value_or(bytes) < bytes)
-            throw DiskError::of_code("cannot write " + file_.path(), ENOSPC);
+    static detail::SnapshotHead<Config> head_of(const Snapshot& snapshot) {
+        return {snapshot.last_included, snapshot.membership};
     }
-
-    /// Safety: the log may be cut up to the newer one already.
-    void write_unless_older(const Snapshot& snapshot) {
-        std::lock_guard lock(file_mutex_);
-        if (snapshot.last_included.index < file_index_) return;
-        lock_.require_in_place();
-        file_.write(snapshot);
-        file_index_ = snapshot.last_included.index;
-        has_snapshot_ = true;
+    static std::shared_ptr<Draft> write_draft(const Snapshot& snapshot,
+                                              std::shared_ptr<Draft> draft) {
+        draft->write(0, snapshot.data);
+        draft->finish();
+        return draft;
     }
 
     void write() {
-        if (job_.snapshot) await_descriptors([this] { write_unless_older(*job_.snapshot); });
+        if (const auto& snapshot = job_.snapshot)
+            await_descriptors([&] {
+                snapshots_.install(
+                    *write_draft(*snapshot, snapshots_.begin_received(head_of(*snapshot))));
+            });
+        if (job_.received) await_descriptors([this] { snapshots_.install(*job_.received); });
         log_->write(job_);
         if (Disk::now() >= next_file_check_) require_files();
     }
@@ -391,7 +414,7 @@ class DiskStorage {
         lock_.require_in_place();
         log_->require_files();
         detail::require_present<Disk>(origin_path_);
-        if (has_snapshot_) detail::require_present<Disk>(file_.path());
+        if (snapshots_.latest()) detail::require_present<Disk>(snapshots_.path());
         next_file_check_ = Disk::now() + std::chrono::seconds(1);
     }
 
@@ -399,15 +422,12 @@ class DiskStorage {
     std::function<void()> ended_;
     std::string directory_;
     detail::BasicDirectoryLock<Disk> lock_;
-    SnapshotFile<Config, Disk> file_;
-    std::mutex file_mutex_;  // Held while it is written.
-    Index file_index_;       // Of the last one that this process wrote.
+    Snapshots snapshots_{directory_, lock_};
+    std::mutex draft_mutex_;  // Of write_snapshot.
     std::string origin_path_ = Origin::file_in<Disk>(directory_).path;
     detail::OriginWriter<Disk> origin_writer_{directory_, lock_};
     std::optional<LogFiles<T, Config, Disk>> log_;  // After the constructor, for the worker.
     StoredState<T, Config> stored_;                 // Until load() takes it.
-    std::optional<Snapshot> saved_snapshot_;        // Until the library takes it, at its start.
-    std::atomic<bool> has_snapshot_ = false;        // In its file.
     Time next_file_check_ = {};
     bool has_log_ = false;
     Start start_;

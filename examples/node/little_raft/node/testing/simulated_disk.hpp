@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include <span>
+
 #include "volume.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -92,6 +94,10 @@ class SimulatedFile {
         if (holds_lock_) inode_->is_locked = false;
     }
 
+    std::uint64_t size() const { return inode_->visible.size(); }
+    std::size_t read(std::uint64_t offset, std::span<char> into) const {
+        return inode_->visible.copy(into.data(), into.size(), std::min(offset, size()));
+    }
     std::string read_all() const { return inode_->visible; }
     void seek(std::uint64_t offset) { offset_ = offset; }
     void write(std::string_view bytes) {
@@ -120,6 +126,7 @@ class SimulatedFile {
         throw DiskError::of_code("cannot sync " + path_, EIO);
     }
     void sync_data() { sync(); }
+    void write_back(std::uint64_t, std::uint64_t) {}
     void drop_from_cache(std::uint64_t) {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
     void require_in_place() const {
@@ -142,6 +149,12 @@ struct SimulatedDisk : SimulatedHost {
     static std::vector<std::string> list(const std::string& directory) {
         return volume().list(directory);
     }
+    static std::vector<std::string> list_directories(const std::string& directory) {
+        return volume().list(directory, true);
+    }
+    static bool is_same_file(const std::string& one, const std::string& other) {
+        return exists(one) && volume().find(one) == volume().find(other);
+    }
     static std::uint64_t size_of(const std::string& file) {
         return volume().find(file)->visible.size();
     }
@@ -163,6 +176,12 @@ struct SimulatedDisk : SimulatedHost {
     }
     static void remove(const std::string& file) {
         if (exists(file)) operate("remove " + file).remove(file);
+    }
+    static void remove_tree(const std::string& path) {
+        for (const bool of_directories : {false, true})
+            for (const std::string& name : volume().list(path, of_directories))
+                remove_tree(path + "/" + name);
+        remove(path);
     }
     static void discard(const std::string& file) {
         if (exists(file) && Process::current->is_alive) volume().remove(file);

@@ -49,7 +49,7 @@ struct Inode {
     std::vector<Change> unsynced = {};
 };
 
-/// Paths are absolute, and directories are in the root.
+/// Paths are absolute. Directories cannot be renamed.
 class Volume {
  public:
     struct Faults {
@@ -75,10 +75,11 @@ class Volume {
         const auto found = visible_.find(path);
         return found == visible_.end() ? nullptr : found->second;
     }
-    std::vector<std::string> list(const std::string& directory) const {
+    std::vector<std::string> list(const std::string& directory, bool of_directories = false) const {
         std::vector<std::string> names;
         for (const auto& [path, inode] : visible_)
-            if (parent_of(path) == directory) names.push_back(path.substr(directory.size() + 1));
+            if (parent_of(path) == directory && inode->is_directory == of_directories)
+                names.push_back(path.substr(directory.size() + 1));
         return names;
     }
     std::uint64_t bytes_used() const {
@@ -108,6 +109,7 @@ class Volume {
     void rename(const std::string& from, const std::string& to) {
         change_names({{to, find(from)}, {from, nullptr}});
     }
+    void link(const std::string& from, const std::string& to) { change_names({{to, find(from)}}); }
     void remove(const std::string& path) { change_names({{path, nullptr}}); }
     /// The root's path is empty.
     void sync_names(const std::string& directory) {
@@ -125,7 +127,7 @@ class Volume {
             if (random.below(2) < kept_of_two) apply(change, durable_);
         visible_.clear();
         for (const auto& [path, inode] : durable_) {
-            if (!inode->is_directory && !visible_.contains(parent_of(path))) continue;
+            if (!parent_of(path).empty() && !visible_.contains(parent_of(path))) continue;
             inode->lose_power(random);
             visible_.emplace(path, inode);
         }

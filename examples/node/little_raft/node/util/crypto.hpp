@@ -69,18 +69,42 @@ inline bool equals_secret(std::string_view a, std::string_view b) {
 
 inline constexpr std::size_t sha256_size = 32;
 
+namespace detail {
+
+/// Of all that is added.
+class Sha256 {
+ public:
+    Sha256() {
+        static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+        require(context_ && algorithm &&
+                EVP_DigestInit_ex(context_.get(), algorithm, nullptr) == 1);
+    }
+    void add(std::string_view bytes) {
+        require(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1);
+    }
+    /// Called once.
+    std::string finish() {
+        std::string digest(sha256_size, '\0');
+        auto* out = reinterpret_cast<unsigned char*>(digest.data());
+        require(EVP_DigestFinal_ex(context_.get(), out, nullptr) == 1);
+        return digest;
+    }
+
+ private:
+    static void require(bool works) {
+        if (!works) throw std::runtime_error("OpenSSL cannot compute SHA-256");
+    }
+
+    std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+};
+
+}  // namespace detail
+
 /// Of the parts, one after the other. It tells what a disk has changed.
 inline std::string sha256(std::initializer_list<std::string_view> parts) {
-    static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-    std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
-    std::string digest(sha256_size, '\0');
-    auto* out = reinterpret_cast<unsigned char*>(digest.data());
-    bool done = context && algorithm && EVP_DigestInit_ex(context.get(), algorithm, nullptr) == 1;
-    for (std::string_view part : parts)
-        done = done && EVP_DigestUpdate(context.get(), part.data(), part.size()) == 1;
-    if (!done || EVP_DigestFinal_ex(context.get(), out, nullptr) != 1)
-        throw std::runtime_error("OpenSSL cannot compute SHA-256");
-    return digest;
+    detail::Sha256 hash;
+    for (std::string_view part : parts) hash.add(part);
+    return hash.finish();
 }
 
 }  // namespace little_raft::node

@@ -28,6 +28,8 @@ struct Tuning {
     std::size_t in_flight_max = 64, in_flight_bytes_max = std::size_t{8} << 20;
     /// See TransportOptions::queue_max.
     std::size_t queue_bytes_max = std::size_t{64} << 20;
+    /// Snapshots are written and read in blocks of this size, and sent in chunks.
+    std::size_t block_bytes = std::size_t{1} << 20, chunk_bytes = std::size_t{256} << 10;
 };
 
 }  // namespace detail

@@ -1,0 +1,97 @@
+// A StreamWriter as a std::ostream, and a StreamReader as a std::istream.
+#ifndef LITTLE_RAFT_NODE_IOSTREAMS_HPP
+#define LITTLE_RAFT_NODE_IOSTREAMS_HPP
+
+#include <istream>
+#include <ostream>
+
+#include "streams.hpp"
+
+namespace little_raft::node::detail {
+
+/// A stream may swallow an exception of its buffer, and a user's function may ignore the stream's
+/// state. So the buffer keeps the first exception.
+class CheckedStreamBuffer : public std::streambuf {
+ public:
+    /// Calls `use(stream)`, and throws if anything has failed.
+    template <class Stream>
+    void use_as(const auto& use) {
+        Stream stream(this);
+        stream.imbue(std::locale::classic());
+        stream.exceptions(std::ios::badbit);
+        try {
+            use(stream);
+        } catch (...) {
+            if (!failure_) throw;
+        }
+        if (failure_) std::rethrow_exception(failure_);
+    }
+
+ protected:
+    void attempt(const auto& work) {
+        try {
+            work();
+        } catch (...) {
+            if (!failure_) failure_ = std::current_exception();
+            throw;
+        }
+    }
+
+    std::string block_ = std::string(std::size_t{16} << 10, '\0');
+
+ private:
+    std::exception_ptr failure_;
+};
+
+class OutputBuffer : public CheckedStreamBuffer {
+ public:
+    explicit OutputBuffer(StreamWriter& out) : out_(out) {}
+
+    void flush() {
+        attempt([this] { out_.raw({pbase(), pptr()}); });
+        setp(block_.data(), block_.data() + block_.size());
+    }
+
+ private:
+    int_type overflow(int_type next) override {
+        flush();
+        if (next != traits_type::eof()) sputc(traits_type::to_char_type(next));
+        return traits_type::not_eof(next);
+    }
+
+    StreamWriter& out_;
+};
+
+class InputBuffer : public CheckedStreamBuffer {
+ public:
+    explicit InputBuffer(StreamReader& in) : in_(in) {}
+
+ private:
+    int_type underflow() override {
+        std::size_t count = 0;
+        attempt([&] { count = in_.raw(block_.size()).copy(block_.data(), block_.size()); });
+        setg(block_.data(), block_.data(), block_.data() + count);
+        return count == 0 ? traits_type::eof() : traits_type::to_int_type(block_[0]);
+    }
+
+    StreamReader& in_;
+};
+
+/// Calls `write(std::ostream&)`.
+void write_as_ostream(StreamWriter& out, const auto& write) {
+    OutputBuffer buffer(out);
+    buffer.use_as<std::ostream>([&](std::ostream& stream) {
+        write(stream);
+        if (!stream) throw std::runtime_error("save() has left its stream in a failed state");
+    });
+    buffer.flush();
+}
+
+/// Calls `read(std::istream&)`.
+void read_as_istream(StreamReader& in, const auto& read) {
+    InputBuffer(in).use_as<std::istream>(read);
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_IOSTREAMS_HPP

@@ -1,0 +1,52 @@
+// Passes over a large file, one block at a time. All of this throws DiskError.
+#ifndef LITTLE_RAFT_NODE_BLOCKS_HPP
+#define LITTLE_RAFT_NODE_BLOCKS_HPP
+
+#include "../util/progress.hpp"
+#include "files.hpp"
+
+namespace little_raft::node::detail {
+
+void read_exactly(const auto& file, const std::string& path, std::uint64_t offset,
+                  std::span<char> into) {
+    if (file.read(offset, into) != into.size()) throw DiskError::of_damage(path + " is damaged");
+}
+
+/// Calls `use(offset, block)` with room for each block of a range.
+template <class Disk>
+void for_each_block(std::uint64_t begin, std::uint64_t end, const OnBytes& on_bytes,
+                    const auto& use) {
+    std::string block;
+    for (std::uint64_t at = begin; at < end; at += block.size()) {
+        block.resize(std::min<std::uint64_t>(end - at, Disk::tuning().block_bytes));
+        use(at, block);
+        on_bytes(block.size());
+    }
+}
+
+/// SHA-256 of the first so many bytes. What was written there goes to the disk meanwhile.
+template <class Disk>
+std::string hash_file(typename Disk::File& file, const std::string& path, std::uint64_t size,
+                      const OnBytes& on_bytes) {
+    Sha256 hash;
+    for_each_block<Disk>(0, size, on_bytes, [&](std::uint64_t at, std::string& block) {
+        if (block.size() < size) file.write_back(at, block.size());
+        read_exactly(file, path, at, block);
+        hash.add(block);
+    });
+    return hash.finish();
+}
+
+/// Call it before `more` bytes are added to a file of this size. A file that filled the disk, if
+/// only for a moment, could make a write of the log fail. So the longer it takes to write, the more
+/// room it leaves.
+template <class Disk>
+void require_room(const std::string& path, std::uint64_t size, std::uint64_t more) {
+    const std::uint64_t needed = more + std::min(size, 2 * Disk::tuning().segment_bytes);
+    if (Disk::free_bytes(directory_of<Disk>(path)).value_or(needed) < needed)
+        throw DiskError::of_code("cannot write " + path, ENOSPC);
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_BLOCKS_HPP

@@ -1,0 +1,127 @@
+// The snapshot in a replica's directory, and the files and directories on their way to replace it.
+//
+//     snapshot               the last one
+//     snapshot.new           one that this replica is saving
+//     snapshot.received.N    one that a leader is sending
+//     checkpoint-N/          the files of a database that belong to a snapshot
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_STORE_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_STORE_HPP
+
+#include <mutex>
+
+#include "snapshot_draft.hpp"
+
+namespace little_raft::node::detail {
+
+/// Any thread may use it. All of this throws DiskError.
+template <class Config, class Disk>
+class SnapshotStore {
+ public:
+    using Draft = SnapshotDraft<Config, Disk>;
+    using Open = OpenSnapshot<Config, Disk>;
+    /// The name of a checkpoint's directory, which is not removed while this exists.
+    using Reservation = std::shared_ptr<const std::string>;
+
+    /// The lock outlives this.
+    SnapshotStore(std::string directory, const BasicDirectoryLock<Disk>& lock)
+        : directory_(std::move(directory)), lock_(lock) {}
+
+    /// Called once, at the start. A checkpoint's files are checked when they are used, so that a
+    /// large database starts at once.
+    void open(const Logger& log) {
+        if (auto found = open_checked<Config, Disk>(path_, SnapshotCheck::own_file, log))
+            latest_ = with_reservation(std::move(found));
+    }
+
+    /// What a crash has left may fill the disk.
+    void remove_leftovers() {
+        for (const std::string& name : Disk::list(directory_))
+            if (name == "snapshot.new" || name.starts_with("snapshot.received."))
+                Disk::discard(directory_ + "/" + name);
+        remove_unused_checkpoints();
+    }
+
+    const std::string& path() const { return path_; }
+    /// Null if there is none.
+    std::shared_ptr<const Open> latest() const {
+        const std::lock_guard lock(mutex_);
+        return latest_;
+    }
+
+    /// One at a time.
+    std::shared_ptr<Draft> begin_own(SnapshotHead<Config> head) const {
+        return std::make_shared<Draft>(path_, std::move(head));
+    }
+    std::shared_ptr<Draft> begin_received(SnapshotHead<Config> head) {
+        return std::make_shared<Draft>(path_, std::move(head),
+                                       fmt::format(".received.{}", ++received_));
+    }
+
+    /// Takes a finished draft. On return this snapshot or a newer one is durable.
+    void install(Draft& draft) {
+        const std::lock_guard installing(install_mutex_);
+        const std::shared_ptr<const Open> old = latest();
+        // Safety: the log may be cut up to the newer one already.
+        if (old && draft.finished()->head().last_included.index < old->head().last_included.index)
+            return;
+        lock_.require_in_place();
+        std::shared_ptr<const Open> next = with_reservation(draft.finished());
+        draft.replace_target();
+        const std::lock_guard lock(mutex_);
+        latest_ = std::move(next);
+    }
+
+    /// For a directory that does not exist yet.
+    Reservation reserve_checkpoint() {
+        return reserve(fmt::format("{}{:016x}", checkpoint_prefix, Disk::random_number()));
+    }
+
+    /// A database may make a checkpoint under a longer name, and rename it.
+    void remove_unused_checkpoints() {
+        const std::lock_guard removing(remove_mutex_);
+        for (const std::string& name : Disk::list_directories(directory_))
+            if (name.starts_with(checkpoint_prefix) && !is_reserved(name))
+                Disk::remove_tree(directory_ + "/" + name);
+    }
+
+ private:
+    static constexpr std::string_view checkpoint_prefix = "checkpoint-";
+
+    Reservation reserve(std::string name) {
+        auto reservation = std::make_shared<const std::string>(std::move(name));
+        const std::lock_guard lock(mutex_);
+        std::erase_if(reservations_, [](const auto& other) { return other.expired(); });
+        reservations_.push_back(reservation);
+        return reservation;
+    }
+
+    bool is_reserved(const std::string& name) {
+        const std::lock_guard lock(mutex_);
+        return std::any_of(reservations_.begin(), reservations_.end(), [&](const auto& weak) {
+            const Reservation reservation = weak.lock();
+            return reservation && name.starts_with(*reservation);
+        });
+    }
+
+    /// Whoever still reads the snapshot finds its checkpoint.
+    std::shared_ptr<const Open> with_reservation(std::shared_ptr<const Open> snapshot) {
+        const std::string& name = snapshot->head().checkpoint.directory;
+        if (name.empty()) return snapshot;
+        return {std::make_shared<std::pair<std::shared_ptr<const Open>, Reservation>>(
+                    snapshot, reserve(name)),
+                snapshot.get()};
+    }
+
+    std::string directory_, path_ = directory_ + "/snapshot";
+    const BasicDirectoryLock<Disk>& lock_;
+    std::atomic<std::uint64_t> received_ = 0;
+    std::mutex install_mutex_, remove_mutex_;
+
+    mutable std::mutex mutex_;  // Of the next two. It is never held while the disk works.
+    std::shared_ptr<const Open> latest_;
+    std::vector<std::weak_ptr<const std::string>> reservations_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_STORE_HPP

@@ -1,0 +1,74 @@
+// How far long work on a snapshot has come.
+#ifndef LITTLE_RAFT_NODE_PROGRESS_HPP
+#define LITTLE_RAFT_NODE_PROGRESS_HPP
+
+#include <atomic>
+
+#include "little_raft.hpp"
+#include "logger.hpp"
+
+namespace little_raft::node::detail {
+
+/// Called after each block, with its size. It may throw, to end the work.
+using OnBytes = std::function<void(std::uint64_t count)>;
+
+inline void ignore_bytes(std::uint64_t) {}
+
+/// Shared by a job and the loop.
+struct JobProgress {
+    std::atomic<std::uint64_t> bytes = 0;
+    std::atomic<bool> is_cancelled = false;
+
+    /// For the job, which this outlives.
+    OnBytes counter() {
+        return [this](std::uint64_t count) {
+            bytes += count;
+            stop_if_cancelled();
+        };
+    }
+    /// The same, for a pass whose bytes were counted already.
+    OnBytes canceller() {
+        return [this](std::uint64_t) { stop_if_cancelled(); };
+    }
+
+ private:
+    void stop_if_cancelled() const {
+        if (is_cancelled) throw std::runtime_error("it was given up");
+    }
+};
+
+/// Logs a line every few seconds, so short work logs none.
+class ProgressLog {
+ public:
+    /// `what` goes on as in "loads the snapshot". A total of 0 is unknown.
+    ProgressLog(std::string what, std::uint64_t total, Time now)
+        : what_(std::move(what)), total_(total), next_line_(now + interval) {}
+
+    void note(std::uint64_t bytes, Time now, const Logger& log) {
+        if (now < next_line_) return;
+        next_line_ = now + interval;
+        const std::string total =
+            total_ == 0 ? "so far" : fmt::format("of {:.0f} MB", static_cast<double>(total_) / 1e6);
+        log.info("{}: {:.0f} MB {}", what_, static_cast<double>(bytes) / 1e6, total);
+    }
+
+ private:
+    static constexpr std::chrono::seconds interval{5};
+
+    std::string what_;
+    std::uint64_t total_;
+    Time next_line_;
+};
+
+/// For work in the thread that may log.
+template <class Host>
+OnBytes log_progress(std::string what, std::uint64_t total, Logger log) {
+    return [progress = ProgressLog(std::move(what), total, Host::now()), log = std::move(log),
+            bytes = std::uint64_t{0}](std::uint64_t count) mutable {
+        progress.note(bytes += count, Host::now(), log);
+    };
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_PROGRESS_HPP
