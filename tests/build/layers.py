@@ -7,7 +7,7 @@ from pathlib import Path
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 NODE, KV = EXAMPLES / "node/little_raft/node", EXAMPLES / "kv"
-PARTS = [NODE / name for name in "util codec storage transport cluster".split()]
+PARTS = [NODE / name for name in "util codec storage transport cluster operations".split()]
 STACKS = {
     NODE: PARTS + [NODE / "api", NODE / "engine", NODE / "testing"],
     KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],

@@ -20,7 +20,7 @@ def inspect(i, status=0):
 
 
 def contents(i):
-    return {path.name: path.read_bytes() for path in pathlib.Path(f"data{i}").iterdir()}
+    return {path.name: path.read_bytes() for path in pathlib.Path(f"data{i}").iterdir() if not path.is_socket()}
 
 
 def lone_replica(c, words):

@@ -209,7 +209,7 @@ def test_older_copy(c):
     leader = c.leader()
     i = leader % 3 + 1
     c[i].kill()
-    shutil.copytree(f"data{i}", "older")
+    shutil.copytree(f"data{i}", "older", ignore=shutil.ignore_patterns("admin.sock"))
     c.start(i)
     with load:
         pass

@@ -4,6 +4,7 @@
 
 #include <sstream>
 
+#include "../operations/admin_command.hpp"
 #include "../util/address.hpp"
 #include "../util/logger.hpp"
 #include "request.hpp"
@@ -31,23 +32,17 @@ std::string administer(auto& replica, const std::string& line) {
     std::vector<std::string> words;
     std::istringstream in(line);
     for (std::string word; in >> word;) words.push_back(word);
-    const ReplicaId id{words.size() > 1 ? node::to_positive(words[1]).value_or(0) : 0};
-    auto is = [&](const char* verb, std::size_t count) {
-        return words.size() == count && words[0] == verb;
-    };
-    if (is("status", 1)) return to_string(replica.status());
+    using Command = node::detail::AdminCommand;
+    const auto command = Command::parse(words);
+    if (!command || command->verb == Command::verify)
+        return "error: try status, add ID HOST:PORT [learner], remove ID, transfer ID or "
+               "backup FILE";
+    if (command->verb == Command::status) return to_string(replica.status());
     try {
-        if (is("add", 3) || (is("add", 4) && words[3] == "learner"))
-            replica.add({id, words[2], words.size() == 4}).get();
-        else if (is("remove", 2))
-            replica.remove(id).get();
-        else if (is("transfer", 2))
-            replica.transfer(id).get();
-        else if (is("backup", 2))
-            replica.backup(words[1]).get();
-        else
-            return "error: try status, add ID HOST:PORT [learner], remove ID, transfer ID or "
-                   "backup FILE";
+        if (command->verb == Command::add) replica.add(command->member).get();
+        if (command->verb == Command::remove) replica.remove(command->member.id).get();
+        if (command->verb == Command::transfer) replica.transfer(command->member.id).get();
+        if (command->verb == Command::backup) replica.backup(command->file).get();
     } catch (const NodeError& error) {
         return std::string("error: ") + error.what();
     }

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "../operations/admin_client.hpp"
 #include "../util/text_file.hpp"
 #include "options.hpp"
 #include "program_options.hpp"
@@ -32,8 +33,18 @@ inline constexpr const char* usage = R"(
   --snapshot-every N          entries of the log (10000); 0: never
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back
+  --http [IP:]PORT            status page, /metrics, /live and /ready, if the program has them
   --version                   print the version of little_raft
 As in kv_server, --bootstrap stands for --members, and --write-timeout for --timeout.
+
+These ask the replica that runs in --dir, and end; with --json they print JSON:
+  --admin status              members, roles and lag; it succeeds if the replica is ready
+  --admin add ID HOST:PORT [learner]
+  --admin remove ID
+  --admin transfer ID         make that member the leader
+  --admin backup FILE
+  --admin verify              compare the states of the replicas
+Exit status: 0 done, 1 refused, 2 a wrong command line, 3 not done, 4 outcome unknown.
 
 These work on the data of a replica that does not run, and end:
   --init                      write a new directory from --members or --join; then start without them
@@ -206,6 +217,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--election-timeout", options.election_timeout);
     line.take("--lease-drift", options.lease_drift);
     line.take_from_zero("--snapshot-every", options.snapshot_every);
+    line.take("--http", options.http);
     line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--cluster-version-max", options.cluster_version_max);
     line.take("--secret-file", secret_file);
@@ -221,6 +233,24 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
 }
+
+namespace detail {
+
+/// Exits after --admin. The other options are ignored then, so it can be added to a replica's own
+/// command line.
+inline void maybe_run_admin(CommandLine line, const std::string& environment_prefix,
+                            NodeOptions options) {
+    std::vector<std::string> words;
+    line.take("--admin", words);
+    if (words.empty()) return;
+    bool as_json = false;
+    line.take("--json", as_json);
+    line.use_environment(environment_prefix);
+    line.take("--dir", options.directory);
+    std::exit(AdminClient(options.program, as_json).run(options.directory, words));
+}
+
+}  // namespace detail
 
 [[noreturn]] inline void exit_for_mistake(const std::string& program, const char* mistake) {
     fmt::print(stderr, "{0}: {1} (see {0} --help)\n", program, mistake);
@@ -247,6 +277,10 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
     }
     try {
         node::CommandLine line(words);
+        const bool has_own_admin =
+            std::any_of(own.flags.begin(), own.flags.end(),
+                        [](const auto& flag) { return flag.name() == "--admin"; });
+        if (!has_own_admin) node::detail::maybe_run_admin(line, own.environment_prefix, options);
         line.use_environment(own.environment_prefix);
         for (const NodeProgramFlag& flag : own.flags) {
             node::require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");

@@ -12,6 +12,10 @@
 
 namespace little_raft {
 
+namespace node::detail {
+struct Report;
+}
+
 struct NodeOptions {
     ReplicaId id = {};           ///< From 1 on.
     std::string directory = {};  ///< This replica's own. It is made if there is none.
@@ -59,6 +63,14 @@ struct NodeOptions {
     /// within an election timeout, no two replicas' clocks may drift apart by more than this.
     std::optional<Duration> lease_drift = {};
 
+    /// Whether the directory has the socket for `--admin`. Empty: if `program` is set.
+    std::optional<bool> admin_socket = {};
+    /// [IP:]port of the status page and the metrics; on loopback without an IP. Empty: there are
+    /// none.
+    std::string http = {};
+    /// Set by with_node_http().
+    std::function<std::string(std::string_view request, const node::detail::Report&)> on_http = {};
+
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
     }
@@ -91,6 +103,16 @@ inline void check_members(std::vector<Member>& members) {
 }
 
 namespace detail {
+
+inline Address to_http_address(const std::string& text) {
+    auto address = Address::parse(text.find(':') == text.npos ? "localhost:" + text : text);
+    if (address && address->host == "localhost") address->host = "127.0.0.1";
+    in6_addr ip{};
+    require(address && (inet_pton(AF_INET, address->host.c_str(), &ip) == 1 ||
+                        inet_pton(AF_INET6, address->host.c_str(), &ip) == 1),
+            "--http takes a port or IP:PORT, not '" + text + "'");
+    return *address;
+}
 
 inline void check_recovery(const NodeOptions& o) {
     const bool chosen[] = {o.init,  o.inspect,       o.replay, !o.restore.empty(),
@@ -125,6 +147,9 @@ inline NodeOptions checked(NodeOptions o) {
         if (o.address.empty()) o.address = own->address;
     }
     detail::check_recovery(o);
+    if (!o.http.empty()) o.http = detail::to_http_address(o.http).text();
+    require(o.http.empty() || o.on_http || o.recovers(),
+            "--http needs a program that calls little_raft::with_node_http");
     require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster takes 1 to 255 bytes");
     require(o.secret.empty() || o.secret.size() >= 16, "the secret has less than 16 bytes");
     require(o.tls_ca.empty() == o.tls_key.empty() && o.tls_ca.empty() == o.tls_certificate.empty(),

@@ -13,6 +13,7 @@
 #include "cluster_id.hpp"
 #include "environment.hpp"
 #include "health.hpp"
+#include "monitor.hpp"
 #include "version_gate.hpp"
 
 namespace little_raft::node::detail {
@@ -92,6 +93,15 @@ class Driver {
         program_.post_turn();
     }
 
+    /// From now on the monitor gets reports, to which `complete` adds what the program knows. It
+    /// outlives this.
+    void report_to(Monitor& monitor, std::function<void(Report&)> complete) {
+        monitor_ = &monitor;
+        complete_report_ = std::move(complete);
+        monitor.start(status(), [this] { wake(); });
+        publish_report();
+    }
+
     /// Asks for a turn. From any thread.
     void wake() {
         if (!woken_.exchange(true)) program_.post_turn();
@@ -105,7 +115,9 @@ class Driver {
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
         if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
+        if (monitor_) monitor_->before_poll();
         Time due = polls ? poll() : stand_aside();
+        if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
         maybe_propose_identity();
@@ -128,6 +140,7 @@ class Driver {
         if (!std::exchange(alive_, nullptr)) return;
         timer_.cancel();
         transport_.stop();
+        if (monitor_) publish_report(!fault.empty());
         program_.on_end(fault);
     }
 
@@ -249,6 +262,18 @@ class Driver {
         return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
     }
 
+    void publish_report(bool has_fault = false) {
+        Report report = make_report(status(), transport_, storage_);
+        report.snapshot_failures = machine_.snapshot_failures().in_a_row();
+        report.takes_part = takes_part();
+        report.is_stopping = is_stopping();
+        report.has_stopped = has_ended();
+        report.has_fault = has_fault;
+        if (has_ended()) report.raft.leader.reset();
+        complete_report_(report);
+        monitor_->publish(std::move(report));
+    }
+
     void log_recovery() const {
         const std::chrono::duration<double> took = Env::now() - storage_.opened();
         log_.info("recovered in {:.1f} s: term {}, snapshot up to entry {}, log up to entry {}",
@@ -286,6 +311,8 @@ class Driver {
 
     bool holds_back_ = false;  // The last turn has not flushed.
     Health health_;
+    Monitor* monitor_ = nullptr;
+    std::function<void(Report&)> complete_report_;
     Term handed_over_in_;
     std::optional<Time> stop_asked_;
     bool hands_over_ = false;  // In order to stop.

@@ -13,6 +13,7 @@
 #include "loop.hpp"
 #include "loop_executor.hpp"
 #include "offline.hpp"
+#include "operator_ports_of_node.hpp"
 
 namespace little_raft::node {
 
@@ -38,16 +39,23 @@ struct Engine::Parts {
     Parts(const NodeOptions& options, const Service& service, asio::io_context* given,
           std::optional<detail::LoopExecutor> shared, std::shared_ptr<void> users)
         : machine(std::move(users)),
+          monitor(options.cluster),
           io(given ? *given : own.emplace(1)),
           executor(std::move(shared)),
           loop(io, executor ? asio::any_io_executor(*executor) : io.get_executor(),
-               with_guarded_hook(checked(options)), service, [this] { on_end(); }) {}
+               with_guarded_hook(checked(options)), service, [this] { on_end(); }) {
+        if (!detail::has_admin_socket(options) && options.http.empty()) return;
+        loop.report_to(monitor);
+        auto ask = [this](Call&& call) { loop.ask(std::move(call)); };
+        ports.emplace(monitor, detail::operator_port_options(options, ask), loop.logger());
+    }
     ~Parts() { loop.hand_over_and_end(); }
 
     NodeOptions with_guarded_hook(NodeOptions options) {
-        options.on_event = [this, hook = std::move(options.on_event)](const Event& event) {
-            if (hook && !outlives_node) hook(event);
-        };
+        options.on_event =
+            monitor.recording([this, hook = std::move(options.on_event)](const Event& event) {
+                if (hook && !outlives_node) hook(event);
+            });
         return options;
     }
 
@@ -80,6 +88,7 @@ struct Engine::Parts {
     }
 
     std::shared_ptr<void> machine;
+    detail::Monitor monitor;
     bool outlives_node = false;   // What the event hook refers to may be gone.
     std::unique_ptr<Parts> self;  // If the thread is to destroy this.
     std::optional<asio::io_context> own;
@@ -87,6 +96,7 @@ struct Engine::Parts {
     std::optional<detail::LoopExecutor> executor;
     asio::io_context waiting;  // wait() runs it.
     Loop loop;
+    std::optional<detail::OperatorPorts> ports;
     std::thread thread;
 };
 

@@ -56,6 +56,12 @@ class BasicLoop {
         return published_;
     }
 
+    /// Called before the first turn. The monitor outlives this.
+    void report_to(Monitor& monitor) {
+        driver_.report_to(monitor, [this](Report& report) { report.commands = commands_taken_; });
+    }
+    const Logger& logger() const { return log_; }
+
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
     void end(const std::string& fault) { driver_.end(fault); }
 
@@ -152,6 +158,7 @@ class BasicLoop {
 
     void take(PendingCommand& command, std::string_view bytes) {
         if (driver_.is_stopping()) return fail(command.ended, NodeError::not_done, stops);
+        ++commands_taken_;
         commands_.add(std::move(command), bytes);
     }
 
@@ -269,6 +276,7 @@ class BasicLoop {
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {};
+    std::uint64_t commands_taken_ = 0;
 
     std::mutex mutex_;  // Of published_.
     NodeStatus published_;

@@ -1,0 +1,130 @@
+// Where the loop leaves reports and events for another thread. The loop makes a report once a
+// second, and when one is asked for. It never waits for whoever reads them.
+#ifndef LITTLE_RAFT_NODE_MONITOR_HPP
+#define LITTLE_RAFT_NODE_MONITOR_HPP
+
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+
+#include "report.hpp"
+
+namespace little_raft::node::detail {
+
+class Monitor {
+ public:
+    explicit Monitor(std::string cluster) : cluster_(std::move(cluster)) {}
+
+    /// The same hook, but this remembers what it is told. This outlives the result's last call.
+    EventHook recording(EventHook hook) {
+        return [this, hook = std::move(hook)](const Event& event) {
+            if (event.level != Event::debug) record(event);
+            if (hook) hook(event);
+        };
+    }
+
+    // ----- On the loop ---------------------------------------------------------------------------
+
+    /// `wake` asks for a turn, from any thread.
+    void start(const Status& status, std::function<void()> wake) {
+        stopwatch_.start(status);
+        wake_ = std::move(wake);
+    }
+
+    void before_poll() { poll_began_ = Clock::now(); }
+
+    /// True: it is time to publish.
+    bool after_poll(const Status& status, const auto& storage_figures) {
+        const Time now = Clock::now();
+        stopwatch_.on_poll(status, poll_began_, now);
+        stopwatch_.on_syncs(storage_figures.syncs, storage_figures.last);
+        return is_wanted_ || now >= sampled_.taken + sample_every;
+    }
+
+    void publish(Report report) {
+        report.taken = Clock::now();
+        report.cluster = cluster_;
+        report.timings = stopwatch_.timings();
+        report.apply_wait = stopwatch_.apply_wait(report.taken);
+        std::lock_guard lock(mutex_);
+        if (report.taken >= sampled_.taken + sample_every) sample(report);
+        latest_ = std::move(report);
+        is_wanted_ = false;
+        published_.notify_all();
+    }
+
+    // ----- In one other thread -------------------------------------------------------------------
+
+    /// A new report, unless the loop is blocked: then the last one, which says so.
+    Report report() {
+        const bool is_overdue = is_wanted_.exchange(true);
+        std::unique_lock lock(mutex_);
+        if (!is_overdue && !latest_.has_stopped) {
+            lock.unlock();
+            wake_();
+            lock.lock();
+            published_.wait_for(lock, wait_max, [this] { return !is_wanted_; });
+        }
+        Report report = latest_;
+        if (is_wanted_ && !report.has_stopped) report.blocked_for = Clock::now() - report.taken;
+        report.history = history_;
+        report.events = events_;
+        return report;
+    }
+
+ private:
+    static constexpr std::chrono::seconds sample_every{1};
+    static constexpr std::chrono::milliseconds wait_max{250};
+    static constexpr std::size_t samples_max = 300, events_max = 50, event_bytes_max = 400;
+
+    /// A fault or a failed snapshot quotes an exception, which may show the user's data.
+    static std::string without_exception(const Event& event) {
+        const bool quotes =
+            event.level == Event::critical || event.text.find("snapshot failed") != event.text.npos;
+        const std::size_t colon = quotes ? event.text.find(':') : event.text.npos;
+        return printable(event.text.substr(0, colon), event_bytes_max) +
+               (colon == event.text.npos ? "" : " (the log says why)");
+    }
+
+    void record(const Event& event) {
+        RecentEvent recent{std::chrono::system_clock::now(), event.level, without_exception(event)};
+        std::lock_guard lock(mutex_);
+        events_.push_back(std::move(recent));
+        if (events_.size() > events_max) events_.pop_front();
+    }
+
+    void sample(const Report& report) {
+        const Report before = std::exchange(sampled_, report);
+        if (before.taken == Time{}) return;
+        auto rate = [took = Seconds(report.taken - before.taken)](std::uint64_t count) {
+            return static_cast<double>(count) / took.count();
+        };
+        const Timings& timings = report.timings;
+        history_.push_back({std::chrono::system_clock::now(),
+                            rate(report.commands - before.commands),
+                            rate(timings.apply.count - before.timings.apply.count),
+                            timings.sync.mean_since(before.timings.sync),
+                            timings.commit.mean_since(before.timings.commit),
+                            timings.apply.mean_since(before.timings.apply)});
+        if (history_.size() > samples_max) history_.pop_front();
+    }
+
+    std::string cluster_;
+    std::function<void()> wake_;
+    std::atomic<bool> is_wanted_ = false;
+
+    // The loop's own.
+    Stopwatch stopwatch_;
+    Time poll_began_;
+    Report sampled_;
+
+    std::mutex mutex_;  // Of the rest.
+    std::condition_variable published_;
+    Report latest_;
+    std::deque<Sample> history_;
+    std::deque<RecentEvent> events_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_MONITOR_HPP

@@ -1,0 +1,111 @@
+// All that an operator is shown of a replica at one moment. It holds none of the user's data.
+#ifndef LITTLE_RAFT_NODE_REPORT_HPP
+#define LITTLE_RAFT_NODE_REPORT_HPP
+
+#include "../util/logger.hpp"
+#include "../util/printable.hpp"
+#include "timings.hpp"
+
+namespace little_raft::node::detail {
+
+struct MemberReport {
+    ReplicaId id;
+    std::string address;
+    bool votes = false;
+    bool is_connected = false;  ///< To this replica.
+    bool lost_disk = false;
+    std::optional<Index> match_index = {};  ///< Only a leader knows it.
+};
+
+struct SnapshotReport {
+    std::string activity;  ///< "saving", "loading", "receiving" or "sending".
+    std::uint64_t bytes_done = 0;
+    std::optional<ReplicaId> to = {};
+};
+
+struct RecentEvent {
+    std::chrono::system_clock::time_point time;
+    Event::Level level;
+    std::string text;
+};
+
+/// What happened in about one second. Latencies are means, in seconds.
+struct Sample {
+    std::chrono::system_clock::time_point time;
+    double commands_per_second = 0, entries_per_second = 0;
+    std::optional<double> sync = {}, commit = {}, apply = {};
+};
+
+struct Report {
+    Time taken = {};
+    Status raft = {};
+    std::string cluster = {}, identity = {};
+    std::uint64_t cluster_version = 0;
+    std::vector<MemberReport> members = {};
+    std::vector<SnapshotReport> snapshots = {};
+    bool changes_members = false;
+    bool takes_part = false, lost_disk = false, was_removed = false;
+    bool is_stopping = false, has_stopped = false, has_fault = false;
+
+    Duration sync_wait = {};   ///< The age of the sync that is under way,
+    Duration apply_wait = {};  ///< ... and of the oldest committed entry that is not applied.
+    Duration usual_sync = {};
+    Timings timings = {};
+    std::uint64_t snapshot_failures = 0;                               ///< In a row.
+    std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.
+
+    // From the program.
+    std::uint64_t commands = 0;    ///< Those that were submitted to this replica.
+    std::string own_metrics = {};  ///< In Prometheus' format.
+
+    // From the Monitor.
+    Duration blocked_for = {};  ///< If the loop does not respond: the age of all the above.
+    std::deque<Sample> history = {};
+    std::deque<RecentEvent> events = {};
+
+    bool leads() const { return raft.leader == raft.id; }
+    const MemberReport* find_member(ReplicaId id) const {
+        for (const MemberReport& member : members)
+            if (member.id == id) return &member;
+        return nullptr;
+    }
+    /// How many entries of the leader's log a member lacks.
+    std::optional<std::uint64_t> lag_of(const MemberReport& member) const {
+        if (!member.match_index) return std::nullopt;
+        return raft.last_log_index.value - std::min(raft.last_log_index, *member.match_index).value;
+    }
+};
+
+/// What a Driver's transport and storage know.
+Report make_report(const Status& status, const auto& transport, auto& storage) {
+    Report report{.raft = status, .identity = to_hex(storage.identity())};
+    for (const auto& [id, address] : transport.members()) {
+        const Progress* peer = little_raft::detail::find_peer(status.progress, id);
+        MemberReport member{id, address.text()};
+        member.votes = peer && (peer->votes || peer->votes_outgoing);
+        member.is_connected = id == status.id || transport.is_connected(id);
+        member.lost_disk = (peer && peer->lost) || transport.has_lost_disk(id);
+        if (peer && report.leads()) member.match_index = peer->match_index;
+        if (peer && report.leads() && peer->state == Progress::snapshot && member.is_connected)
+            report.snapshots.push_back({"sending", peer->offset, id});
+        report.members.push_back(std::move(member));
+    }
+    const auto& introduction = transport.introduction();
+    report.cluster_version = storage.cluster_version();
+    report.changes_members = !transport.membership().outgoing.empty();
+    report.lost_disk = introduction.disk == introduction.lost;
+    report.was_removed = transport.was_removed();
+    report.sync_wait = storage.waited();
+    report.usual_sync = storage.figures().usual;
+    const auto& peers = transport.counters();
+    report.refusals = {{"cluster", peers.refused_cluster},
+                       {"tls", peers.refused_tls},
+                       {"secret", peers.refused_secret},
+                       {"unknown", peers.refused_unknown},
+                       {"garbage", peers.refused_garbage}};
+    return report;
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_REPORT_HPP

@@ -1,0 +1,60 @@
+// What `--admin` asks a running replica, and how that travels through its socket.
+//
+// The request is the format and the command's words, each followed by a zero byte, and one more
+// zero byte. The response is lines, whose first character says what the rest is for.
+#ifndef LITTLE_RAFT_NODE_ADMIN_COMMAND_HPP
+#define LITTLE_RAFT_NODE_ADMIN_COMMAND_HPP
+
+#include <stdexcept>
+
+#include "../cluster/outcome.hpp"
+#include "../util/numbers.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft::node::detail {
+
+struct AdminCommand {
+    enum Verb { status, add, remove, transfer, backup, verify } verb = status;
+    Member member = {};
+    std::string file = {};
+
+    static constexpr const char* usage =
+        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE or verify";
+
+    /// Empty unless the words are one of those.
+    static std::optional<AdminCommand> parse(const std::vector<std::string>& words) {
+        auto is = [&](const char* name, std::size_t count) {
+            return words.size() == count && words[0] == name;
+        };
+        if (std::count(words.begin(), words.end(), "") > 0) return std::nullopt;
+        if (is("status", 1)) return AdminCommand{status};
+        if (is("verify", 1)) return AdminCommand{verify};
+        if (is("backup", 2)) return AdminCommand{backup, {}, words[1]};
+        const ReplicaId id{words.size() > 1 ? to_positive(words[1]).value_or(0) : 0};
+        if (id.value == 0) return std::nullopt;
+        if (is("remove", 2)) return AdminCommand{remove, {id}};
+        if (is("transfer", 2)) return AdminCommand{transfer, {id}};
+        if (is("add", 3) || (is("add", 4) && words[3] == "learner"))
+            return AdminCommand{add, {id, words[2], words.size() == 4}};
+        return std::nullopt;
+    }
+};
+
+namespace admin_protocol {
+
+inline constexpr std::string_view request_end{"\0\0", 2};
+inline constexpr std::string_view as_text = "text", as_json = "json";
+
+enum Line : char { output = 'o', progress = 'p', still_there = '.', exit_status = 'x' };
+
+inline constexpr int mistake_status = 2;
+inline int exit_status_of(Outcome::Kind kind) {
+    constexpr int statuses[] = {0, 1, 3, 4};
+    return statuses[kind];
+}
+
+}  // namespace admin_protocol
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ADMIN_COMMAND_HPP

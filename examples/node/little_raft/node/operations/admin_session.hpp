@@ -1,0 +1,99 @@
+// The replica's side of one `--admin`.
+#ifndef LITTLE_RAFT_NODE_ADMIN_SESSION_HPP
+#define LITTLE_RAFT_NODE_ADMIN_SESSION_HPP
+
+#include <future>
+
+#include "status.hpp"
+
+namespace little_raft::node::detail {
+
+/// Begins any command but `status`. It is called beside the loop, and must not wait.
+using AdminHandler = std::function<std::shared_future<Outcome>(const AdminCommand&)>;
+
+/// A RequestPort::Responder.
+class AdminSession {
+ public:
+    AdminSession(std::string_view request, const AdminHandler& begin,
+                 std::function<const Report&()> report)
+        : report_(std::move(report)) {
+        std::vector<std::string> words(1);
+        const std::size_t end = request.find(admin_protocol::request_end);
+        if (end == request.npos) return;
+        for (const char c : request.substr(0, end))
+            if (c == '\0')
+                words.emplace_back();
+            else
+                words.back() += c;
+        as_json_ = words[0] == admin_protocol::as_json;
+        command_ = AdminCommand::parse({words.begin() + 1, words.end()});
+        if (command_ && command_->verb != AdminCommand::status) outcome_ = begin(*command_);
+    }
+
+    bool operator()(std::string& response) {
+        if (!command_) {
+            add_line(response, admin_protocol::progress, "the replica does not know that command");
+            return end(response, admin_protocol::mistake_status);
+        }
+        if (command_->verb == AdminCommand::status) return end_with_status(response);
+        if (outcome_.wait_for(Duration{}) == std::future_status::ready)
+            return end_with(outcome_.get(), response);
+        tell_progress(response);
+        return false;
+    }
+
+ private:
+    static void add_line(std::string& response, admin_protocol::Line kind, std::string_view text) {
+        response += kind;
+        for (const char c : text) response += std::iscntrl(static_cast<unsigned char>(c)) ? '?' : c;
+        response += '\n';
+    }
+
+    static bool end(std::string& response, int status) {
+        add_line(response, admin_protocol::exit_status, std::to_string(status));
+        return true;
+    }
+
+    bool end_with_status(std::string& response) const {
+        const Report& report = report_();
+        for (const std::string& line :
+             as_json_ ? std::vector{status_json(report).text()} : status_table(report))
+            add_line(response, admin_protocol::output, line);
+        const bool is_ready = why_not_ready(report).empty();
+        return end(response,
+                   admin_protocol::exit_status_of(is_ready ? Outcome::done : Outcome::try_again));
+    }
+
+    bool end_with(const Outcome& outcome, std::string& response) const {
+        if (as_json_)
+            add_line(response, admin_protocol::output, outcome_json(outcome).text());
+        else if (outcome.kind == Outcome::done)
+            add_line(response, admin_protocol::output, outcome.why.empty() ? "ok" : outcome.why);
+        else
+            add_line(response, admin_protocol::progress, outcome.why + outcome.obstacle);
+        return end(response, admin_protocol::exit_status_of(outcome.kind));
+    }
+
+    /// Each second; the same text only once.
+    void tell_progress(std::string& response) {
+        const Time now = Clock::now();
+        if (now < told_at_ + std::chrono::seconds(1)) return;
+        told_at_ = now;
+        const std::string progress = progress_of(*command_, report_());
+        if (std::exchange(told_, progress) == progress)
+            add_line(response, admin_protocol::still_there, "");
+        else
+            add_line(response, admin_protocol::progress, "waiting: " + progress);
+    }
+
+    std::function<const Report&()> report_;
+    bool as_json_ = false;
+    std::optional<AdminCommand> command_;
+    std::shared_future<Outcome> outcome_;
+    Time told_at_ = Clock::now();
+    std::string told_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ADMIN_SESSION_HPP

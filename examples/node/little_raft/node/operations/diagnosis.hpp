@@ -1,0 +1,83 @@
+// What a report means: whether the replica is live and ready, and what a command waits for.
+#ifndef LITTLE_RAFT_NODE_DIAGNOSIS_HPP
+#define LITTLE_RAFT_NODE_DIAGNOSIS_HPP
+
+#include "../cluster/report.hpp"
+#include "admin_command.hpp"
+
+namespace little_raft::node::detail {
+
+inline std::int64_t whole_seconds(Duration duration) { return duration / std::chrono::seconds(1); }
+
+inline std::string blocked_loop(const Report& report) {
+    return fmt::format("the loop has been blocked for {} s", whole_seconds(report.blocked_for));
+}
+
+/// Why a restart is due. Empty: it is not. The state of other replicas is never a reason.
+inline std::string why_not_live(const Report& report) {
+    constexpr std::chrono::seconds blocked_max{30};
+    if (report.has_fault) return "this replica has stopped after a fault; the log says why";
+    if (report.has_stopped) return "this replica has stopped";
+    return report.blocked_for > blocked_max ? blocked_loop(report) : "";
+}
+
+inline std::string describe(const SnapshotReport& snapshot) {
+    return fmt::format("{} a snapshot{}, {:.1f} MB so far", snapshot.activity,
+                       snapshot.to ? fmt::format(" to replica {}", snapshot.to->value) : "",
+                       static_cast<double>(snapshot.bytes_done) / 1e6);
+}
+
+/// Why this replica cannot serve commands now. Empty: it can.
+inline std::string why_not_ready(const Report& report) {
+    constexpr std::chrono::seconds wait_max{2};
+    if (report.has_stopped) return why_not_live(report);
+    if (report.blocked_for > wait_max) return blocked_loop(report);
+    if (report.is_stopping) return "this replica is stopping";
+    if (report.lost_disk) return "this replica has lost its disk, and must be replaced";
+    if (report.was_removed) return "this replica was removed from the cluster";
+    if (!report.takes_part) return "this replica waits for all members of a new cluster";
+    if (!report.find_member(report.raft.id))
+        return "this replica is no member, and waits to be added";
+    if (!report.raft.leader) return "no leader is known";
+    for (const SnapshotReport& snapshot : report.snapshots)
+        if (snapshot.activity == "receiving" || snapshot.activity == "loading")
+            return "this replica is " + describe(snapshot);
+    if (report.sync_wait > wait_max)
+        return fmt::format("a sync has not ended after {} s", whole_seconds(report.sync_wait));
+    if (report.apply_wait > wait_max)
+        return fmt::format("{} committed entries are yet to be applied",
+                           report.raft.commit_index.value - report.raft.last_applied.value);
+    return {};
+}
+
+inline std::string progress_of(const MemberReport& member, const Report& report) {
+    const std::string name = fmt::format("replica {}", member.id.value);
+    if (member.lost_disk) return name + " has lost its disk";
+    if (!member.is_connected) return name + " is not connected at " + member.address;
+    for (const SnapshotReport& snapshot : report.snapshots)
+        if (snapshot.to == member.id) return describe(snapshot);
+    if (const auto lag = report.lag_of(member))
+        return fmt::format("{} has {} of {} entries", name, member.match_index->value,
+                           report.raft.last_log_index.value);
+    return fmt::format("{} catches up; the status of replica {} shows how far it is", name,
+                       report.raft.leader.value_or(ReplicaId{}).value);
+}
+
+/// What a command that has not ended is doing, or waits for.
+inline std::string progress_of(const AdminCommand& command, const Report& report) {
+    if (std::string why = why_not_ready(report); !why.empty()) return why;
+    if (command.verb == AdminCommand::backup) return "writing " + command.file;
+    const MemberReport* target = report.find_member(command.member.id);
+    if (target && command.verb == AdminCommand::add && !target->votes)
+        return progress_of(*target, report);
+    if (target && command.verb == AdminCommand::transfer) return progress_of(*target, report);
+    for (const MemberReport& member : report.members)
+        if (member.id != command.member.id && (!member.is_connected || member.lost_disk))
+            return progress_of(member, report);
+    if (command.verb == AdminCommand::verify) return "the replicas compare their states";
+    return "the leader has yet to commit the change";
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DIAGNOSIS_HPP

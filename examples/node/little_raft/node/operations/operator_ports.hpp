@@ -1,0 +1,119 @@
+// The admin socket and the HTTP port, served by one thread beside the loop.
+//
+// The thread works in rounds with a pause between them, and all requests of a round share one
+// report. So no amount of requests takes more from the loop than one report for each pause.
+#ifndef LITTLE_RAFT_NODE_OPERATOR_PORTS_HPP
+#define LITTLE_RAFT_NODE_OPERATOR_PORTS_HPP
+
+#include <poll.h>
+
+#include <thread>
+
+#include "../cluster/monitor.hpp"
+#include "admin_session.hpp"
+#include "request_port.hpp"
+
+namespace little_raft::node::detail {
+
+struct OperatorPortOptions {
+    std::string directory;  ///< For the admin socket. This process has locked it. Empty: no socket.
+    AdminHandler on_admin;
+    std::optional<Address> http;
+    /// From the bytes of a request to those of its response.
+    std::function<std::string(std::string_view, const Report&)> on_http;
+};
+
+class OperatorPorts {
+ public:
+    /// Throws what prevents the HTTP port. What prevents the admin socket is only a warning. The
+    /// monitor and the lock of the directory outlive this.
+    OperatorPorts(Monitor& monitor, OperatorPortOptions options, const Logger& log)
+        : monitor_(monitor), options_(std::move(options)) {
+        if (options_.http) open_http_port(log);
+        try {
+            if (!options_.directory.empty()) open_admin_socket();
+        } catch (const std::system_error& error) {
+            log.warn("--admin will not work, because there is no socket: {}", error.what());
+        }
+        try {
+            if (!ports_.empty()) thread_ = std::thread(&OperatorPorts::serve, this);
+        } catch (const std::system_error& error) {
+            if (options_.http) throw;
+            ports_.clear();
+            log.warn("--admin will not work, because there is no thread: {}", error.what());
+        }
+    }
+    OperatorPorts(const OperatorPorts&) = delete;
+
+    /// Commands that have ended are still answered.
+    ~OperatorPorts() {
+        stops_ = true;
+        for (const RequestPort& port : ports_)
+            ::shutdown(port.listener(), SHUT_RDWR);  // Ends poll.
+        if (thread_.joinable()) thread_.join();
+        if (socket_file_) socket_file_->remove();
+    }
+
+ private:
+    static constexpr std::chrono::milliseconds pause{5};
+
+    void open_http_port(const Logger& log) {
+        auto on_request = [this](std::string_view bytes) {
+            return [this, request = std::string(bytes)](std::string& response) {
+                response = options_.on_http(request, report());
+                return true;
+            };
+        };
+        ports_.emplace_back(listen_for_http(*options_.http), "\r\n\r\n", on_request);
+        log.info("the status page is at http://{}/", options_.http->text());
+    }
+
+    void open_admin_socket() {
+        auto on_request = [this](std::string_view request) {
+            return AdminSession(request, options_.on_admin,
+                                [this]() -> const Report& { return report(); });
+        };
+        ports_.emplace_back(socket_file_.emplace(options_.directory).listen(),
+                            admin_protocol::request_end, on_request);
+    }
+
+    const Report& report() { return report_ ? *report_ : report_.emplace(monitor_.report()); }
+
+    void serve() {
+        for (bool is_last = false; !is_last;) {
+            is_last = stops_;
+            try {
+                if (!is_last) wait_for_work();
+                for (RequestPort& port : ports_)
+                    if (!stops_) port.receive(Clock::now());
+                for (RequestPort& port : ports_) port.respond(Clock::now());
+            } catch (const std::bad_alloc&) {
+                // The next round tries again.
+            }
+            report_.reset();
+        }
+    }
+
+    void wait_for_work() const {
+        std::this_thread::sleep_for(pause);
+        std::vector<pollfd> listeners;
+        for (const RequestPort& port : ports_) {
+            if (!port.is_idle()) return;
+            listeners.push_back({port.listener(), POLLIN, 0});
+        }
+        constexpr int milliseconds_max = 1000;  // Some sandboxes do not report a shutdown.
+        ::poll(listeners.data(), listeners.size(), milliseconds_max);
+    }
+
+    Monitor& monitor_;
+    OperatorPortOptions options_;
+    std::optional<AdminSocketFile> socket_file_;
+    std::list<RequestPort> ports_;
+    std::optional<Report> report_;  // Of this round.
+    std::atomic<bool> stops_ = false;
+    std::thread thread_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_OPERATOR_PORTS_HPP

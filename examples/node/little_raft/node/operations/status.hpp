@@ -1,0 +1,121 @@
+// A report as a table for people, and as JSON for scripts and the status page.
+#ifndef LITTLE_RAFT_NODE_STATUS_HPP
+#define LITTLE_RAFT_NODE_STATUS_HPP
+
+#include "diagnosis.hpp"
+#include "json.hpp"
+
+namespace little_raft::node::detail {
+
+inline const char* role_of(const MemberReport& member, const Report& report) {
+    if (member.id == report.raft.leader) return "leader";
+    if (member.id == report.raft.id && report.raft.role != Role::follower) return "candidate";
+    return member.votes ? "follower" : "learner";
+}
+
+inline const char* state_of(const MemberReport& member, const Report& report) {
+    const bool is_own = member.id == report.raft.id;
+    if (member.lost_disk || (is_own && report.lost_disk)) return "lost its disk";
+    if (is_own) return "this replica";
+    return member.is_connected ? "connected" : "not connected";
+}
+
+inline std::vector<std::string> status_table(const Report& report) {
+    const Status& raft = report.raft;
+    const std::string problem = why_not_ready(report);
+    std::vector<std::string> lines = {
+        fmt::format("replica {} of cluster '{}': {}", raft.id.value, report.cluster,
+                    problem.empty() ? "ready" : "not ready: " + problem),
+        fmt::format("identity {}, cluster version {}, term {}",
+                    report.identity.empty() ? "unknown" : report.identity, report.cluster_version,
+                    raft.term.value),
+        fmt::format("log up to {}, committed {}, applied {}, snapshot {}",
+                    raft.last_log_index.value, raft.commit_index.value, raft.last_applied.value,
+                    raft.snapshot.index.value)};
+    if (report.changes_members) lines.push_back("a change of the members is under way");
+    for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
+
+    std::size_t id_width = 2, address_width = 7;
+    for (const MemberReport& member : report.members) {
+        id_width = std::max(id_width, std::to_string(member.id.value).size());
+        address_width = std::max(address_width, member.address.size());
+    }
+    auto add_row = [&](const std::string& id, std::string_view address, std::string_view role,
+                       std::string_view state, const std::string& lag) {
+        lines.push_back(fmt::format("{:{}}  {:{}}  {:9}  {:13}  {}", id, id_width, address,
+                                    address_width, role, state, lag));
+    };
+    if (!report.members.empty()) add_row("ID", "ADDRESS", "ROLE", "STATE", "LAG");
+    for (const MemberReport& member : report.members) {
+        const auto lag = report.lag_of(member);
+        add_row(std::to_string(member.id.value), member.address, role_of(member, report),
+                state_of(member, report), lag ? std::to_string(*lag) : "-");
+    }
+    return lines;
+}
+
+inline Json id_json(std::optional<ReplicaId> id) {
+    return id ? std::optional(id->value) : std::nullopt;
+}
+inline Json time_json(std::chrono::system_clock::time_point time) {
+    return Seconds(time.time_since_epoch()).count();
+}
+
+inline Json member_json(const MemberReport& member, const Report& report) {
+    return Json::object({{"id", member.id.value},
+                         {"address", member.address},
+                         {"role", role_of(member, report)},
+                         {"state", state_of(member, report)},
+                         {"connected", member.is_connected},
+                         {"lag", report.lag_of(member)}});
+}
+
+inline Json snapshot_json(const SnapshotReport& snapshot) {
+    return Json::object({{"activity", snapshot.activity},
+                         {"bytes_done", snapshot.bytes_done},
+                         {"to", id_json(snapshot.to)}});
+}
+
+inline Json event_json(const RecentEvent& event) {
+    constexpr const char* levels[] = {"debug", "info", "warning", "error", "critical"};
+    return Json::object(
+        {{"time", time_json(event.time)}, {"level", levels[event.level]}, {"text", event.text}});
+}
+
+inline Json status_json(const Report& report) {
+    const Status& raft = report.raft;
+    const std::string problem = why_not_ready(report);
+    auto member_of_report = [&](const MemberReport& member) { return member_json(member, report); };
+    return Json::object({{"id", raft.id.value},
+                         {"cluster", printable(report.cluster)},
+                         {"identity", report.identity},
+                         {"cluster_version", report.cluster_version},
+                         {"version", LITTLE_RAFT_VERSION},
+                         {"ready", problem.empty()},
+                         {"problem", problem},
+                         {"term", raft.term.value},
+                         {"leader", id_json(raft.leader)},
+                         {"log_index", raft.last_log_index.value},
+                         {"commit_index", raft.commit_index.value},
+                         {"applied_index", raft.last_applied.value},
+                         {"snapshot_index", raft.snapshot.index.value},
+                         {"members_change", report.changes_members},
+                         {"members", Json::array(report.members, member_of_report)},
+                         {"snapshots", Json::array(report.snapshots, snapshot_json)},
+                         {"events", Json::array(report.events, event_json)}});
+}
+
+inline Json history_json(const Report& report) {
+    return Json::array(report.history, [](const Sample& sample) {
+        return Json::object({{"time", time_json(sample.time)},
+                             {"commands", sample.commands_per_second},
+                             {"entries", sample.entries_per_second},
+                             {"sync", sample.sync},
+                             {"commit", sample.commit},
+                             {"apply", sample.apply}});
+    });
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_STATUS_HPP

@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""--admin, as an operator and a script use it."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import stat
+import subprocess
+
+from cluster import SERVICE
+from harness import TIMEOUT, beside, wait_until
+from processes import main, offline
+
+
+def admin(directory, *words, status=0, **options):
+    """With a status of None, any is fine."""
+    ran = subprocess.run([SERVICE, "--dir", directory, "--admin", *map(str, words)], capture_output=True, text=True,
+                         timeout=TIMEOUT, **options)
+    assert status in (None, ran.returncode), f"{words} ended with {ran.returncode}:\n{ran.stdout}{ran.stderr}"
+    return ran
+
+
+def status_of(i):
+    return json.loads(admin(f"data{i}", "status", "--json", status=None).stdout)
+
+
+def insist(i, *words):
+    """Repeats a command that was not done, or whose outcome is unknown."""
+    ran = wait_until(lambda: [ran for ran in [admin(f"data{i}", *words, status=None)] if ran.returncode < 3], f"{words} ends")[0]
+    assert ran.returncode == 0, ran.stderr
+    return ran
+
+
+def test_admin_commands(c):
+    c.start_all()
+    c[1].insist("append word")
+    insist(1, "transfer", 2)
+    table = insist(2, "status").stdout
+    assert table.startswith("replica 2 of cluster 'node': ready\n")
+    assert re.search(rf"^2 +{c.address(2)} +leader +this replica +\d+$", table, re.MULTILINE), table
+
+    c.start(4, ["--join", "--address", c.address(4)])
+    wait_until(lambda: "waits to be added" in admin("data4", "status", status=3).stdout, "it says why it is not ready")
+    assert insist(3, "add", 4, c.address(4), "learner").stdout == "ok\n"
+    assert status_of(c.leader())["members"][3]["role"] == "learner"
+    assert json.loads(insist(3, "add", 4, c.address(4), "--json").stdout) == {"outcome": "done", "detail": ""}
+    insist(4, "remove", 1)
+    assert [member["id"] for member in status_of(c.leader())["members"]] == [2, 3, 4]
+    assert "no member has that id" in admin("data2", "transfer", 9, status=1).stderr
+    assert json.loads(admin("data2", "add", 5, "nowhere", "--json", status=1).stdout)["outcome"] == "refused"
+
+    os.mkdir("else where")  # A file's name is relative to the shell, not to the replica.
+    admin("../data3", "backup", "a backup", cwd="else where")
+    offline(9, "--address", c.address(9), "--restore", "else where/a backup")
+    assert c.start(9, []).insist("list") == "word"
+
+
+def test_admin_says_why_it_waits(c):
+    c.start_all()
+    leader = c.leader()
+    ran = admin(f"data{leader}", "add", 4, c.address(4), status=4)
+    assert f"waiting: replica 4 is not connected at {c.address(4)}" in ran.stderr and "outcome unknown" in ran.stderr
+    assert ran.stdout == ""
+    c[2].kill()
+    c[3].kill()
+    wait_until(lambda: status_of(1)["leader"] is None, "no leader is known")
+    assert "waiting: no leader is known" in admin("data1", "remove", 4, status=3).stderr
+
+
+def test_admin_with_a_blocked_loop(c):
+    c.start(1, c.members([1])).insist("length")
+    beside(c[1].ask, "block")
+    wait_until(lambda: "the loop has been blocked" in status_of(1)["problem"], "the status says so")
+
+
+def test_admin_socket_file(c):
+    directory = "/".join(["long" * 25] * 4)
+    path = pathlib.Path(directory, "admin.sock")
+    assert "no replica responds" in admin(directory, "status", status=3).stderr
+    os.umask(0)
+    c.start(1, c.members([1]), directory).insist("length")
+    assert path.stat().st_mode == stat.S_IFSOCK | 0o600
+    admin(directory, "status")
+    assert c.start(2, c.members([2]), directory).exit_status() == 1
+    admin(directory, "status")  # The second process has left the socket alone.
+
+    c[1].kill()
+    assert json.loads(admin(directory, "remove", 1, "--json", status=3).stdout)["outcome"] == "not_done"
+    c.start(1, [], directory).insist("length")
+    admin(directory, "status")
+    c[1].stop()
+    assert not path.exists()
+
+    path.mkdir()
+    c.start(1, [], directory).insist("length")
+    c[1].says("--admin will not work")
+    shutil.rmtree(path)
+
+
+def test_admin_mistakes(c):
+    c.start(1, c.members([1])).insist("length")
+    for words in [], ["add", 2], ["remove", 0], ["remove", "x"], ["backup", ""], ["status", "now"], ["stop"]:
+        assert "--admin takes" in admin("data1", *words, status=2).stderr
+    for request in b"\0\0", b"text\0stop\0\0", b"x" * 16384:
+        with socket.socket(socket.AF_UNIX) as client:
+            client.settimeout(TIMEOUT)
+            client.connect("data1/admin.sock")
+            client.sendall(request)
+            assert client.makefile("rb").read() == b"pthe replica does not know that command\nx2\n"
+    admin("data1", "status")
+
+
+if __name__ == "__main__":
+    main(globals())
