@@ -793,7 +793,8 @@ TEST_CASE("a transfer goes on though the leader takes a newer snapshot meanwhile
     Pair pair({.snapshot_delta = 10,
                .snapshot_trailing = 0,
                .snapshot_chunk_bytes = 8,
-               .log_bytes_max = 1});
+               .log_bytes_max = 1,
+               .incremental_snapshots = true});
     pair.commit(ids(1, 29));
     pair.heartbeat();
     for (int i = 0; i < 10; ++i) pair.round();

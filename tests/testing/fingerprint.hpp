@@ -60,6 +60,7 @@ struct Fingerprint {
         for (const auto& own : Inspect::own(replica)) h = mix(h, hash(own.at));
         if (const auto* incoming = Inspect::incoming(replica)) h = mix(h, hash(*incoming));
         if (const auto* outgoing = Inspect::outgoing(replica)) h = mix(h, hash(*outgoing));
+        if (Inspect::spare(replica) != Index{}) h = mix(h, Inspect::spare(replica).value);
         if constexpr (Reconfigurable<C>) h = mix(h, hash_of_members(replica));
         return h;
     }

@@ -11,16 +11,17 @@
 
 namespace little_raft::testing {
 
-/// How many entries a leader kept for followers that were sent a snapshot, when it last cut its
+/// How many entries a replica kept for followers that it had sent a snapshot, when it last cut its
 /// log.
 inline std::uint64_t Ghost::held_for_followers(std::size_t i, const Status& status, Time now) {
     Held& held = held_[i];
     if (std::exchange(held.snapshot, status.snapshot.index) == status.snapshot.index)
         return held.entries;
-    held.entries = 0;
-    if (status.role != Role::leader) return 0;
+    held.entries = held.spare == Index{} ? 0 : status.last_applied - held.spare;
+    if (status.role != Role::leader) return held.entries;
     for (const Progress& peer : status.progress) {
-        bool responds = now - peer.responded <= 4 * ElectionTimeoutRange{}.max;
+        bool responds =
+            now - peer.responded <= peer.longest_silence + 4 * ElectionTimeoutRange{}.max;
         if (peer.chunk_sent == Time{} || peer.lost || !responds) continue;
         bool installs = peer.state == Progress::snapshot;
         Index has = installs ? peer.next_index - 1 : peer.match_index;

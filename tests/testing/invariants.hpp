@@ -314,6 +314,9 @@ class Ghost {
     /// In the poll that is on, the replica looked after a snapshot in the background.
     void saves(std::size_t i) { seen_[i].saves = true; }
 
+    /// A former leader may send the snapshot that ends there again, so it keeps the log behind it.
+    void keeps_spare(std::size_t i, Index index) { held_[i].spare = index; }
+
     /// In the poll that is on, the machine's state was replaced.
     void installed(std::size_t i) { seen_[i].installed = true; }
 
@@ -538,6 +541,7 @@ class Ghost {
     struct Held {
         Index snapshot;
         std::uint64_t entries = 0;
+        Index spare = {};
     };
     /// Of one replica, after its last poll.
     struct Seen {

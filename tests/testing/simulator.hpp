@@ -491,6 +491,7 @@ class Simulator {
         bool fails = node.disk.failed && !asks_later;
         if (syncs_meanwhile() && !fails) node.disk.keep_up(*node.replica);
         if (node.machine.inside) ghost_.saves(i);  // A snapshot that is due has to wait.
+        ghost_.keeps_spare(i, Inspect::spare(*node.replica));
         ghost_.polled(i, status(i), now + node.origin, deadline, fails, node.disk.syncing);
         if (fails) return ghost_.read_out(i);
         // What its own snapshot covers may wait for the next poll, whenever that is.

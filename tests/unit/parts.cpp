@@ -50,7 +50,7 @@ TEST_CASE("OnDisk: a running sync counts only for entries that are still in the 
     BackgroundDisk storage;
     parts::OnDisk disk;
     REQUIRE(disk.write(storage, {}, log));
-    CHECK(disk.sync(storage) == parts::OnDisk::running);
+    CHECK(!disk.sync(storage).has_value());
     std::uint64_t expected = 5;
     SUBCASE("compacted") { disk.on_compaction(log, {{1}, {3}}); }
     SUBCASE("truncated") {
@@ -62,7 +62,7 @@ TEST_CASE("OnDisk: a running sync counts only for entries that are still in the 
         expected = 0;
     }
     storage.result = true;
-    CHECK(disk.sync(storage) == parts::OnDisk::done);
+    CHECK((disk.sync(storage) == true));
     CHECK(disk.synced.value == expected);
 }
 
@@ -96,27 +96,29 @@ TEST_CASE(
         {.id = {2}, .match_index = {20}, .responded = now, .chunk_sent = now});
     auto base_at = [&](lr::Time time) {
         parts::SnapshotPolicy policy{.behind = 100 * sizeof(Entry)};
-        return policy.cut(log, status, time, options).index.value;
+        return policy.cut(log, status, {}, time, options).index.value;
     };
     CHECK(base_at(now + 4s) == 20);
     CHECK(base_at(now + 5s) == 90);
 }
 
 TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in order") {
-    const parts::OutgoingSnapshot<std::string, lr::Noop> outgoing{{{{1}, {9}}, "abcde"}};
+    Machine machine;
+    parts::OutgoingSnapshot<std::string, lr::Noop> outgoing{{{{1}, {9}}, "abcde"}};
     parts::IncomingSnapshot<std::string, lr::Noop> incoming;
     lr::Progress peer{};
     for (bool is_last : {false, false, true}) {
-        auto sent =
-            outgoing.next_chunks<Message>({}, peer, Options{.snapshot_chunk_bytes = 2}, now);
-        const InstallSnapshot& chunk = std::get<InstallSnapshot>(sent.at(0).body);
+        std::vector<InstallSnapshot> sent;
+        CHECK(outgoing.send_chunks(machine, peer, Options{.snapshot_chunk_bytes = 2}, now,
+                                   [&](const InstallSnapshot& chunk) { sent.push_back(chunk); }));
+        const InstallSnapshot& chunk = sent.at(0);
         CHECK(chunk.done == is_last);
-        CHECK(incoming.add(chunk));
-        CHECK(!incoming.add(chunk));
+        CHECK((incoming.add(machine, chunk) == true));
+        CHECK(!incoming.add(machine, chunk));
         peer.offset = incoming.size();
     }
     CHECK(incoming.snapshot.data == "abcde");
-    CHECK(!incoming.add({{{1}, {10}}, 5, "of another one"}));
+    CHECK(!incoming.add(machine, InstallSnapshot{{{1}, {10}}, 5, "of another one"}));
 }
 
 TEST_CASE("Change: a snapshot counts as progress while the first one grows, and a minute more") {
