@@ -1,7 +1,15 @@
 #!/usr/bin/env python3
 """What a replica needs in a container, with real processes."""
+import os
+import socket
+import subprocess
+import sys
+
 from cluster import Replica
+from harness import PORT, beside
 from processes import ends, main, offline
+
+SCRIPT = os.path.abspath(__file__)
 
 
 def test_own_flags(c):
@@ -25,6 +33,43 @@ def test_environment(c):
     for name, value, text in (("WORDS_LOUD", "yes", "WORDS_LOUD takes 1"), ("WORDS_ID", "one", "--id takes a number"),
                               ("WORDS_SECRET_FILE", "absent", "cannot read"), ("WORDS_LEASE_DRIFT", "500", "must be below")):
         ends(Replica([], variables | {name: value}), 2, text)
+
+
+def test_published_ports(c):
+    """The others reach each replica through a proxy, at another host and port than it listens on."""
+    def publish(i, listener):
+        while True:
+            near = listener.accept()[0]
+            try:
+                far = socket.create_connection((f"{c.network}.{100 + i}", PORT + i))
+            except OSError:
+                near.close()
+                continue
+            beside(c.carry, near, far, None)
+            beside(c.carry, far, near, None)
+
+    for i in 1, 2, 3:
+        beside(publish, i, socket.create_server((f"{c.network}.{i}", PORT)))
+        how = c.members((1, 2)) if i < 3 else ["--join", "--address", c.address(i)]
+        c.start(i, [*how, "--bind", f"{c.network}.{100 + i}:{PORT + i}"])
+    c[1].insist(f"add 3 {c.address(3)}")
+    assert c[3].insist("append word") == "1"
+    for wrong in "localhost:7000", "127.0.0.1:0", "127.0.0.1:65536", "[::1]", ":7000":
+        ends(c.start(4, [*c.members([4]), "--bind", wrong]), 2, "--bind takes an IP address")
+
+
+def test_names_of_both_families(c):
+    """A replica that has a name listens on all interfaces, so this runs in a network of its own."""
+    if "OWN_NETWORK" not in os.environ:
+        unshare = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && ip address show lo | grep -q ::1 && exec "$@"', "sh"]
+        if subprocess.run([*unshare, "true"]).returncode != 0:
+            return print("left out: there are no namespaces, or no IPv6")
+        return subprocess.run([*unshare, sys.executable, SCRIPT, sys.argv[1]], env={**os.environ, "OWN_NETWORK": "1"}, check=True)
+    members = ["--members", f"1=six.test:{PORT + 1}", f"2=127.0.0.1_127.0.0.2:{PORT + 2}", f"3=[::1]:{PORT + 3}"]
+    c.start(1, members)
+    c.start(2, members)
+    c.start(3, [*members, "--bind", f"[::1]:{PORT + 3}"]).insist("append word")
+    ends(c.start(1, members, "other"), 1, f"cannot listen on *:{PORT + 1}: Address already in use")
 
 
 if __name__ == "__main__":

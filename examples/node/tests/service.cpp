@@ -53,11 +53,11 @@ extern "C" int connect(int fd, const sockaddr* to, socklen_t size) {
     return static_cast<int>(syscall(SYS_connect, fd, to, size));
 }
 
-/// A name A_B stands for the two IP addresses A and B.
+/// A name A_B stands for the two IP addresses A and B, and six.test for ::1.
 extern "C" int getaddrinfo(const char* host, const char* port, const addrinfo* hints,
                            addrinfo** found) {
     static const auto ask = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, __func__));
-    const std::string name = host;
+    const std::string name = host == std::string("six.test") ? "::1" : host;
     const std::size_t middle = name.find('_');
     const int error = ask(name.substr(0, middle).c_str(), port, hints, found);
     if (error != 0 || middle == name.npos) return error;

@@ -15,18 +15,21 @@ using Append = AppendEntries<Put, Membership>;
 
 struct Pair {
     asio::io_context io;
+    std::function<void(node::TransportOptions<>&)> change;
     TextTransport one{io, options(1)}, two{io, options(2)};
 
-    static node::TransportOptions<> options(std::uint64_t id) {
-        return {.id = {id},
-                .address = node::Address::parse(own_address(id)).value(),
-                .bind = own_host(),
-                .secret = "a secret of the tests",
-                .queue_max = 8 << 20,
-                .on_event = {}};
+    node::TransportOptions<> options(std::uint64_t id) const {
+        node::TransportOptions<> usual{.id = {id},
+                                       .address = node::Address::parse(own_address(id)).value(),
+                                       .bind = own_host(),
+                                       .secret = "a secret of the tests",
+                                       .queue_max = 8 << 20,
+                                       .on_event = {}};
+        if (change) change(usual);
+        return usual;
     }
 
-    Pair() {
+    explicit Pair(decltype(change) its_change = {}) : change(std::move(its_change)) {
         for (TextTransport* transport : {&one, &two}) {
             transport->listen();
             transport->set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
@@ -93,6 +96,50 @@ TEST_CASE("transport_keeps_notes_in_order_and_responses_ahead") {
     pair.one.send_message({2}, {{1}, {2}, {1}, AppendEntriesResponse{}});
     pair.run_until([&] { return arrived.ends_with('e'); });
     CHECK(arrived == "a!bcde");
+}
+
+TEST_CASE("transport_starts_tls_if_both_can") {
+    for (const bool second_can : {true, false}) {
+        Pair pair([&](node::TransportOptions<>& options) {
+            options.unencrypted = true;
+            options.starts_tls = options.id.value == 1 || second_can;
+            options.also_secret = "the other secret of the tests";
+            if (options.id.value == 1) std::swap(options.secret, options.also_secret);
+        });
+        const std::string note(600'000, 'x');
+        int arrived = 0;
+        pair.one.on_note =
+            pair.two.on_note = [&](ReplicaId, std::string_view bytes) { arrived += bytes == note; };
+        pair.one.send_note({2}, note);
+        pair.two.send_note({1}, note);
+        pair.run_until([&] { return arrived == 2; });
+        CHECK(pair.one.counters().connects + pair.two.counters().connects == 2);
+    }
+}
+
+TEST_CASE("channel_takes_no_plain_text_after_the_handshake") {
+    using namespace std::string_literals;
+    for (const std::string& behind : {"\0\0\0\1x"s, "\0\0\0\2x"s, "\0\0\0\12kv part \0x"s}) {
+        asio::io_context io;
+        asio::ssl::context unused(asio::ssl::context::tls);
+        node::tcp::acceptor acceptor(io, {asio::ip::make_address(own_host()), 0});
+        node::tcp::socket dialer(io);
+        dialer.connect(acceptor.local_endpoint());
+        dialer.send(asio::buffer("\0\0\0\5hello"s + behind));
+        const auto channel = std::make_shared<node::Channel>(acceptor.accept(), unused, false);
+        std::string frames;
+        channel->start(
+            false, 100,
+            [&](std::string_view frame) {
+                frames += frame;
+                channel->authenticated("a key", 100, true);
+                return true;
+            },
+            [](std::string_view) {});
+        io.run_for(60s);
+        CHECK(frames == "hello");
+        CHECK_FALSE(channel->is_open());
+    }
 }
 
 TEST_CASE("secret_beyond_loopback") {

@@ -21,10 +21,11 @@ inline constexpr const char* usage = R"(
   --dir DIRECTORY             its data
   --members ID=HOST:PORT...   all replicas of a new cluster; counts only for the first start
   --join --address HOST:PORT  instead: a new replica, which waits to be added
-  --bind IP                   the interface (that of the address, or all if it is a name)
+  --bind IP[:PORT]            where to listen (at the address; on all interfaces if that is a name)
   --cluster NAME              the same on all replicas (node)
   --secret-file FILE          TLS by a shared key of 16 random bytes or more
-  --tls-ca FILE --tls-cert FILE --tls-key FILE   TLS by certificates
+  --also-secret-file FILE     a second key that is accepted, while the key is changed
+  --tls-ca FILE --tls-cert FILE --tls-key FILE   TLS by certificates; read again when they change
   --timeout MS                of a command or a read (10000)
   --change-timeout MS         of a change of the members, or a backup (60000)
   --heartbeat MS              (50)
@@ -200,7 +201,7 @@ inline std::string read_secret_file(const std::string& path) {
 }
 
 inline void take_options(CommandLine line, NodeOptions& options) {
-    std::string secret_file;
+    std::string secret_file, also_secret_file;
     line.take("--id", options.id.value);
     line.take("--dir", options.directory);
     line.take("--members", options.members);
@@ -221,6 +222,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--cluster-version-max", options.cluster_version_max);
     line.take("--secret-file", secret_file);
+    line.take("--also-secret-file", also_secret_file);
     // Safety: a variable that stays set would repeat these at each start.
     line.use_environment({});
     line.take("--restore", options.restore);
@@ -232,6 +234,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--skip", options.skip);
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
+    if (!also_secret_file.empty()) options.also_secret = read_secret_file(also_secret_file);
 }
 
 namespace detail {

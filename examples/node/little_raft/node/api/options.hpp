@@ -23,7 +23,9 @@ struct NodeOptions {
     std::vector<Member> members = {};
     bool join = false;         ///< Instead of `members`: this replica waits to be added.
     std::string address = {};  ///< host:port for the others. Empty: as in `members`, or as before.
-    std::string bind = {};  ///< The interface. Empty: that of the address, or all if it is a name.
+    /// Where to listen: IP or IP:port. Empty: at the address, or on all interfaces if that is a
+    /// name.
+    std::string bind = {};
     std::string cluster = "node";  ///< A name, the same on all replicas.
     /// The key for TLS, of 16 random bytes or more. Beyond loopback, this or certificates are
     /// needed.
@@ -70,6 +72,8 @@ struct NodeOptions {
     std::string http = {};
     /// Set by with_node_http().
     std::function<std::string(std::string_view request, const node::detail::Report&)> on_http = {};
+
+    std::string also_secret = {};  ///< Accepted besides `secret`, while the secret is changed.
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -152,6 +156,9 @@ inline NodeOptions checked(NodeOptions o) {
             "--http needs a program that calls little_raft::with_node_http");
     require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster takes 1 to 255 bytes");
     require(o.secret.empty() || o.secret.size() >= 16, "the secret has less than 16 bytes");
+    require(o.also_secret.empty() || !o.secret.empty(), "--also-secret-file needs --secret-file");
+    require(o.also_secret.empty() || o.also_secret.size() >= 16,
+            "the second secret has less than 16 bytes");
     require(o.tls_ca.empty() == o.tls_key.empty() && o.tls_ca.empty() == o.tls_certificate.empty(),
             "--tls-ca, --tls-cert and --tls-key go together");
     require(std::min({o.timeout, o.change_timeout, o.heartbeat}) > Duration{},

@@ -14,6 +14,23 @@ inline std::uint64_t cluster_version_max(const NodeOptions& o) {
     return std::min(o.cluster_version_max, latest_cluster_version);
 }
 
+inline bool is_ip_address(const std::string& text) {
+    std::error_code wrong;
+    asio::ip::make_address(text, wrong);
+    return !wrong;
+}
+
+/// An empty host stands for all interfaces, and port 0 for that of the address.
+inline Address where_to_listen(const std::string& bind, const Address& address) {
+    if (bind.empty() && address.host == "localhost") return {"127.0.0.1"};
+    if (bind.empty()) return {is_ip_address(address.host) ? address.host : ""};
+    if (is_ip_address(bind)) return {bind};
+    const auto with_port = Address::parse(bind);
+    require(with_port && is_ip_address(with_port->host),
+            "--bind takes an IP address, with or without :PORT, not '" + bind + "'");
+    return *with_port;
+}
+
 }  // namespace detail
 
 template <class Disk = detail::PosixDisk>
@@ -35,26 +52,25 @@ StorageOptions storage_options(const NodeOptions& o) {
             .cluster_version_max = detail::cluster_version_max(o)};
 }
 
+/// Of version 0.1.0, which listened by IPv4 alone.
 inline std::string interface_for(const std::string& host) {
-    std::error_code is_name;
-    asio::ip::make_address(host, is_name);
-    if (!is_name) return host;
-    return host == "localhost" ? "127.0.0.1" : "0.0.0.0";
+    const std::string interface = detail::where_to_listen({}, {host}).host;
+    return interface.empty() ? "0.0.0.0" : interface;
 }
 
 inline TransportOptions<> transport_options(const NodeOptions& o, const Start& start) {
     require(!start.address.empty(),
             "this replica has not started yet: either --members or --join is needed");
     Address address = to_address(start.address);
-    std::string bind = o.bind.empty() ? interface_for(address.host) : o.bind;
-    std::error_code wrong;
-    bool is_local = asio::ip::make_address(bind, wrong).is_loopback();
-    require(!wrong, "--bind takes an IP address, not '" + bind + "'");
+    const auto [bind, bind_port] = detail::where_to_listen(o.bind, address);
+    const bool is_local = !bind.empty() && asio::ip::make_address(bind).is_loopback();
     require(is_local || !o.secret.empty() || !o.tls_ca.empty(),
             "beyond loopback, replicas must know each other by --secret-file or by certificates");
     TransportOptions<> options{o.id,     address,           bind,     o.cluster, o.secret,
                                o.tls_ca, o.tls_certificate, o.tls_key};
     options.on_event = o.on_event;
+    options.also_secret = o.also_secret;
+    options.bind_port = bind_port;
     options.cluster_version_max = detail::cluster_version_max(o);
     return options;
 }

@@ -102,6 +102,10 @@ class SimulatedAcceptor {
 };
 
 struct NoTls {};
+struct NoTlsWatcher {
+    void start(SimulatedExecutor, NoTls&) {}
+    void stop() {}
+};
 
 class SimulatedStream {
  public:
@@ -129,6 +133,7 @@ class SimulatedStream {
             wires().delay());
     }
     void start(bool, const OnEnd& handler) { handler({}); }
+    void start_tls(bool, const std::string&, const OnEnd& handler) { handler({}); }
 
     void read_some(char* into, std::size_t room, const OnBytes& handler) {
         port_->on_news = [port = std::weak_ptr(port_), into, room, handler] {
@@ -176,9 +181,11 @@ struct SimulatedNetwork : SimulatedHost {
     using Acceptor = SimulatedAcceptor;
     using Stream = SimulatedStream;
     using Tls = NoTls;
+    using TlsWatcher = NoTlsWatcher;
 
     static void post(Executor, Action handler) { simulation::post(std::move(handler)); }
     static Tls make_tls(const auto&) { return {}; }
+    static TlsWatcher watch_tls(const auto&) { return {}; }
 };
 
 /// Satisfies Environment.

@@ -8,6 +8,7 @@
 
 #include "../util/host.hpp"
 #include "asio_stream.hpp"
+#include "certificate_watcher.hpp"
 #include "resolver.hpp"
 #include "tls.hpp"
 
@@ -23,6 +24,7 @@ concept Network = Host<N> && requires(typename N::Context& context, std::functio
     typename N::Acceptor;
     typename N::Stream;
     typename N::Tls;
+    typename N::TlsWatcher;
 };
 
 class AsioAcceptor {
@@ -56,6 +58,7 @@ struct AsioNetwork : SystemHost {
     using Acceptor = AsioAcceptor;
     using Stream = AsioStream;
     using Tls = asio::ssl::context;
+    using TlsWatcher = CertificateWatcher;
 
     /// From any thread.
     template <class Handler>
@@ -63,6 +66,12 @@ struct AsioNetwork : SystemHost {
         asio::post(executor, std::move(handler));
     }
     static Tls make_tls(const auto& options) { return make_tls_context(options); }
+    static TlsWatcher watch_tls(const auto& options) {
+        return TlsWatcher({certificate_files_of(options),
+                           make_context_for_certificates,
+                           true,
+                           {options.on_event}});
+    }
 };
 
 }  // namespace little_raft::node::detail

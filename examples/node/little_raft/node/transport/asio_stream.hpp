@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "sockets.hpp"
+#include "tls.hpp"
 #include "tls_session.hpp"
 
 namespace little_raft::node::detail {
@@ -24,7 +25,10 @@ class AsioStream {
     /// The machine at the other end.
     std::string remote_host() {
         std::error_code unknown;
-        return socket().remote_endpoint(unknown).address().to_string();
+        const asio::ip::address remote = socket().remote_endpoint(unknown).address();
+        if (remote.is_v6() && remote.to_v6().is_v4_mapped())
+            return asio::ip::make_address_v4(asio::ip::v4_mapped, remote.to_v6()).to_string();
+        return remote.to_string();
     }
 
     template <class Handler>
@@ -53,6 +57,14 @@ class AsioStream {
         if (error) return post(std::move(handler), error);
         if (!context_) return handler(error);
         tls_.emplace(socket_, *context_, dialled);
+        handshake(std::move(handler), false);
+    }
+
+    /// Goes on with TLS by this key, after a start without. No read or write may be under way.
+    template <class Handler>
+    void start_tls(bool dialled, const std::string& key, Handler handler) {
+        asio::ssl::context context = SharedKey::make_context(key);  // The session holds on to it.
+        tls_.emplace(socket_, context, dialled);
         handshake(std::move(handler), false);
     }
 

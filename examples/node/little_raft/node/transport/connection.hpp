@@ -48,17 +48,17 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
         reader_.set_frame_max(frame_max);
         on_frame_ = std::make_shared<OnFrame>(std::move(on_frame));
         ended_ = std::move(ended);
-        stream_.start(dialled, [self = this->shared_from_this()](std::error_code error) {
-            if (error) return self->fail(error);
-            self->is_ready_ = true;
-            self->read();
-            self->flush();
-        });
+        is_dialled_ = dialled;
+        stream_.start(dialled, on_started());
     }
 
-    /// From here on frames carry tags, and may be this long.
-    void authenticated(std::string key, std::size_t frame_max) {
-        if (!tls_) {
+    /// From here on frames may be this long. Without TLS so far, the key is that of their tags, or
+    /// that of TLS from now on. Called for a frame that has arrived.
+    void authenticated(std::string key, std::size_t frame_max, bool starts_tls = false) {
+        if (!tls_ && starts_tls) {
+            tls_key_ = std::move(key);
+            is_ready_ = false;
+        } else if (!tls_) {
             writer_.set_key(key);
             reader_.set_key(std::move(key));
         }
@@ -101,6 +101,22 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
     }
 
  private:
+    std::function<void(std::error_code)> on_started() {
+        return [self = this->shared_from_this()](std::error_code error) {
+            if (error) return self->fail(error);
+            self->is_ready_ = true;
+            self->read();
+            self->flush();
+        };
+    }
+
+    /// Safety: whatever has followed the handshake in plain text is from anybody on the way.
+    void start_tls() {
+        if (is_writing_ || !reader_.is_empty()) return close();
+        tls_ = true;
+        stream_.start_tls(is_dialled_, std::exchange(tls_key_, {}), on_started());
+    }
+
     bool take_ping_or_pong(std::string_view frame) {
         if (frame == ping_frame) is_pinged_ = true;
         if (frame == pong_frame) unanswered_pings_ = 0;
@@ -124,6 +140,7 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
             [self = this->shared_from_this()](std::error_code error, std::size_t count) {
                 if (error || !self->open_) return self->fail(error);
                 if (!self->take_frames(count)) return self->close();
+                if (!self->tls_key_.empty()) return self->start_tls();
                 self->maybe_pong();
                 self->read();
             });
@@ -133,7 +150,8 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
         // The owner may close this, and what is called must outlive that.
         const std::shared_ptr<OnFrame> on_frame = on_frame_;
         return reader_.on_arrived(count, [&](std::string_view frame) {
-            return open_ && ((is_authenticated_ && take_ping_or_pong(frame)) || (*on_frame)(frame));
+            if (!open_ || !tls_key_.empty()) return false;
+            return (is_authenticated_ && take_ping_or_pong(frame)) || (*on_frame)(frame);
         });
     }
 
@@ -143,7 +161,8 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
     frames::FrameWriter writer_;
     frames::FrameReader reader_;
     bool tls_, is_ready_ = false, is_writing_ = false, open_ = false;
-    bool is_authenticated_ = false, is_pinged_ = false;
+    bool is_dialled_ = false, is_authenticated_ = false, is_pinged_ = false;
+    std::string tls_key_;  // While TLS is about to start.
     int unanswered_pings_ = 0;
     Time next_pong_ = {};
     std::shared_ptr<OnFrame> on_frame_;

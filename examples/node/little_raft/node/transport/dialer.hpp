@@ -151,7 +151,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
                                      : "it says: " + printable(refusal));
             return false;
         }
-        channel_->authenticated(said_.proof(home_.options.secret, "key"), home_.options.frame_max);
+        home_.authenticate(*channel_, said_, home_.options.secret, other_);
         welcomed_ = true;
         untried_.clear();
         timer_.cancel();
@@ -159,6 +159,9 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         complaint_.clear();
         ++home_.counters.connects;
         home_.log.info("connected to replica {} at {}", id_.value, address_.text());
+        if (home_.introduction.starts_tls && !(other_ && other_->starts_tls))
+            home_.log.warn("the connections to replica {} are not encrypted until it is upgraded",
+                           id_.value);
         if (other_ && other_->answers_pings) keep_pinging();
         tell();  // It may have changed since the hello.
         on_welcome_();

@@ -14,7 +14,7 @@ template <class Address = node::Address>
 struct TransportOptions {
     ReplicaId id = {};
     Address address = {};                       ///< Where others reach this replica.
-    std::string bind = "127.0.0.1";             ///< The interface to listen on.
+    std::string bind = "127.0.0.1";             ///< The interface to listen on. Empty: all.
     std::string cluster = "node", secret = {};  ///< Both the same on all replicas.
     std::string tls_ca = {}, tls_certificate = {}, tls_key = {};  ///< Files; all or none.
     std::size_t frame_max = std::size_t{64} << 20;                ///< Bytes of one message.
@@ -26,6 +26,11 @@ struct TransportOptions {
     bool unencrypted = false;
     /// What the program understands; see cluster/version_gate.hpp.
     std::uint64_t cluster_version_max = detail::first_cluster_version;
+    std::string also_secret = {};  ///< Accepted from dialers besides `secret`, while that changes.
+    std::uint16_t bind_port = 0;   ///< The port to listen on. 0: that of the address.
+    /// With `unencrypted`: if both sides of a connection have this, it goes on with TLS after the
+    /// handshake, whose proofs cover that they have it.
+    bool starts_tls = false;
 
     bool tls() const { return !tls_ca.empty() || !unencrypted; }
 };
@@ -59,11 +64,19 @@ struct Endpoint {
     typename Network::Tls context = Network::make_tls(options);
     typename Network::Lookup lookup{executor};
     Introduction introduction{.process = Network::random_number(),
-                              .version_max = options.cluster_version_max};
+                              .version_max = options.cluster_version_max,
+                              .starts_tls = options.starts_tls && !options.tls()};
     TransportCounters counters = {};
 
     std::shared_ptr<Channel> make_channel(typename Network::Socket socket) {
         return std::make_shared<Channel>(std::move(socket), context, options.tls());
+    }
+
+    /// Both sides have proved that they know this secret.
+    void authenticate(Channel& channel, const Handshake& handshake, const std::string& secret,
+                      const std::optional<Introduction>& said) const {
+        channel.authenticated(handshake.proof(secret, "key"), options.frame_max,
+                              introduction.starts_tls && said && said->starts_tls);
     }
 
     /// Whether the other side would misread what this replica stores and sends.

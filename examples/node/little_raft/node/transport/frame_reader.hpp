@@ -18,6 +18,9 @@ class FrameReader {
     /// Also of a frame in parts.
     void set_frame_max(std::size_t frame_max) { frame_max_ = frame_max; }
 
+    /// Whether no frame has begun.
+    bool is_empty() const { return filled_ == 0 && joined_.empty(); }
+
     /// Where the next bytes go. A read ends with a large frame, so that nothing must be moved.
     std::span<char> room() {
         if (part_missing_ > 0) return std::span(joined_).last(part_missing_);

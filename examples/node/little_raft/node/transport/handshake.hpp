@@ -39,6 +39,7 @@ struct Introduction {
     /// The cluster versions with which it works: from that of its directory to that of its program.
     std::uint64_t version_min = detail::first_cluster_version;
     std::uint64_t version_max = detail::first_cluster_version;
+    bool starts_tls = false;  ///< See TransportOptions::starts_tls.
 
     std::string text() const {
         std::string out(magic);
@@ -56,7 +57,8 @@ struct Introduction {
             .bytes(mark.identity)
             .number(true)  // It answers pings.
             .number(version_min)
-            .number(version_max);
+            .number(version_max)
+            .number(starts_tls);
         return out;
     }
 
@@ -81,6 +83,7 @@ struct Introduction {
             said.version_min = reader.number();
             said.version_max = reader.number();
         }
+        said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }

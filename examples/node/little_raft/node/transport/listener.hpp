@@ -39,7 +39,9 @@ class Listener {
 
     /// Throws what prevents it.
     void listen() {
-        acceptor_.listen(home_.options.bind, home_.options.address.peer_port);
+        const auto& options = home_.options;
+        acceptor_.listen(options.bind,
+                         options.bind_port > 0 ? options.bind_port : options.address.peer_port);
         accept();
     }
 
@@ -138,8 +140,8 @@ class Listener {
         }
         if (said.cluster != home_.options.cluster)
             return refuse(session, home_.counters.refused_cluster, "this is another cluster");
-        if (!equals_secret(proof, said.proof(home_.options.secret, "dialer")))
-            return refuse(session, home_.counters.refused_secret, "the secret is wrong");
+        const std::string* secret = find_secret(said, proof);
+        if (!secret) return refuse(session, home_.counters.refused_secret, "the secret is wrong");
         if (said.to != home_.options.id.value || said.from == said.to)
             return refuse(session, home_.counters.refused_unknown, "that is another replica");
         auto introduction = Introduction::parse_nonce(said.dialer_nonce);
@@ -149,11 +151,10 @@ class Listener {
             return refuse(session, home_.counters.refused_unknown,
                           detail::refusal_of_removed(said.from));
         session.channel->send([&](std::string& out) {
-            Writer(out).bytes(said.proof(home_.options.secret, "acceptor")).bytes({});
+            Writer(out).bytes(said.proof(*secret, "acceptor")).bytes({});
         });
         session.channel->flush();
-        session.channel->authenticated(said.proof(home_.options.secret, "key"),
-                                       home_.options.frame_max);
+        home_.authenticate(*session.channel, said, *secret, introduction);
         notice_twin(session, introduction ? introduction->process : 0);
         hang_up_on({said.from});  // It has no use for what it dialled before.
         session.from = ReplicaId{said.from};
@@ -162,6 +163,13 @@ class Listener {
         session.said = std::move(introduction);
         hooks_.on_admitted(session);
         return true;
+    }
+
+    /// Null: the proof is of neither.
+    const std::string* find_secret(const Handshake& said, std::string_view proof) const {
+        const std::string &own = home_.options.secret, &also = home_.options.also_secret;
+        if (equals_secret(proof, said.proof(own, "dialer"))) return &own;
+        return !also.empty() && equals_secret(proof, said.proof(also, "dialer")) ? &also : nullptr;
     }
 
     /// The one that is about to be hung up on is told why.

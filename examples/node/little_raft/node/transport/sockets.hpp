@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <asio/ip/tcp.hpp>
+#include <asio/ip/v6_only.hpp>
 
 namespace little_raft::node {
 
@@ -42,21 +43,35 @@ inline std::error_code accept_socket(asio::ip::tcp::acceptor& acceptor,
     return adopt_descriptor(socket, protocol, descriptor);
 }
 
+inline std::error_code bind_and_listen(tcp::acceptor& acceptor, const tcp::endpoint& at,
+                                       bool is_dual_stack = false) {
+    std::error_code error = open_socket(acceptor, at.protocol());
+    if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+    if (!error && is_dual_stack) acceptor.set_option(asio::ip::v6_only(false), error);
+    if (!error) acceptor.bind(at, error);
+    if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
+    std::error_code ignored;
+    if (error) acceptor.close(ignored);
+    return error;
+}
+
+/// By IPv6 and IPv4, or by IPv4 alone on a machine that has no IPv6.
+inline std::error_code listen_everywhere(tcp::acceptor& acceptor, std::uint16_t port) {
+    const std::error_code error = bind_and_listen(acceptor, {tcp::v6(), port}, true);
+    if (!error || error == asio::error::address_in_use) return error;
+    return bind_and_listen(acceptor, {tcp::v4(), port});
+}
+
 }  // namespace detail
 
-/// Throws, and names the address, if that cannot be.
+/// An empty `bind` stands for all interfaces. Throws, and names the address, if that cannot be.
 inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
-    tcp::endpoint at(asio::ip::make_address(bind), port);
-    try {
-        if (auto error = detail::open_socket(acceptor, at.protocol()))
-            throw std::system_error(error);
-        acceptor.set_option(tcp::acceptor::reuse_address(true));
-        acceptor.bind(at);
-        acceptor.listen();
-    } catch (const std::system_error& error) {
-        throw std::runtime_error("cannot listen on " + bind + ":" + std::to_string(port) + ": " +
-                                 error.code().message());
-    }
+    const std::error_code error =
+        bind.empty() ? detail::listen_everywhere(acceptor, port)
+                     : detail::bind_and_listen(acceptor, {asio::ip::make_address(bind), port});
+    if (error)
+        throw std::runtime_error("cannot listen on " + (bind.empty() ? "*" : bind) + ":" +
+                                 std::to_string(port) + ": " + error.message());
 }
 
 }  // namespace little_raft::node

@@ -14,7 +14,8 @@
 // cluster are refused even where name and secret are the same.
 //
 // All of this goes through TLS: by certificates of one authority, or else by the shared secret. A
-// proof is an HMAC with that secret of both nonces and of what the hello says.
+// proof is an HMAC with that secret of both nonces and of what the hello says. A dialer uses its
+// own secret; an acceptor may know a second one.
 #ifndef LITTLE_RAFT_NODE_TRANSPORT_HPP
 #define LITTLE_RAFT_NODE_TRANSPORT_HPP
 
@@ -43,10 +44,12 @@ class Transport {
  public:
     using Message = little_raft::Message<T, D, Config>;
 
-    Transport(Context& io, TransportOptions<Address> options) : home_{io, std::move(options)} {}
+    Transport(Context& io, TransportOptions<Address> options)
+        : tls_watcher_(Network::watch_tls(options)), home_{io, std::move(options)} {}
     /// All handlers go through the executor, which belongs to `io` and runs one at a time.
     Transport(Context& io, TransportOptions<Address> options, typename Network::Executor executor)
-        : home_{io, std::move(options), std::move(executor)} {}
+        : tls_watcher_(Network::watch_tls(options)),
+          home_{io, std::move(options), std::move(executor)} {}
     Transport(const Transport&) = delete;
     ~Transport() { stop(); }
 
@@ -57,11 +60,15 @@ class Transport {
     const Logger& logger() const { return home_.log; }
 
     /// Throws what prevents it.
-    void listen() { listener_.listen(); }
+    void listen() {
+        listener_.listen();
+        tls_watcher_.start(home_.executor, home_.context);
+    }
 
     void stop() {
         *stopped_ = true;
         home_.lookup.stop();
+        tls_watcher_.stop();
         removal_timer_.cancel();
         for (auto& [id, link] : links_) link->stop();
         listener_.stop();
@@ -106,6 +113,7 @@ class Transport {
         introduction.process = home_.introduction.process;
         introduction.version_min = home_.introduction.version_min;
         introduction.version_max = home_.introduction.version_max;
+        introduction.starts_tls = home_.introduction.starts_tls;
         home_.introduction = std::move(introduction);
         on_new_introduction();
     }
@@ -407,6 +415,7 @@ class Transport {
         return true;
     }
 
+    typename Network::TlsWatcher tls_watcher_;
     Endpoint<Address, Network> home_;
     Roster<Address> roster_;
     Listener<Address, Network> listener_{home_, roster_, hooks()};
