@@ -1,5 +1,6 @@
 # little_raft::node is headers alone. little_raft::node_compiled is the same with its engine compiled once.
 # little_raft::node_testing adds check_node, with its simulation compiled once.
+# little_raft::node_http adds the HTTP port to either of the first two.
 include(dependencies.cmake)
 if(little_raft_node_missing)
     message(STATUS "${little_raft_node_missing}")
@@ -23,6 +24,15 @@ add_library(little_raft::node_testing ALIAS little_raft_node_testing)
 target_compile_definitions(little_raft_node_testing PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
 target_link_libraries(little_raft_node_testing PUBLIC little_raft::node little_raft::testing)
 
+include(http_dependency.cmake)
+if(little_raft_httplib)
+    add_library(little_raft_node_http INTERFACE)
+    add_library(little_raft::node_http ALIAS little_raft_node_http)
+    target_link_libraries(little_raft_node_http INTERFACE little_raft::node ${little_raft_httplib})
+else()
+    message(STATUS "little_raft::node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev, pkgconf).")
+endif()
+
 if(LITTLE_RAFT_EXAMPLES)
     add_executable(little_raft_task_queue EXCLUDE_FROM_ALL ../task_queue.cpp)
     set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
@@ -39,12 +49,20 @@ Description: A state machine as a replicated service
 Version: @PROJECT_VERSION@
 Requires: little_raft = @PROJECT_VERSION@, openssl >= 3, fmt >= 8
 ]])
+file(CONFIGURE OUTPUT little_raft_node_http.pc CONTENT [[
+Name: little_raft_node_http
+Description: A status page, metrics and probes for little_raft_node
+Version: @PROJECT_VERSION@
+Requires: little_raft_node = @PROJECT_VERSION@, cpp-httplib
+]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
-install(FILES little_raft_node.hpp little_raft_node_testing.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(FILES little_raft_node.hpp little_raft_node_http.hpp little_raft_node_testing.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
-install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")
+install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node_http.pc"
+        DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")
 install(FILES little_raft-node.cmake DESTINATION "${package_dir}")
 install(FILES dependencies.cmake DESTINATION "${package_dir}" RENAME little_raft-node-dependencies.cmake)
+install(FILES http_dependency.cmake DESTINATION "${package_dir}" RENAME little_raft-node-http-dependency.cmake)
 install(TARGETS little_raft_node EXPORT little_raft-node-targets)
 install(EXPORT little_raft-node-targets NAMESPACE little_raft:: DESTINATION "${package_dir}")

@@ -51,7 +51,18 @@ little_raft_node_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_node_testing', little_raft_node_testing_dep)
 
-install_headers('little_raft_node.hpp', 'little_raft_node_testing.hpp')
+node_httplib = dependency('cpp-httplib', required: false)
+if node_httplib.found()
+    little_raft_node_http_dep = declare_dependency(
+        dependencies: [little_raft_node_dep, node_httplib],
+        version: meson.project_version(),
+    )
+    meson.override_dependency('little_raft_node_http', little_raft_node_http_dep)
+else
+    message('little_raft_node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev).')
+endif
+
+install_headers('little_raft_node.hpp', 'little_raft_node_http.hpp', 'little_raft_node_testing.hpp')
 install_headers('../sessions.hpp', subdir: 'little_raft_node')
 install_subdir('little_raft', install_dir: get_option('includedir'))
 install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')
@@ -60,5 +71,12 @@ import('pkgconfig').generate(
     description: 'A state machine as a replicated service',
     version: meson.project_version(),
     requires: ['little_raft = ' + meson.project_version(), 'openssl >= 3', 'fmt >= 8'],
+    install_dir: get_option('datadir') / 'pkgconfig',
+)
+import('pkgconfig').generate(
+    name: 'little_raft_node_http',
+    description: 'A status page, metrics and probes for little_raft_node',
+    version: meson.project_version(),
+    requires: ['little_raft_node = ' + meson.project_version(), 'cpp-httplib'],
     install_dir: get_option('datadir') / 'pkgconfig',
 )

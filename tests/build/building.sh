@@ -22,7 +22,7 @@ quietly() {
 
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
-        asio boost cli11 hiredis msgpack-cxx openssl redis-cli robin-map spdlog deb:libfmt-dev deb:liblua5.1-0-dev)
+        asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map spdlog deb:libfmt-dev deb:liblua5.1-0-dev)
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
@@ -104,6 +104,7 @@ need_for_groups() { # GROUP...
     for group; do
         case $group in
             clients) quietly examples/kv/tests/clients/install .build/kv-clients ;;
+            monitoring) tests/build/need deb:chromium deb:prometheus ;;
             packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file ;;
         esac || return 1
     done

@@ -14,7 +14,7 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads planted)
+nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads monitoring planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -44,6 +44,7 @@ leg_lint() { tests/build/lint; }
 leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }
+leg_monitoring() { build_and_test monitoring; }
 leg_planted() { tests/mutants/run; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 

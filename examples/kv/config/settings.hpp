@@ -8,6 +8,7 @@
 #include "../legacy/raft_db.hpp"
 #include "../net/options.hpp"
 #include "config_file.hpp"
+#include "little_raft/node/operations/admin_client.hpp"
 
 namespace kv {
 
@@ -25,6 +26,8 @@ struct Settings {
     std::string restore;
     bool init = false, inspect = false, alone = false, downgrade = false;
     std::vector<std::string> moves, skip;
+    std::vector<std::string> admin;
+    bool as_json = false;
     node::Start start;
     ServerOptions server;
     TransportOptions transport = default_transport_options();
@@ -155,6 +158,18 @@ inline void add_recovery(CLI::App& app, Settings& s) {
         ->configurable(false);
 }
 
+inline void add_admin(CLI::App& app, Settings& s) {
+    app.add_option("--admin", s.admin,
+                   std::string("Ask the replica that runs in --dir, and end: ") +
+                       node::detail::AdminCommand::usage +
+                       ". Exit status: 0 done, 1 refused, 3 not done, 4 outcome unknown")
+        ->type_name("WORD")
+        ->configurable(false);
+    app.add_flag("--json", s.as_json, "With --admin: print JSON")
+        ->needs("--admin")
+        ->configurable(false);
+}
+
 inline void add_security(CLI::App& app, Settings& s) {
     app.add_option("--secret-file", s.secret_file,
                    "A file with what all replicas of the cluster know and nobody else");
@@ -218,7 +233,7 @@ inline void add_raft(CLI::App& app, Settings& s) {
         ->capture_default_str()
         ->check(CLI::Range(std::uint64_t{1}, milliseconds_max));
     add_number(app, "--metrics-port", s.server.metrics_port,
-               "Where Prometheus finds metrics, at /metrics. 0: nowhere")
+               "The HTTP port of the status page, /metrics, /live and /ready. 0: none")
         ->capture_default_str()
         ->check(CLI::Range(0, 65535));
     app.add_option("--metrics-bind", s.server.metrics_bind, "... on this interface")
@@ -428,7 +443,15 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     s.server.change_timeout = milliseconds(s.change_timeout_ms);
 }
 
-/// Ends the process where the settings are wrong, or help was asked for.
+[[noreturn]] inline void run_admin(const Settings& s) {
+    try {
+        std::exit(node::detail::AdminClient("kv_server", s.as_json).run(s.directory, s.admin));
+    } catch (const std::invalid_argument& mistake) {
+        refuse(mistake.what());
+    }
+}
+
+/// Ends the process where the settings are wrong, and after --help and --admin.
 inline Settings read_settings(int argc, const char* const* argv) {
     Settings settings;
     settings.server.raft.snapshot_delta = 250'000;
@@ -436,6 +459,7 @@ inline Settings read_settings(int argc, const char* const* argv) {
     app.set_version_flag("--version", "kv_server " LITTLE_RAFT_VERSION);
     add_members(app, settings);
     add_recovery(app, settings);
+    add_admin(app, settings);
     add_security(app, settings);
     add_limits(app, settings);
     add_raft(app, settings);
@@ -445,6 +469,7 @@ inline Settings read_settings(int argc, const char* const* argv) {
     } catch (const CLI::ParseError& error) {
         std::exit(app.exit(error) == 0 ? 0 : 2);
     }
+    if (!settings.admin.empty()) run_admin(settings);
     if (app.get_option("--requirepass")->count() > 0 && settings.server.password.empty())
         std::cerr << "kv_server: warning: --requirepass is empty, so clients need no password\n";
     complete(settings, parse_members(settings.bootstrap));

@@ -54,7 +54,9 @@ inline bool inspect(const std::string& directory) {
     if (fs::exists(directory + "/raft.db") &&
         (!has_segments || fs::exists(directory + "/converting"))) {
         const node::DirectoryLock lock(directory);
-        fs::copy(directory, copy.emplace().path);
+        copy.emplace();
+        for (const std::string& name : node::detail::PosixDisk::list(directory))
+            fs::copy(fs::path(directory) / name, copy->path);
         RaftDb({.directory = copy->path, .on_event = {}}).take_over();
     }
     const node::detail::Inspection<Command> inspection(copy ? copy->path : directory);

@@ -10,7 +10,10 @@
 #include "../legacy/raft_db.hpp"
 #include "dispatch.hpp"
 #include "little_raft/node/cluster/driver.hpp"
+#include "little_raft/node/operations/http_responder.hpp"
+#include "little_raft/node/operations/operator_ports.hpp"
 #include "metrics.hpp"
+#include "shell_commands.hpp"
 
 namespace kv {
 
@@ -37,8 +40,9 @@ class Server {
     int run() {
         connections_.listen();
         driver_.start();
-        if (options_.metrics_port > 0)
-            metrics_.listen(options_.metrics_bind, options_.metrics_port);
+        driver_.report_to(monitor_, [this](auto& report) { complete_report(report); });
+        std::optional<node::detail::OperatorPorts> ports(std::in_place, monitor_, port_options(),
+                                                         transport_.logger());
         stop_at_signals();
         while (!driver_.has_ended()) {
             io_.run_one();
@@ -51,6 +55,7 @@ class Server {
             }
             driver_.turn();
         }
+        ports.reset();
         storage_.close();
         return exit_status_;
     }
@@ -92,6 +97,30 @@ class Server {
             std::signal(number, [](int) { std::_Exit(status); });
     }
 
+    // ===== Operators =============================================================================
+
+    node::detail::OperatorPortOptions port_options() {
+        auto on_admin = [this](const ShellCommands::Asked& command) {
+            auto outcome = std::make_shared<std::promise<node::Outcome>>();
+            auto future = outcome->get_future().share();
+            asio::post(io_, [this, command, outcome] {
+                shell_.begin(command, driver_.now(),
+                             [outcome](const node::Outcome& how) { outcome->set_value(how); });
+            });
+            return future;
+        };
+        std::optional<node::Address> http;
+        if (options_.metrics_port > 0) http = {options_.metrics_bind, options_.metrics_port};
+        return {options_.directory, on_admin, http, node::detail::http_handler(metrics_prefix)};
+    }
+
+    void complete_report(node::detail::Report& report) {
+        dispatcher_.count_waiters();
+        for (std::uint64_t writes : figures_.writes_ended) report.commands += writes;
+        if (options_.metrics_port > 0)
+            report.own_metrics = server_metrics(machine_.store(), figures_);
+    }
+
     // ===== What the driver calls =================================================================
 
     Storage open_storage(std::function<void()> wake) const {
@@ -104,6 +133,7 @@ class Server {
                             " is of a replica that has not started yet: either --bootstrap or "
                             "--join is needed");
         transport_options_.address = Address::parse(start.address).value();
+        transport_options_.on_event = monitor_.recording(transport_options_.on_event);
         return transport_options_;
     }
 
@@ -136,6 +166,7 @@ class Server {
         writes_.expire(now);
         needs_poll_ |= machine_.saver().advance();
         needs_poll_ |= backup_.advance();
+        needs_poll_ |= shell_.advance(now);
         connections_.flush_all();
         return needs_poll_ ? now : now + writes_.longest_pause();
     }
@@ -159,6 +190,7 @@ class Server {
         connections_.flush_all();
         fault.empty() ? exit_at_signals<0>() : exit_at_signals<1>();
         backup_.stop();
+        shell_.stop();
         machine_.saver().stop();
         if (fault.empty()) spdlog::info("stopped");
     }
@@ -170,6 +202,7 @@ class Server {
     node::StorageOptions storage_options_;
     TransportOptions transport_options_;
     ReplicaId id_ = transport_options_.id;
+    node::detail::Monitor monitor_{transport_options_.cluster};
     Driver driver_{*this,
                    io_,
                    io_.get_executor(),
@@ -217,11 +250,7 @@ class Server {
                        [this] { return driver_.now(); }};
     Dispatcher dispatcher_{options_, connections_, writes_,    reads_, admin_,
                            raft_,    figures_,     responder_, reply_};
-    Metrics metrics_{io_, [this](MetricsText& text) {
-                         dispatcher_.count_waiters();
-                         write_metrics(text, driver_.status(), transport_, machine_, storage_,
-                                       figures_);
-                     }};
+    ShellCommands shell_{options_, transport_, machine_, driver_.status(), changes_};
 };
 
 }  // namespace kv

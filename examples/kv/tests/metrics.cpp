@@ -1,4 +1,4 @@
-// What Prometheus reads, and what becomes of others who ask.
+// What operators use: the HTTP port, and --admin.
 #include <doctest/doctest.h>
 
 #include "cluster.hpp"
@@ -12,7 +12,41 @@ std::string get(int port, const std::string& path) {
     return connection.receive_to_end().value_or("");
 }
 
+Ran admin(Cluster& cluster, std::size_t replica, std::vector<std::string> words) {
+    words.insert(words.begin(), {settings.server, "--dir", cluster.directory(replica), "--admin"});
+    return run_command(words);
+}
+
+void check_ran(const Ran& ran, int code, const std::string& text) {
+    CHECK_MESSAGE((ran.code == code && ran.output.find(text) != std::string::npos), ran.output);
+}
+
 }  // namespace
+
+TEST_CASE("admin_from_a_shell") {
+    Cluster cluster({.replicas = 1, .spares = 1, .arguments = {"--election-timeout", "2000"}});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    check_ran(admin(cluster, 0, {"status"}), 0, cluster.full_address(0) + "  leader");
+    check_ran(admin(cluster, 0, {"status", "--json"}), 0, R"("ready":true)");
+    check_ran(admin(cluster, 0, {"add", "2"}), 2, "--admin takes");
+    check_ran(admin(cluster, 0, {"add", "2", "nowhere"}), 1, "an address is");
+    check_ran(admin(cluster, 0, {"verify"}), 1, "cannot compare");
+
+    cluster.start(1);
+    check_ran(admin(cluster, 0, {"add", "2", cluster.full_address(1)}), 0, "ok");
+    check_ran(admin(cluster, 1, {"remove", "1"}), 3, "run this on replica 1");
+    check_ran(admin(cluster, 0, {"transfer", "2"}), 0, "ok");
+    CHECK(raft_field(cluster, 1, "role") == "leader");
+    check_ran(admin(cluster, 1, {"remove", "1"}), 0, "ok");
+
+    const std::string backup = cluster.files() / "backup", restored = cluster.files() / "restored";
+    check_ran(admin(cluster, 1, {"backup", cluster.directory(1) / "snapshot"}), 1, "outside");
+    check_ran(admin(cluster, 1, {"backup", backup + "/nowhere"}), 1, "No such file");
+    check_ran(admin(cluster, 1, {"backup", backup}), 0, "ok");
+    check_ran(run_command({settings.server, "--id", "9", "--dir", restored, "--restore", backup,
+                           "--address", cluster.full_address(0)}),
+              0, " 1 keys");
+}
 
 TEST_CASE("metrics") {
     int port = free_port();
@@ -22,25 +56,38 @@ TEST_CASE("metrics") {
     CHECK(answer.starts_with("HTTP/1.1 200 OK\r\n"));
     CHECK(answer.find("hidden") == std::string::npos);
     std::istringstream lines(answer.substr(answer.find("\r\n\r\n") + 4));
-    std::string family;
+    std::string family, type;
     int values = 0;
     for (std::string line; std::getline(lines, line);) {
         if (line.starts_with("# HELP ")) continue;
         if (line.starts_with("# TYPE ")) {
             family = line.substr(7, line.find(' ', 7) - 7);
-            CHECK(
-                (line == "# TYPE " + family + " gauge" || line == "# TYPE " + family + " counter"));
+            type = line.substr(8 + family.size());
+            CHECK((type == "gauge" || type == "counter" || type == "histogram"));
             CHECK(line.ends_with("counter") == family.ends_with("_total"));
             continue;
         }
         ++values;
-        CHECK(line.substr(0, line.find_first_of(" {")) == family);
+        const std::string name = line.substr(0, line.find_first_of(" {"));
+        CHECK(name.substr(0, type == "histogram" ? name.rfind('_') : name.npos) == family);
         CHECK_NOTHROW(std::stod(line.substr(line.rfind(' '))));
     }
     CHECK(values > 20);
     CHECK(answer.find("\nkv_leader 1\n") != std::string::npos);
     CHECK(answer.find("\nkv_keys 1\n") != std::string::npos);
-    CHECK(get(port, "/").starts_with("HTTP/1.1 404 "));
+    std::istringstream released_names(
+        "leader leader_known term commit_index applied_index log_index snapshot_index "
+        "elections_started_total snapshots_sent_total member_connected member_match_index keys "
+        "data_bytes syncs_total usual_sync_seconds clients clients_total clients_refused_total "
+        "client_buffer_bytes requests_waiting writes_total reads_total peers_refused_total");
+    for (std::string name; released_names >> name;)
+        CHECK_MESSAGE(answer.find("# TYPE kv_" + name + " ") != std::string::npos, name);
+    for (const char* path : {"/", "/status", "/live", "/ready"}) {
+        answer = get(port, path);
+        CHECK_MESSAGE(answer.starts_with("HTTP/1.1 200 "), answer);
+        CHECK(answer.find("hidden key") == std::string::npos);
+    }
+    CHECK(get(port, "/other").starts_with("HTTP/1.1 404 "));
     CHECK(!RawConnection({"127.0.0.2", port}).is_connected());  // It listens on one address.
     // Whoever says nothing, or does not end, holds up nobody.
     RawConnection silent({"127.0.0.1", port}), endless({"127.0.0.1", port});

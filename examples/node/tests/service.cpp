@@ -15,6 +15,9 @@
 
 #include "../../../tests/support/broken_disk.hpp"
 #include "little_raft_node.hpp"
+#ifdef SERVICE_WITH_HTTP
+#include "little_raft_node_http.hpp"
+#endif
 
 namespace {
 
@@ -78,6 +81,9 @@ int main(int argc, char** argv) {
                    {"--port N", &port, "where they connect"},
                    {"--loud", &is_loud}},
          .environment_prefix = "WORDS_"});
+#ifdef SERVICE_WITH_HTTP
+    options = little_raft::with_node_http(options);
+#endif
     if (inet_pton(AF_INET, options.bind.c_str(), &source.sin_addr) == 1)
         source.sin_family = AF_INET;
     little_raft::Node<Words>& node = global_node.emplace(options);

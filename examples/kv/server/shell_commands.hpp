@@ -1,0 +1,125 @@
+// --admin: what an operator asks of this replica from a shell.
+#ifndef KV_SHELL_COMMANDS_HPP
+#define KV_SHELL_COMMANDS_HPP
+
+#include "../net/options.hpp"
+#include "changes.hpp"
+#include "little_raft/node/operations/admin_command.hpp"
+
+namespace kv {
+
+class ShellCommands {
+ public:
+    using Asked = node::detail::AdminCommand;
+
+    /// All of these outlive it.
+    ShellCommands(const ServerOptions& options, const Transport& transport, Machine& machine,
+                  const little_raft::Status& status, Changes& changes)
+        : options_(options),
+          transport_(transport),
+          machine_(machine),
+          status_(status),
+          changes_(changes) {}
+
+    void begin(const Asked& command, Time now, node::OnOutcome ended) {
+        if (command.verb == Asked::verify)
+            return ended({node::Outcome::refused, "kv_server cannot compare the replicas' states"});
+        if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
+        if (command.verb == Asked::transfer && status_.leader == command.member.id)
+            return ended({});
+        if (!status_.leader) return ended({node::Outcome::try_again, "no leader is known"});
+        if (status_.leader != status_.id)
+            return ended({node::Outcome::try_again, ask_the_leader()});
+        begin_change(command, now, std::move(ended));
+    }
+
+    /// Called in each turn of the loop. True: the next turn should come at once.
+    bool advance(Time now) {
+        std::erase_if(transfers_, [&](const Transfer& transfer) {
+            const bool is_done = status_.leader == transfer.to;
+            if (is_done) transfer.ended({});
+            if (!is_done && now >= transfer.deadline)
+                transfer.ended({node::Outcome::unknown, "that replica does not lead so far"});
+            return is_done || now >= transfer.deadline;
+        });
+        return backup_ended_ && advance_backup();
+    }
+
+    /// Waits for a backup that is being written.
+    void stop() { saver_.stop(); }
+
+ private:
+    /// One whose target was asked to lead.
+    struct Transfer {
+        ReplicaId to;
+        Time deadline;
+        node::OnOutcome ended;
+    };
+
+    std::string ask_the_leader() const {
+        const auto leader = transport_.members().find(*status_.leader);
+        return fmt::format(
+            "run this on replica {}, which leads{}", status_.leader->value,
+            leader == transport_.members().end() ? "" : " at " + leader->second.text());
+    }
+
+    /// From a reply to a RAFT command.
+    static node::Outcome outcome_of(std::string_view error) {
+        using enum node::Outcome::Kind;
+        if (error.empty()) return {};
+        const auto kind = error.starts_with("TRYAGAIN ")  ? try_again
+                          : error.starts_with("UNKNOWN ") ? unknown
+                                                          : refused;
+        return {kind, std::string(error.substr(error.find(' ') + 1))};
+    }
+
+    void begin_change(const Asked& command, Time now, node::OnOutcome ended) {
+        const std::string id = std::to_string(command.member.id.value);
+        Words words = {"raft", command.verb == Asked::transfer ? "transfer" : "remove", id};
+        if (command.verb == Asked::add) words = {"raft", "add", id, command.member.address};
+        if (command.member.learner) words.push_back("learner");
+        changes_.begin(words, now, [=, this](std::string_view error) {
+            if (command.verb != Asked::transfer || !error.empty()) return ended(outcome_of(error));
+            const auto timeout = 4 * options_.raft.election_timeout_range.max;
+            transfers_.push_back({command.member.id, now + timeout, ended});
+        });
+    }
+
+    void begin_backup(const std::string& file, node::OnOutcome ended) {
+        if (backup_ended_)
+            return ended({node::Outcome::try_again, "another backup is being written"});
+        if (status_.last_applied.value == 0)
+            return ended({node::Outcome::try_again, "there is nothing to save yet"});
+        if (node::detail::PosixDisk::is_in(file, options_.directory))
+            return ended(
+                {node::Outcome::refused, "a backup belongs outside the replica's directory"});
+        backup_file_ = file;
+        backup_ended_ = std::move(ended);
+        saver_.begin(machine_.begin_copy(), {status_.term, status_.last_applied},
+                     transport_.membership());
+    }
+
+    bool advance_backup() {
+        try {
+            if (saver_.take_result()) std::exchange(backup_ended_, nullptr)({});
+        } catch (const std::runtime_error& error) {
+            std::exchange(backup_ended_, nullptr)({node::Outcome::refused, error.what()});
+        }
+        return saver_.advance();
+    }
+
+    const ServerOptions& options_;
+    const Transport& transport_;
+    Machine& machine_;
+    const little_raft::Status& status_;
+    Changes& changes_;
+    std::vector<Transfer> transfers_;
+    std::string backup_file_;
+    node::OnOutcome backup_ended_;  // None: no backup is being written.
+    Saver saver_{
+        [this](const Snapshot& state) { node::SnapshotFile<>(backup_file_).write(state); }};
+};
+
+}  // namespace kv
+
+#endif  // KV_SHELL_COMMANDS_HPP

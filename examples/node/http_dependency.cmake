@@ -1,0 +1,17 @@
+# Finds cpp-httplib, for little_raft::node_http and kv_server. Sets little_raft_httplib to its target, or leaves it empty.
+set(little_raft_httplib "")
+if(CMAKE_CXX_FLAGS MATCHES "-stdlib=libc\\+\\+")
+    return() # Its package is built against libstdc++.
+endif()
+find_package(httplib CONFIG QUIET)
+if(TARGET httplib::httplib)
+    set(little_raft_httplib httplib::httplib)
+    return()
+endif()
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+    pkg_check_modules(little_raft_cpp_httplib QUIET IMPORTED_TARGET cpp-httplib)
+endif()
+if(TARGET PkgConfig::little_raft_cpp_httplib)
+    set(little_raft_httplib PkgConfig::little_raft_cpp_httplib)
+endif()

@@ -1,0 +1,101 @@
+// What the HTTP port serves. This is the only file that needs cpp-httplib.
+//
+// The library parses requests and writes responses, but it does not get the sockets: it would give
+// each connection a thread of its pool, so a few slow clients could starve the liveness probe.
+#ifndef LITTLE_RAFT_NODE_HTTP_RESPONDER_HPP
+#define LITTLE_RAFT_NODE_HTTP_RESPONDER_HPP
+
+#include <httplib.h>
+
+#include "metrics.hpp"
+#include "status.hpp"
+#include "status_page.hpp"
+
+namespace little_raft::node::detail {
+
+class HttpResponder : httplib::Server {
+ public:
+    explicit HttpResponder(std::string metrics_prefix)
+        : metrics_prefix_(std::move(metrics_prefix)) {
+        set_default_headers({{"Cache-Control", "no-store"},
+                             {"X-Content-Type-Options", "nosniff"},
+                             {"Content-Security-Policy",
+                              "default-src 'none'; script-src 'self'; style-src 'self'; "
+                              "connect-src 'self'; img-src data:"}});
+        set_pre_routing_handler(
+            [this](const httplib::Request& request, httplib::Response& response) {
+                route(request, response);
+                return HandlerResponse::Handled;
+            });
+    }
+
+    /// One call at a time.
+    std::string respond(std::string_view request, const Report& report) {
+        report_ = &report;
+        httplib::detail::BufferStream stream;  // The response is appended to the request.
+        stream.write(request.data(), request.size());
+        process(*this, stream);
+        return stream.get_buffer().substr(request.size());
+    }
+
+ private:
+    static constexpr const char* plain_text = "text/plain; charset=utf-8";
+
+    /// Later versions of the library also take the connection's addresses.
+    static void process(auto& self, httplib::Stream& stream) {
+        // Ranges and compression would let a small request cause much work.
+        auto simplify = [](httplib::Request& request) {
+            request.ranges.clear();
+            request.headers.erase("Accept-Encoding");
+        };
+        bool is_closed = false;
+        if constexpr (requires { self.process_request(stream, true, is_closed, simplify); })
+            self.process_request(stream, true, is_closed, simplify);
+        else
+            self.process_request(stream, "", 0, "", 0, true, is_closed, simplify);
+    }
+
+    void route(const httplib::Request& request, httplib::Response& response) const {
+        auto reply = [&](int status, std::string_view body, const char* type) {
+            response.status = status;
+            response.set_content(body.data(), body.size(), type);
+        };
+        auto reply_to_probe = [&](const std::string& problem) {
+            reply(problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n",
+                  plain_text);
+        };
+        const std::string& path = request.path;
+        if (request.method != "GET" && request.method != "HEAD") {
+            response.set_header("Allow", "GET, HEAD");
+            return reply(405, "This port is read-only.\n", plain_text);
+        }
+        if (path == "/live") return reply_to_probe(why_not_live(*report_));
+        if (path == "/ready") return reply_to_probe(why_not_ready(*report_));
+        if (path == "/metrics")
+            return reply(200, metrics_text(*report_, metrics_prefix_),
+                         "text/plain; version=0.0.4; charset=utf-8");
+        if (path == "/status") return reply(200, status_json(*report_).text(), "application/json");
+        if (path == "/history")
+            return reply(200, history_json(*report_).text(), "application/json");
+        if (path == "/") return reply(200, status_page::html, "text/html; charset=utf-8");
+        if (path == "/page.css") return reply(200, status_page::style, "text/css; charset=utf-8");
+        if (path == "/page.js")
+            return reply(200, status_page::script, "text/javascript; charset=utf-8");
+        reply(404, "There are /, /status, /metrics, /live and /ready.\n", plain_text);
+    }
+
+    std::string metrics_prefix_;
+    const Report* report_ = nullptr;
+};
+
+/// For OperatorPortOptions::on_http. Each call has a responder of its own, so copies of the result
+/// can serve several replicas.
+inline auto http_handler(std::string metrics_prefix) {
+    return [prefix = std::move(metrics_prefix)](std::string_view request, const Report& report) {
+        return HttpResponder(prefix).respond(request, report);
+    };
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_HTTP_RESPONDER_HPP

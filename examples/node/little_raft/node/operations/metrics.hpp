@@ -1,0 +1,131 @@
+// A report in Prometheus' text format.
+#ifndef LITTLE_RAFT_NODE_METRICS_HPP
+#define LITTLE_RAFT_NODE_METRICS_HPP
+
+#include "diagnosis.hpp"
+
+namespace little_raft::node::detail {
+
+class MetricsText {
+ public:
+    using Labels = std::vector<std::pair<std::string, double>>;  ///< name="value", and how much.
+
+    /// Each name begins with the prefix.
+    explicit MetricsText(std::string prefix) : prefix_(std::move(prefix)) {}
+
+    void gauge(std::string_view name, std::string_view help, auto value) {
+        family(name, "gauge", help, {{"", static_cast<double>(value)}});
+    }
+    void counter(std::string_view name, std::string_view help, std::uint64_t value) {
+        family(name, "counter", help, {{"", static_cast<double>(value)}});
+    }
+    void family(std::string_view name, std::string_view type, std::string_view help,
+                const Labels& values) {
+        if (values.empty()) return;
+        add_heading(name, type, help);
+        for (const auto& [label, value] : values)
+            text_ += fmt::format("{}{}{} {}\n", prefix_, name,
+                                 label.empty() ? "" : "{" + label + "}", value);
+    }
+    void histogram(std::string_view name, std::string_view help, const Histogram& histogram) {
+        add_heading(name, "histogram", help);
+        std::uint64_t so_far = 0;
+        for (std::size_t i = 0; i < Histogram::bounds.size(); ++i) {
+            so_far += histogram.buckets[i];
+            text_ += fmt::format("{}{}_bucket{{le=\"{}\"}} {}\n", prefix_, name,
+                                 Histogram::bounds[i], so_far);
+        }
+        text_ += fmt::format("{0}{1}_bucket{{le=\"+Inf\"}} {2}\n{0}{1}_sum {3}\n{0}{1}_count {2}\n",
+                             prefix_, name, histogram.count, histogram.sum);
+    }
+
+    std::string take() { return std::move(text_); }
+
+ private:
+    void add_heading(std::string_view name, std::string_view type, std::string_view help) {
+        text_ += fmt::format("# HELP {0}{1} {2}\n# TYPE {0}{1} {3}\n", prefix_, name, help, type);
+    }
+
+    std::string prefix_, text_;
+};
+
+inline void write_raft_metrics(MetricsText& out, const Report& report) {
+    const Status& raft = report.raft;
+    out.gauge("ready", "Whether this replica can serve commands.", why_not_ready(report).empty());
+    out.gauge("loop_blocked_seconds", "For how long the loop has not responded.",
+              Seconds(report.blocked_for).count());
+    out.gauge("leader", "Whether this replica leads.", report.leads());
+    out.gauge("leader_known", "Whether this replica knows who leads.", raft.leader.has_value());
+    out.gauge("term", "The term of Raft.", raft.term.value);
+    out.gauge("cluster_version", "The version of the cluster's log.", report.cluster_version);
+    out.gauge("commit_index", "The last entry known to be committed.", raft.commit_index.value);
+    out.gauge("applied_index", "The last entry whose effect is seen here.",
+              raft.last_applied.value);
+    out.gauge("log_index", "The last entry of the log.", raft.last_log_index.value);
+    out.counter("elections_started_total", "Elections that this replica began.",
+                raft.counters.elections_started);
+    out.counter("commands_total", "Commands that were submitted to this replica.", report.commands);
+}
+
+inline void write_member_metrics(MetricsText& out, const Report& report) {
+    MetricsText::Labels connected, votes, matches, refusals;
+    for (const MemberReport& member : report.members) {
+        const std::string label = fmt::format("member=\"{}\"", member.id.value);
+        connected.push_back({label, member.is_connected});
+        votes.push_back({label, member.votes});
+        if (member.match_index)
+            matches.push_back({label, static_cast<double>(member.match_index->value)});
+    }
+    for (const auto& [reason, count] : report.refusals)
+        refusals.push_back({fmt::format("reason=\"{}\"", reason), static_cast<double>(count)});
+    out.family("member_connected", "gauge", "Whether the member is connected.", connected);
+    out.family("member_votes", "gauge", "Whether the member is a voter.", votes);
+    out.family("member_match_index", "gauge", "How much of the leader's log the member has.",
+               matches);
+    out.family("peers_refused_total", "counter", "Connections of replicas that were refused.",
+               refusals);
+}
+
+inline void write_snapshot_metrics(MetricsText& out, const Report& report) {
+    out.gauge("snapshot_index", "The last entry in the snapshot.",
+              report.raft.snapshot.index.value);
+    out.gauge("snapshot_failures", "Snapshots that have failed since the last good one.",
+              report.snapshot_failures);
+    out.counter("snapshots_sent_total", "Snapshots that this replica began to send.",
+                report.raft.counters.snapshots_sent);
+    MetricsText::Labels under_way;
+    for (const SnapshotReport& snapshot : report.snapshots) {
+        std::string labels = fmt::format("activity=\"{}\"", snapshot.activity);
+        if (snapshot.to) labels += fmt::format(",member=\"{}\"", snapshot.to->value);
+        under_way.push_back({labels, static_cast<double>(snapshot.bytes_done)});
+    }
+    out.family("snapshot_progress_bytes", "gauge", "How far a snapshot under way has come.",
+               under_way);
+}
+
+inline void write_time_metrics(MetricsText& out, const Report& report) {
+    out.counter("syncs_total", "Syncs of the disk.", report.timings.sync.count);
+    out.gauge("usual_sync_seconds", "How long a sync usually takes.",
+              Seconds(report.usual_sync).count());
+    out.gauge("sync_wait_seconds", "The age of the sync that is under way.",
+              Seconds(report.sync_wait).count());
+    out.histogram("sync_seconds", "One sync, with its writes.", report.timings.sync);
+    out.histogram("commit_seconds",
+                  "From an entry's arrival in this log until it is known to be committed.",
+                  report.timings.commit);
+    out.histogram("apply_seconds", "From an entry's commit until it is applied here.",
+                  report.timings.apply);
+}
+
+inline std::string metrics_text(const Report& report, std::string prefix) {
+    MetricsText out(std::move(prefix));
+    write_raft_metrics(out, report);
+    write_member_metrics(out, report);
+    write_snapshot_metrics(out, report);
+    write_time_metrics(out, report);
+    return out.take() + report.own_metrics;
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_METRICS_HPP

@@ -1,0 +1,26 @@
+// The read-only HTTP port of a Node: a status page, metrics, and probes of liveness and readiness.
+//
+//     using namespace little_raft;
+//     Node<Stock> node(with_node_http(node_options(argc, argv)));
+//
+// The program then takes --http [HOST:]PORT. The guide is examples/guide/node_monitoring.md.
+// Besides what the node needs, this needs cpp-httplib, which makes the process ignore SIGPIPE.
+//
+// SPDX-License-Identifier: MIT
+#ifndef LITTLE_RAFT_NODE_HTTP_HPP
+#define LITTLE_RAFT_NODE_HTTP_HPP
+
+#include "little_raft/node/operations/http_responder.hpp"
+#include "little_raft_node.hpp"
+
+namespace little_raft {
+
+/// The same options, with which a Node serves HTTP at `http` unless that is empty.
+inline NodeOptions with_node_http(NodeOptions options) {
+    options.on_http = node::detail::http_handler("little_raft_");
+    return options;
+}
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_HTTP_HPP

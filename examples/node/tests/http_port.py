@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""--http: metrics, probes, and clients that misbehave."""
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import socket
+
+from admin_socket import insist
+from harness import PORT, TIMEOUT, beside, wait_until
+from processes import ends, main
+
+HTTP_PORT = PORT + 1
+
+
+def start(c, i, how=None):
+    return c.start(i, [*(c.members() if how is None else how), "--http", f"{c.network}.{i}:{HTTP_PORT}"])
+
+
+def start_all(c, more=()):
+    for i in 1, 2, 3:
+        start(c, i, [*c.members(), *more])
+    for i in 1, 2, 3:
+        c[i].insist("length")
+
+
+def get(c, i, path, method="GET", **headers):
+    """The status and the body."""
+    with contextlib.closing(http.client.HTTPConnection(f"{c.network}.{i}", HTTP_PORT, timeout=TIMEOUT)) as connection:
+        connection.request(method, path, headers=headers)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+
+def metrics(c, i):
+    lines = [line.removeprefix("little_raft_").split() for line in get(c, i, "/metrics")[1].splitlines() if line[0] != "#"]
+    return {name: float(value) for name, value in lines}
+
+
+def connect(c, i):
+    return socket.create_connection((f"{c.network}.{i}", HTTP_PORT), TIMEOUT)
+
+
+def test_http_metrics(c):
+    c.broken_disks, c.election_timeout = True, "2000"
+    start(c, 1, c.members([1])).insist("length")
+    before = metrics(c, 1)
+    for _ in range(5):
+        assert c[1].ask("append private-word").isdigit()
+    after = metrics(c, 1)
+    assert after["commands_total"] == 5 and after["leader"] == after["ready"] == 1
+    entries = after["applied_index"] - before["applied_index"]
+    assert entries >= 5
+    for name in "commit", "apply":
+        assert after[f"{name}_seconds_count"] - before[f"{name}_seconds_count"] == entries
+    assert not any("private-word" in get(c, 1, path)[1] for path in ("/metrics", "/status", "/history"))
+
+    pathlib.Path("control1/hang").touch()
+    writer = beside(c[1].ask, "append slow")
+    wait_until(lambda: metrics(c, 1)["sync_wait_seconds"] > 0.5, "a sync hangs")
+    os.remove("control1/hang")
+    writer.join()
+    c[1].insist("length")
+    slow = metrics(c, 1)
+    for name in "sync", "commit":
+        assert slow[f"{name}_seconds_sum"] - after[f"{name}_seconds_sum"] > 0.5
+        assert slow[f'{name}_seconds_bucket{{le="0.5"}}'] < slow[f"{name}_seconds_count"]
+
+
+def test_http_probes(c):
+    start(c, 1).says("the status page is at")
+    assert get(c, 1, "/live") == (200, "ok\n")
+    assert get(c, 1, "/ready") == (503, "this replica waits for all members of a new cluster\n")
+    for i in 2, 3:
+        start(c, i)
+    c[1].insist("length")
+    insist(1, "transfer", 1)
+    assert get(c, 1, "/ready") == (200, "ok\n")
+    c[3].kill()
+    wait_until(lambda: json.loads(get(c, 1, "/status")[1])["members"][2]["state"] == "not connected", "it shows the dead")
+    c[2].kill()
+    wait_until(lambda: get(c, 1, "/ready") == (503, "no leader is known\n"), "it is not ready")
+    assert get(c, 1, "/live")[0] == 200
+
+
+def test_http_after_a_fault(c):
+    start(c, 1, c.members([1])).insist("length")
+    c[1].ask("append too-large")
+    c[1].says("bad_alloc")
+    assert get(c, 1, "/live")[0] == get(c, 1, "/ready")[0] == 503
+    status = get(c, 1, "/status")[1]
+    assert "this replica has stopped (the log says why)" in status and "bad_alloc" not in status
+
+
+def test_http_options(c):
+    for wrong in "0", "65536", "name:80", ":80":
+        ends(c.start(1, [*c.members([1]), "--http", wrong]), 2, "--http takes")
+    with socket.create_server((f"{c.network}.1", HTTP_PORT)):
+        ends(start(c, 1, c.members([1])), 1, f"cannot listen on {c.network}.1:{HTTP_PORT}")
+    with socket.socket() as reservation:
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        port = reservation.getsockname()[1]
+        c.start(1, [*c.members([1]), "--http", str(port)]).says(f"http://127.0.0.1:{port}/")
+        socket.create_connection(("127.0.0.1", port)).close()
+        with socket.socket() as elsewhere:
+            assert elsewhere.connect_ex((f"{c.network}.1", port)) != 0
+
+
+def test_http_bad_requests(c):
+    start(c, 1, c.members([1])).insist("length")
+    assert get(c, 1, "/other")[0] == 404 and get(c, 1, "/metrics", "POST")[0] == 405
+    assert get(c, 1, "/live?from=probe", "HEAD") == (200, "")
+    assert get(c, 1, "/", **{"Range": "bytes=0-,0-,0-", "Accept-Encoding": "br, gzip"}) == get(c, 1, "/")
+    for request in (b"\r\n\r\n", b"\xff\0\r\n\r\n", b"GET /\r\n\r\n", b"x" * 16384, b"GET /" + b"a" * 9000 + b" HTTP/1.1\r\n\r\n",
+                    b"GET / HTTP/1.1\r\nRange: bytes=" + b"0-," * 2500 + b"x\r\n\r\n",
+                    b"POST / HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n"):
+        with connect(c, 1) as client:
+            client.sendall(request)
+            assert client.makefile("rb").read().startswith(b"HTTP/1.1 4"), request[:50]
+    assert get(c, 1, "/live")[0] == 200
+    c[1].stop()
+
+
+def test_http_slow_clients(c):
+    """They hold their connections while a command and a probe go through, so neither has waited for their timeout."""
+    start(c, 1, c.members([1])).insist("length")
+    descriptors = len(os.listdir(f"/proc/{c[1].process.pid}/fd"))
+    with contextlib.ExitStack() as clients:
+        for _ in range(300):
+            last = clients.enter_context(connect(c, 1))
+            last.sendall(b"GET /live HTTP/1.1\r\nHost: ")
+        assert get(c, 1, "/live")[0] == 200
+        assert c[1].ask("append word") == "1"
+        assert len(os.listdir(f"/proc/{c[1].process.pid}/fd")) < descriptors + 70
+        last.sendall(b"x\r\n\r\n")
+        assert last.makefile("rb").read().startswith(b"HTTP/1.1 200")
+        assert clients.enter_context(connect(c, 1)).recv(1) == b"", "a silent client is hung up on"
+        clients.enter_context(connect(c, 1)).sendall(b"GET")
+        c[1].stop()
+
+
+if __name__ == "__main__":
+    main(globals())
