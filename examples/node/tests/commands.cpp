@@ -33,7 +33,21 @@ struct Side {
         while (machine.apply_transition(entry) != RaftApplyStep::done) continue;
     }
     void step() { apply(next()); }
-    void copy(Side& from) { machine.set_snapshot({{}, SharedBytes(from.machine.save())}); }
+    /// As from a leader.
+    void copy(Side& from) {
+        static Index index;
+        from.machine.create_snapshot(++index, {1}, {});
+        for (; !from.machine.sync_snapshot(); std::this_thread::yield()) from.machine.advance();
+        using node::detail::StreamedSnapshot;
+        InstallSnapshot<StreamedSnapshot, Membership> chunk{
+            {{1}, index}, 0, StreamedSnapshot::of_chunk(from.storage.snapshot()->data), true};
+        StreamedSnapshot received;
+        while (!machine.append_raft_chunk(received, chunk)) std::this_thread::yield();
+        machine.started();
+        machine.set_snapshot({chunk.last_included, received});
+        for (; machine.is_raft_state_busy(); std::this_thread::yield()) machine.advance();
+    }
+    std::size_t saved_size() { return machine.state().save_own().size() + state.size(); }
     void expire_sessions() { apply({{}, 0, 0, OpenSession{1, 1}}); }
 };
 
@@ -206,11 +220,12 @@ TEST_CASE("batch_in_steps") {
         Writer(commands).bytes("a").bytes("b");
         const Proposal batch{{1}, 1, 1, Batch{SharedBytes(commands)}};
         CHECK(apply_a_step({{}, 7, 0, OpenSession{}}));
-        const std::string before = state.save()();
+        const std::string before = state.save_own();
         CHECK(!apply_a_step(batch));
         CHECK(text == "a");
         if (gets_snapshot) {
-            state.load(before);
+            state.load_own(before);
+            text.clear();
             CHECK(!apply_a_step(batch));
         }
         for (int copies = 0; copies < 2; ++copies) CHECK(apply_a_step(batch));
@@ -241,7 +256,7 @@ TEST_CASE("commands_release_large_answers") {
     side.state.assign(10'000, 'x');
     const Proposal batch = side.next();
     side.apply(batch);
-    REQUIRE(side.machine.save().size() > 20'000);
+    REQUIRE(side.saved_size() > 20'000);
 
     Side after_a_kill;
     after_a_kill.copy(side);
@@ -249,7 +264,7 @@ TEST_CASE("commands_release_large_answers") {
     for (Side* each : {&after_a_kill, static_cast<Side*>(&side)}) {
         const Proposal release = each->next();
         each->apply(release);
-        CHECK(each->machine.save().size() < 11'000);
+        CHECK(each->saved_size() < 11'000);
         CHECK(!each->commands.next(each->now += 1min));
         each->submit("b");
         for (const Proposal& late : {batch, release}) each->apply(late);

@@ -30,6 +30,14 @@ inline NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64
     return made;
 }
 
+/// Of replica 1 as the only voter, which no election can disturb.
+inline NodeOptions sole_voter(const Scratch& scratch) {
+    NodeOptions made = options(scratch, 1, 1);
+    made.heartbeat = 10ms;
+    made.election_timeout = 50ms;
+    return made;
+}
+
 template <class T>
 std::optional<NodeError::Kind> error_of(std::future<T> future) {
     try {

@@ -3,32 +3,23 @@
 #define LITTLE_RAFT_NODE_ERASED_MACHINE_HPP
 
 #include "../codec/codec.hpp"
+#include "../codec/iostreams.hpp"
 #include "../codec/shape.hpp"
+#include "machine_concepts.hpp"
 #include "request.hpp"
 
 namespace little_raft::node {
 
-template <class M>
-using AnswerOf = std::remove_cvref_t<decltype(std::declval<M&>().apply(
-    std::declval<const typename M::Command&>()))>;
-
-// One of the two is enough here, so that a misspelled other one does not compile.
-template <class M>
-concept SavesItself = (requires(M & m) { m.save(); }) ||
-                      (requires(M & m) { m.load(std::string()); });
-template <class M>
-concept SavesAndLoads = requires(M& m) {
-    std::as_const(m).save();
-    { m.load(std::string_view()) } -> std::same_as<void>;
-};
-
 namespace detail {
+
+[[noreturn]] inline void throw_unreadable(const char* what) {
+    throw std::runtime_error(std::string("this program cannot read ") + what +
+                             "; is that of another version?");
+}
 
 template <class T>
 void decode_or_throw(T& value, std::string_view bytes, const char* what) {
-    if (!detail::decode_into(value, bytes))
-        throw std::runtime_error(std::string("this program cannot read ") + what +
-                                 "; is that of another version?");
+    if (!detail::decode_into(value, bytes)) throw_unreadable(what);
 }
 
 }  // namespace detail
@@ -42,22 +33,29 @@ T decoded(std::string_view bytes, const char* what) {
 }
 
 /// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
-/// the log would stop them again at each start. A lack of memory is this replica's alone.
+/// the log would stop them again at each start. A lack of memory is this replica's alone, and so is
+/// whatever goes wrong in a database.
 template <class M>
-Answer apply_to(M& machine, const typename M::Command& command) {
+Answer apply_to(M& machine, const typename M::Command& command,
+                const NodeApplyContext& context = {}) {
     try {
         if constexpr (std::is_void_v<AnswerOf<M>>) {
-            machine.apply(command);
+            detail::call_apply(machine, command, context);
             return {};
         } else {
-            return {node::to_bytes(machine.apply(command))};
+            return {node::to_bytes(detail::call_apply(machine, command, context))};
         }
     } catch (const std::bad_alloc&) {
         throw;
+    } catch (const ReplicaFault&) {
+        throw;
     } catch (const std::exception& thrown) {
+        if (detail::IsOnDisk<M>) throw;
         return {thrown.what(), true};
     } catch (...) {
-        return {"apply threw what is no std::exception", true};
+        constexpr const char* text = "apply threw what is no std::exception";
+        if (detail::IsOnDisk<M>) throw ReplicaFault(text);
+        return {text, true};
     }
 }
 
@@ -70,36 +68,119 @@ SavedState to_saved_state(Saved saved) {
         return [bytes = std::string(std::move(saved))]() mutable { return std::move(bytes); };
 }
 
+namespace detail {
+
+template <class M>
+void add_apply(Service& service, M& machine) {
+    const auto apply = [&machine](std::string_view bytes, const NodeApplyContext& context = {}) {
+        return detail::with_blank<typename M::Command>([&](auto& command) {
+            detail::decode_or_throw(command, bytes, "a command");
+            return node::apply_to(machine, command, context);
+        });
+    };
+    service.apply = apply;
+    if (TakesContext<M>) service.apply_in_context = apply;
+}
+
+template <class M>
+void add_database(Service& service, M& machine) {
+    check_database_members<M>();
+    using Path = std::filesystem::path;
+    service.database = {[&machine](const std::string& path) { machine.open(Path(path)); },
+                        [&machine](const std::string& path) { machine.checkpoint(Path(path)); },
+                        [&machine] { return std::string(std::as_const(machine).position()); },
+                        [&machine] { machine.close(); }};
+}
+
+template <class M>
+void add_own_streams(Service& service, M& machine) {
+    static_assert(
+        requires(std::ostream & out, std::istream & in) {
+            { std::as_const(machine).save(out) } -> std::same_as<void>;
+            { machine.load(in) } -> std::same_as<void>;
+        },
+        "little_raft: a machine has both void save(std::ostream&) const and void "
+        "load(std::istream&)");
+    service.write_state = [&machine](StreamWriter& out) {
+        write_as_ostream(out, [&](std::ostream& stream) { std::as_const(machine).save(stream); });
+    };
+    service.read_state = [&machine](StreamReader& in) {
+        read_as_istream(in, [&](std::istream& stream) { machine.load(stream); });
+    };
+}
+
+template <class M>
+void add_own_bytes(Service& service, M& machine) {
+    static_assert(SavesAndLoads<M>,
+                  "little_raft: a machine has both save() const and void "
+                  "load(std::string_view), or neither");
+    service.save = [&machine] { return node::to_saved_state(std::as_const(machine).save()); };
+    service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
+    if constexpr (IsOffLoop<M>) {
+        service.read_state = [&machine](StreamReader& in) { machine.load(in.raw(in.remaining())); };
+        // One that returns a function is saved while commands go on, which is better still.
+        if (!std::is_invocable_v<decltype(std::as_const(machine).save())&>)
+            service.write_state = [save = service.save](StreamWriter& out) { out.raw(save()()); };
+    }
+}
+
+template <class M>
+void add_members(Service& service, M& machine) {
+    static_assert(std::is_aggregate_v<M> || codec::EncodesItself<M>,
+                  "little_raft: the machine is no plain struct, so it needs save and load");
+    service.write_state = [&machine](StreamWriter& out) {
+        codec::put(out, std::as_const(machine), 0);
+    };
+    // In place: a member that is newer than the snapshot keeps the value that `initial` gave it, as
+    // it does on a replica that replays the log.
+    service.read_state = [&machine](StreamReader& in) {
+        codec::take(in, machine, 0);
+        if (!in.complete()) throw_unreadable("the snapshot");
+    };
+}
+
+inline void add_bytes_from_streams(Service& service) {
+    service.save = [write = service.write_state] {
+        std::string bytes;
+        StreamWriter out(
+            [&](std::uint64_t at, std::string_view part) { bytes.replace(at, part.size(), part); });
+        write(out);
+        out.flush();
+        return node::to_saved_state(std::move(bytes));
+    };
+    service.load = [read = service.read_state](std::string_view bytes) {
+        StreamReader in(bytes);
+        read(in);
+    };
+}
+
+inline bool calls_no_user_code(const Shape& state) {
+    return std::none_of(state.begin(), state.end(), [](const ShapePart& part) {
+        return part.kind == ShapePart::saved_by_user || part.kind == ShapePart::encoded_by_user;
+    });
+}
+
+}  // namespace detail
+
 /// The machine outlives the result.
 template <class M>
 Service service_of(M& machine) {
-    using Command = typename M::Command;
     Service service;
-    service.apply = [&machine](std::string_view bytes) {
-        return detail::with_blank<Command>([&](Command& command) {
-            detail::decode_or_throw(command, bytes, "a command");
-            return node::apply_to(machine, command);
-        });
-    };
-    detail::MachineShape shape{detail::ShapeBuilder::shape_of<Command>(),
+    detail::add_apply(service, machine);
+    detail::MachineShape shape{detail::ShapeBuilder::shape_of<typename M::Command>(),
                                {{detail::ShapePart::saved_by_user}}};
-    if constexpr (SavesItself<M>) {
-        static_assert(SavesAndLoads<M>,
-                      "little_raft: a machine has both save() const and void "
-                      "load(std::string_view), or neither");
-        service.save = [&machine] { return node::to_saved_state(std::as_const(machine).save()); };
-        service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
+    if constexpr (detail::IsOnDisk<M>) {
+        detail::add_database(service, machine);
+    } else if constexpr (detail::SavesToStream<M>) {
+        detail::add_own_streams(service, machine);
+    } else if constexpr (SavesItself<M>) {
+        detail::add_own_bytes(service, machine);
     } else {
-        static_assert(std::is_aggregate_v<M> || codec::EncodesItself<M>,
-                      "little_raft: the machine is no plain struct, so it needs save and load");
-        service.save = [&machine] { return node::to_saved_state(node::to_bytes(machine)); };
-        // In place: a member that is newer than the snapshot keeps the value that `initial` gave
-        // it, as it does on a replica that replays the log.
-        service.load = [&machine](std::string_view bytes) {
-            detail::decode_or_throw(machine, bytes, "the snapshot");
-        };
+        detail::add_members(service, machine);
         shape.state = detail::ShapeBuilder::shape_of<M>();
     }
+    if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
+    service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(shape.state);
     service.shape = node::to_bytes(shape);
     return service;
 }

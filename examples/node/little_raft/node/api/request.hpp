@@ -8,7 +8,7 @@
 
 #include "../util/limits.hpp"
 #include "../util/unique_function.hpp"
-#include "little_raft.hpp"
+#include "service.hpp"
 
 namespace little_raft {
 
@@ -25,6 +25,13 @@ struct NodeError : std::runtime_error {
     bool may_have_happened() const { return kind == unknown || kind == threw; }
 };
 
+/// Work on a snapshot or backup that is under way on a replica.
+struct NodeSnapshotWork {
+    enum Kind { saving, receiving, loading, backup } kind = saving;
+    std::uint64_t bytes_done = 0;
+    std::uint64_t bytes_total = 0;  ///< 0: unknown.
+};
+
 struct NodeStatus {
     Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
     Membership membership;
@@ -35,26 +42,10 @@ struct NodeStatus {
     std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
     /// Rises once all members run a program that knows a later one.
     std::uint64_t cluster_version = node::detail::first_cluster_version;
+    std::vector<NodeSnapshotWork> snapshot_work = {};
 };
 
 namespace node {
-
-/// What a command came to: the bytes of its answer, or the text of an exception.
-struct Answer {
-    std::string bytes;
-    bool threw = false;
-};
-
-/// Returns the bytes of a state as it was when this was made. Called once, in any thread.
-using SavedState = std::function<std::string()>;
-
-/// The user's machine. If one of these throws, the replica stops.
-struct Service {
-    std::function<Answer(std::string_view command)> apply;
-    std::function<SavedState()> save;
-    std::function<void(std::string_view state)> load;
-    std::string shape = {};  ///< A detail::MachineShape as bytes. Empty: types are not checked.
-};
 
 namespace detail {
 

@@ -49,7 +49,8 @@ class Driver {
 
  public:
     using Storage = DiskStorage<Transition, Membership, typename Env::Disk>;
-    using Transport = node::Transport<Transition, SharedBytes, Membership, Address, Network>;
+    using Transport =
+        node::Transport<Transition, typename Machine::SnapshotData, Membership, Address, Network>;
 
     /// Opens the directory, or throws what prevents that. The executor belongs to `io`, and runs
     /// one handler at a time.

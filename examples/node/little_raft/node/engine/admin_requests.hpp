@@ -27,7 +27,7 @@ struct AdminReply {
 using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply>;
 template <Environment Env>
 using TransportOfNode =
-    Transport<Proposal, SharedBytes, Membership, Address, typename Env::Network>;
+    Transport<Proposal, StreamedSnapshot, Membership, Address, typename Env::Network>;
 
 template <Environment Env>
 class AdminRequests {

@@ -2,8 +2,6 @@
 #ifndef LITTLE_RAFT_NODE_BACKUPS_HPP
 #define LITTLE_RAFT_NODE_BACKUPS_HPP
 
-#include <future>
-
 #include "machine.hpp"
 #include "stored_types.hpp"
 
@@ -11,7 +9,7 @@ namespace little_raft::node {
 
 namespace detail {
 
-/// One at a time. The state is taken as a linearizable read.
+/// One at a time. It begins after a linearizable read, as soon as the state can be saved.
 template <Environment Env>
 class BasicBackups {
     using Disk = typename Env::Disk;
@@ -20,13 +18,14 @@ class BasicBackups {
  public:
     /// Machine and status outlive this.
     BasicBackups(Machine& machine, const Status& status, std::string directory,
-                 std::string shape = {})
+                 std::string shape = {}, Logger log = {})
         : machine_(machine),
           status_(status),
           directory_(std::move(directory)),
-          shape_(std::move(shape)) {}
+          shape_(std::move(shape)),
+          log_(std::move(log)) {}
 
-    bool is_idle() const { return !reads_ && !written_.valid(); }
+    bool is_idle() const { return step_ == Step::none; }
 
     void add(Call call) {
         if (!is_idle())
@@ -35,52 +34,74 @@ class BasicBackups {
             return call.fail(NodeError::refused,
                              "a backup belongs outside the replica's directory");
         call_ = std::move(call);
-        reads_ = true;
+        step_ = Step::reading;
         machine_.add_read(
             {Call::read, {}, {}, call_.deadline, [this](const NodeError* error, auto) {
-                 write(error);
+                 step_ = Step::waiting;
+                 if (error) fail(error->kind, error->what());
              }});
     }
 
-    /// Ends the call if the file is written, or its deadline is `now` or earlier.
+    /// Called after each poll. Ends the call if the file is written, or its deadline is `now` or
+    /// earlier.
     void advance(Time now) {
-        if (!written_.valid()) return;
-        if (written_.wait_for(Duration{}) != std::future_status::ready) {
-            if (now >= call_.deadline)
-                call_.fail(NodeError::unknown,
-                           "outcome unknown: the backup is still being written");
-            return;
-        }
         try {
-            written_.get();
-            call_.succeed();
+            if (step_ == Step::waiting) maybe_begin(now);
+            if (step_ == Step::writing) maybe_end(now);
         } catch (const std::exception& wrong) {
-            call_.fail(NodeError::refused, wrong.what());
+            fail(NodeError::refused, wrong.what());
+        } catch (...) {
+            fail(NodeError::refused, "the state machine threw what is no std::exception");
         }
     }
 
+    void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
+        if (job_) work.push_back({NodeSnapshotWork::backup, job_->bytes_done()});
+    }
+
  private:
-    void write(const NodeError* error) {
-        reads_ = false;
-        if (error) return call_.fail(error->kind, error->what());
-        try {
-            written_ =
-                Env::async([path = call_.bytes, shape = shape_, state = machine_.begin_save(),
-                            at = LogPosition{status_.term, status_.last_applied}] {
-                    SnapshotFile<Membership, Disk>(path).write({at, SharedBytes(state())});
-                    StoredTypes<Disk>::record_backup(path, shape);
-                });
-        } catch (const std::exception& wrong) {
-            call_.fail(NodeError::refused, wrong.what());
+    enum class Step { none, reading, waiting, writing };
+
+    void fail(NodeError::Kind how, const std::string& why) {
+        step_ = Step::none;
+        job_.reset();
+        call_.fail(how, why);
+    }
+
+    void maybe_begin(Time now) {
+        if (now >= call_.deadline)
+            return fail(NodeError::not_done, "not done: the state was not free to be saved");
+        if (!machine_.can_save()) return;
+        const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
+        job_ = machine_.jobs().save(
+            Machine::Files::Target::backup,
+            std::make_shared<typename Machine::Storage::Draft>(call_.bytes, head),
+            [path = call_.bytes, shape = shape_](auto& draft) {
+                draft.replace_target();
+                StoredTypes<Disk>::record_backup(path, shape);
+            });
+        step_ = Step::writing;
+    }
+
+    void maybe_end(Time now) {
+        job_->report(Env::now(), log_);
+        if (job_->has_ended()) {
+            job_->rethrow_failure();
+            step_ = Step::none;
+            job_.reset();
+            call_.succeed();
+        } else if (now >= call_.deadline) {
+            call_.fail(NodeError::unknown, "outcome unknown: the backup is still being written");
         }
     }
 
     Machine& machine_;
     const Status& status_;
     std::string directory_, shape_;
+    Logger log_;
     Call call_{Call::backup};
-    bool reads_ = false;
-    std::future<void> written_;
+    Step step_ = Step::none;
+    std::unique_ptr<typename Machine::Jobs::Job> job_;
 };
 
 }  // namespace detail

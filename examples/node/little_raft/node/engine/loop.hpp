@@ -115,6 +115,7 @@ class BasicLoop {
 
     void before_poll(Time now) {
         watchdog_.on_turn();
+        machine_.advance();
         inbox_.take_each(
             [this](PendingCommand& command, std::string_view bytes) { take(command, bytes); },
             [this](Call& call) { take(std::move(call)); });
@@ -122,6 +123,7 @@ class BasicLoop {
     }
 
     Time after_poll(Time now) {
+        backups_.advance(now);
         publish();
         storage_.save_session(commands_.session_to_close().value);
         if (now >= expire_at_) {
@@ -146,6 +148,7 @@ class BasicLoop {
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         log_.tell(fault.empty() ? Event::info : Event::critical, why);
         expire(never, why);
+        backups_.advance(never);
         auto refuse = [&](auto& call, auto...) {
             fail(call.ended, NodeError::not_done, "not done: " + why);
         };
@@ -216,7 +219,6 @@ class BasicLoop {
         commands_.expire(now, why);
         machine_.expire_reads(now, why);
         admin_requests_.expire(now, why);
-        backups_.advance(now);
     }
 
     bool has_lost_disk() const { return transport_.introduction().disk == Introduction::lost; }
@@ -237,6 +239,9 @@ class BasicLoop {
         published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
         published_.lost_disk = has_lost_disk();
+        published_.snapshot_work.clear();
+        machine_.list_snapshot_work(published_.snapshot_work);
+        backups_.list_snapshot_work(published_.snapshot_work);
     }
 
     void publish_end(const std::string& fault) {
@@ -264,15 +269,15 @@ class BasicLoop {
     Driver driver_{*this,
                    io_,
                    executor_,
-                   {options_.id, raft_options<Env>(options_), AdminRequests<Env>::attempt_time,
-                    options_.program, "--members"}};
+                   {options_.id, raft_options<Env>(options_, service_.database.has_value()),
+                    AdminRequests<Env>::attempt_time, options_.program, "--members"}};
     Storage& storage_ = driver_.storage();
     Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();
     const Status& status_ = driver_.status();
     AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
                                        &driver_.administration()};
-    BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape()};
+    BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {};

@@ -2,28 +2,31 @@
 #ifndef LITTLE_RAFT_NODE_MACHINE_HPP
 #define LITTLE_RAFT_NODE_MACHINE_HPP
 
-#include <future>
-
 #include "../cluster/environment.hpp"
 #include "../cluster/health.hpp"
-#include "../storage/storage.hpp"
+#include "../cluster/snapshot_receiver.hpp"
+#include "../cluster/snapshot_sender.hpp"
 #include "proposal_queue.hpp"
 #include "proposer.hpp"
 #include "read_queue.hpp"
-#include "replicated_state.hpp"
+#include "state_jobs.hpp"
 
 namespace little_raft::node {
 
 namespace detail {
 
-/// Satisfies StateMachine, BackgroundSnapshots and LinearizableReads.
+/// Satisfies StateMachine, LinearizableReads, and all that the library offers for large snapshots.
 template <Environment Env>
 class BasicMachine {
+    using Disk = typename Env::Disk;
+
  public:
-    using Storage = DiskStorage<Proposal, Membership, typename Env::Disk>;
+    using Storage = DiskStorage<Proposal, Membership, Disk>;
+    using Files = StateFiles<Disk>;
+    using Jobs = StateJobs<Disk>;
     using Transition = Proposal;
-    using SnapshotData = SharedBytes;
-    using Snapshot = little_raft::Snapshot<SharedBytes, Membership>;
+    using SnapshotData = StreamedSnapshot;
+    using Snapshot = little_raft::Snapshot<StreamedSnapshot, Membership>;
     /// Stands for all reads that were asked for together.
     struct Read {};
 
@@ -42,8 +45,18 @@ class BasicMachine {
     /// The user's machine is not called any more. Safety: the replica must get no further message,
     /// because a snapshot in it would not be saved.
     void freeze() { error_ = "the state machine has stopped"; }
-    /// The constructor of Replica has returned: the next snapshot is a leader's.
-    void started() { started_ = true; }
+    /// The constructor of Replica has returned: the next snapshot is a leader's. Throws what
+    /// prevents a start.
+    void started() {
+        if (!storage_.open_snapshot()) files_.load(nullptr, ignore_bytes);
+        started_ = true;
+    }
+    /// Called before each poll.
+    void advance() {
+        attempt([this] { jobs_.advance(log_); });
+        if (save_job_ && save_job_->report(Env::now(), log_))
+            snapshot_failures_.on_begin(Env::now());
+    }
 
     void propose(ReplicaId from, Proposal proposal) { proposals_.add(from, std::move(proposal)); }
 
@@ -66,6 +79,20 @@ class BasicMachine {
 
     const SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
     ReplicatedState& state() { return state_; }
+    Files& files() { return files_; }
+    Jobs& jobs() { return jobs_; }
+    /// Whether a job may begin to save the state now.
+    bool can_save() const {
+        return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry();
+    }
+
+    void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
+        if (save_job_) work.push_back({NodeSnapshotWork::saving, save_job_->bytes_done()});
+        if (const auto bytes = receiver_.bytes_written())
+            work.push_back({NodeSnapshotWork::receiving, *bytes});
+        if (const auto* job = jobs_.load_job())
+            work.push_back({NodeSnapshotWork::loading, job->bytes_done(), jobs_.load_size()});
+    }
 
     /// See ReadQueue.
     std::size_t read_count() const { return reads_.size(); }
@@ -83,17 +110,21 @@ class BasicMachine {
         return cluster_.ids.empty() ? 0 : cluster_.ids.rbegin()->value + 1;
     }
 
-    /// Takes the state, and tells the storage nothing of the cluster that it comes from.
-    void load_backup(const Snapshot& backup) {
-        attempt([&] { state_.load(backup.data); });
+    /// Takes the state, and tells the storage nothing of the cluster that it comes from. The
+    /// snapshot may be null.
+    void load_backup(const typename Storage::OpenSnapshot& backup) {
+        const std::uint64_t size = backup ? backup->size() : 0;
+        attempt([&] { files_.load(backup, log_progress<Env>("loads the state", size, log_)); });
     }
-    /// Both steps throw what the user's machine throws.
-    SavedState begin_save() { return state_.save(); }
-    std::string save() { return begin_save()(); }
+    void load_stored(const typename Storage::OpenSnapshot& snapshot) {
+        load_backup(snapshot);
+        if (error_.empty()) on_cluster_state();
+    }
 
     // ----- What the library calls ----------------------------------------------------------------
 
     std::vector<Proposal> get_pending_transitions() { return proposals_.take(); }
+    void register_raft_position(LogPosition position) { state_.set_position(position); }
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
         const Time pause_at = Env::now() + step_time;
@@ -110,41 +141,50 @@ class BasicMachine {
     void apply_read(const Read&) { error_.empty() ? reads_.serve_round() : reads_.abandon_round(); }
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
+    bool is_raft_state_busy() const { return jobs_.is_busy(); }
+
     void create_snapshot(Index index, Term term, const Membership& membership) {
         snapshot_failures_.on_begin(Env::now());
         attempt_to_save([&] {
-            written_ = Env::async([this, state = begin_save(), given_up = std::move(given_up_),
-                                   snapshot = Snapshot{{term, index}, {}, membership}]() mutable {
-                return write(std::move(given_up), std::move(snapshot), std::move(state));
-            });
+            save_job_ = jobs_.save(
+                Files::Target::snapshot,
+                storage_.snapshots().begin_own({{term, index}, membership}),
+                [this](auto& draft) { storage_.install(draft); }, std::move(given_up_));
         });
     }
     std::optional<std::uint64_t> sync_snapshot() {
+        if (!save_job_ || !save_job_->has_ended()) return std::nullopt;
+        const auto job = std::move(save_job_);
         std::optional<std::uint64_t> bytes;
-        if (written_.valid() && written_.wait_for(Duration{}) == std::future_status::ready)
-            attempt_to_save([&] { bytes = written_.get(); });
-        if (bytes) snapshot_failures_.on_success();
+        attempt_to_save([&] {
+            job->rethrow_failure();
+            bytes = storage_.open_snapshot()->size();
+            snapshot_failures_.on_success();
+        });
         return bytes;
     }
     bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
-    /// The library asks again for one that cannot be read just now. The storage has already read
-    /// the one for the start.
-    std::optional<Snapshot> get_snapshot() {
-        try {
-            return storage_.snapshot();
-        } catch (const std::exception& wrong) {
-            if (std::exchange(logged_, wrong.what()) != wrong.what()) log_.error("{}", logged_);
-            return std::nullopt;
-        }
+
+    std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
+    std::optional<StreamedSnapshot> read_raft_chunk(const StreamedSnapshot& snapshot,
+                                                    std::uint64_t offset, std::uint64_t bytes_max) {
+        return sender_.read_chunk(snapshot, offset, bytes_max);
+    }
+    bool append_raft_chunk(StreamedSnapshot& received,
+                           const InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
+        return receiver_.append_chunk(received, chunk);
     }
     void set_snapshot(const Snapshot& snapshot) {
+        if (!started_) return load_stored(storage_.open_snapshot());
         // Safety: its result must not be taken for that of a later one.
-        if (written_.valid()) given_up_ = std::move(written_);
+        if (save_job_) given_up_ = std::move(save_job_);
+        if (given_up_) given_up_->cancel();
         snapshot_failures_ = {};
         attempt([&] {
-            state_.load(snapshot.data);
+            const auto received = receiver_.take(snapshot.data);
+            jobs_.load(received.draft->finished(), received.front);
             on_cluster_state();
-            if (started_) storage_.save_snapshot(snapshot);
+            storage_.save_received(received.draft);
             commands_.on_snapshot();
         });
     }
@@ -156,18 +196,6 @@ class BasicMachine {
         if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
         storage_.raise_cluster_version(cluster_.version);
         commands_.set_cluster_version(cluster_.version);
-    }
-
-    /// Runs in a thread. `given_up` is a snapshot that a leader's has overtaken, if there is one.
-    std::uint64_t write(std::future<std::uint64_t> given_up, Snapshot snapshot, SavedState state) {
-        try {
-            if (given_up.valid()) given_up.get();
-        } catch (const std::exception& wrong) {
-            if (!may_pass(wrong)) throw;
-        }
-        snapshot.data = SharedBytes(state());
-        storage_.write_snapshot(snapshot);
-        return snapshot.data.size();
     }
 
     /// Saving changes nothing in the state, so the replica can go on without that snapshot.
@@ -198,7 +226,6 @@ class BasicMachine {
     Storage& storage_;
     Commands& commands_;
     Logger log_;
-    std::string logged_;  // Why a snapshot could not be read.
     ReplicatedState state_;
     ClusterState& cluster_ = state_.cluster;
     ProposalQueue proposals_;
@@ -207,7 +234,12 @@ class BasicMachine {
     bool started_ = false;
     std::string error_;
     SnapshotFailures snapshot_failures_;
-    std::future<std::uint64_t> given_up_, written_;  // Their destructors wait for the threads.
+    Files files_{state_, storage_};
+    Jobs jobs_{files_, storage_};
+    std::unique_ptr<typename Jobs::Job> save_job_;
+    std::unique_ptr<typename Jobs::Job> given_up_;  // A leader's snapshot has overtaken it.
+    SnapshotSender<Proposal, Disk> sender_{storage_, log_};
+    SnapshotReceiver<Proposal, Disk> receiver_{storage_, log_, Files::read_front};
 };
 
 }  // namespace detail

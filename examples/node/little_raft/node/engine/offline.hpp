@@ -26,12 +26,14 @@ class OfflineReplica {
     OfflineReplica(const NodeOptions& options, const Service& service)
         : options_(options),
           types_(storage_, options, service.shape),
-          machine_(service, storage_, no_commands_) {}
+          machine_(service, storage_, no_commands_, {options.on_event}) {
+        machine_.files().use_scratch_database();
+    }
 
-    History load(const typename Machine::Snapshot& backup) {
+    History load(const typename Machine::Storage::OpenSnapshot& backup) {
         machine_.load_backup(backup);
         if (!machine_.error().empty()) throw DiskError(machine_.error());
-        return {backup.last_included, {}};
+        return {backup->head().last_included, {}};
     }
 
     History apply_log() {
@@ -57,11 +59,12 @@ class OfflineReplica {
     std::string begin_cluster(const History& old) {
         const ReplicaId id = options_.id;
         storage_.save_session(0);
-        begin_anew(storage_, id, old.last, [&](const std::string& identity) {
+        force_new_cluster(storage_, id, old.last, [&](const std::string& identity, auto& draft) {
             machine_.state().force_new_cluster(identity, id);
-            std::string state = machine_.save();
+            auto save = machine_.files().begin_save(Machine::Files::Target::snapshot);
+            save.write(draft, log_progress<Env>("saves the state", 0, {options_.on_event}), [] {});
+            draft.finish();
             types_.record();
-            return state;
         });
         return fmt::format(
             "Replica {} is a new cluster, with the state up to entry {}.\n"
@@ -92,7 +95,7 @@ std::string initialize(const NodeOptions& o) {
 template <Environment Env>
 std::string restore_backup(const NodeOptions& o, const Service& service) {
     using Disk = typename Env::Disk;
-    const auto backup = read_backup<Disk>(o.restore, o.directory);
+    const auto backup = open_backup<Disk>(o.restore, o.directory, {o.on_event});
     if (!o.accept_changed_types) StoredTypes<Disk>::check_backup(o.restore, service.shape);
     OfflineReplica<Env> replica(o, service);
     return replica.begin_cluster(replica.load(backup));

@@ -17,7 +17,8 @@ namespace detail {
 
 /// The cluster versions after the first; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t version_of_ordered_batches = 2;
-inline constexpr std::uint64_t latest_cluster_version = version_of_ordered_batches;
+inline constexpr std::uint64_t version_of_huge_structs = 3;
+inline constexpr std::uint64_t latest_cluster_version = 3;
 
 struct RaiseClusterVersion {
     std::uint64_t to = 0;

@@ -198,7 +198,10 @@ class Commands {
         auto& commands = flight.group.commands;
         if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
         for (std::size_t i = 0; i < answers.size(); ++i) {
-            if (answers[i].threw)
+            if (answers[i].is_gone)
+                detail::fail(commands[i].ended, NodeError::unknown,
+                             "it was applied, but its answer is gone");
+            else if (answers[i].threw)
                 detail::fail(commands[i].ended, NodeError::threw, answers[i].bytes);
             else
                 detail::succeed(commands[i].ended, answers[i].bytes);

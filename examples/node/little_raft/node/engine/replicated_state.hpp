@@ -8,6 +8,7 @@
 
 #include "../api/command_id.hpp"
 #include "../api/erased_machine.hpp"
+#include "database.hpp"
 #include "session_table.hpp"
 
 namespace little_raft::node::detail {
@@ -30,6 +31,20 @@ class ReplicatedState {
     /// For recovery. Called before each command; false leaves the command out.
     std::function<bool(const CommandId&)> before_command;
 
+    const Service& service() const { return service_; }
+    /// In hex.
+    const std::string& identity_text() const { return identity_text_; }
+    /// Earlier programs cannot read them. They have no part in a cluster that a recovery begins.
+    bool allows_huge_structs() const {
+        return cluster.version >= version_of_huge_structs || is_recovered_;
+    }
+    bool is_inside_entry() const { return batch_.has_value(); }
+
+    /// Of the entry that is applied next.
+    void set_position(LogPosition position) { position_ = position; }
+    /// The user's database has these commands already.
+    void skip_up_to(DatabasePosition position) { in_database_ = std::move(position); }
+
     /// Asks `should_pause()` between two commands. False: it has paused, and must be called with
     /// the same entry again.
     bool apply(const Proposal& entry, const auto& should_pause) {
@@ -50,27 +65,30 @@ class ReplicatedState {
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
         cluster = {identity, {id}};
+        identity_text_ = to_hex(identity);
+        is_recovered_ = true;
         sessions_.close_all();
     }
 
-    /// The node's own part, and then the user's. Precondition: no entry is applied in part.
-    SavedState save() const {
+    /// All but the user's state. Precondition: no entry is applied in part.
+    std::string save_own() const {
         std::string own = to_bytes(cluster);
         sessions_.save(own);
-        return [own = to_bytes(own), users = service_.save()] { return own + users(); };
+        return own;
     }
 
-    void load(std::string_view bytes) {
+    void load_own(std::string_view own) {
         batch_.reset();
-        Reader in(bytes);
-        std::string_view own = in.bytes();
         if (!sessions_.load(own)) throw std::runtime_error("the snapshot is of another program");
         cluster = decoded<ClusterState>(own, "the snapshot");
+        identity_text_ = to_hex(cluster.identity);
         require_known(cluster.version);
-        service_.load(bytes.substr(bytes.size() - in.remaining()));
     }
 
  private:
+    /// More than fit in a batch.
+    static constexpr std::uint64_t numbers_per_entry = 1'000'000;
+
     struct BatchUnderWay {
         std::size_t bytes_applied = 0;
         Answers answers = {};
@@ -106,14 +124,26 @@ class ReplicatedState {
     /// The first one counts. Two leaders may have proposed one each.
     void take_identity(const Proposal& entry) {
         const auto* batch = std::get_if<Batch>(&entry.command);
-        if (batch && batch->identity.size() == identity_size && cluster.identity.empty())
-            cluster.identity = batch->identity;
+        if (!batch || batch->identity.size() != identity_size || !cluster.identity.empty()) return;
+        cluster.identity = batch->identity;
+        identity_text_ = to_hex(cluster.identity);
+    }
+
+    bool is_in_database(std::uint64_t number) const {
+        if (in_database_.number == 0) return false;
+        if (in_database_.cluster != identity_text_)
+            throw std::runtime_error(
+                "the database in the directory `state` belongs to another cluster");
+        return number <= in_database_.number;
     }
 
     Answer apply_command(const CommandId& id, std::string_view bytes) {
         if (before_command && !before_command(id)) return {"the command was skipped", true};
+        const std::uint64_t number = position_.index.value * numbers_per_entry + id.offset;
+        if (is_in_database(number)) return {.bytes = {}, .is_gone = true};
         try {
-            return service_.apply(bytes);
+            if (!service_.apply_in_context) return service_.apply(bytes);
+            return service_.apply_in_context(bytes, {number, position_.term, identity_text_});
         } catch (const std::exception& wrong) {
             throw std::runtime_error(
                 fmt::format("command {0} failed (if it does on every replica, stop them all and "
@@ -126,6 +156,10 @@ class ReplicatedState {
     OnReply on_reply_;
     SessionTable sessions_;
     std::optional<BatchUnderWay> batch_;
+    std::string identity_text_;
+    LogPosition position_;
+    DatabasePosition in_database_;
+    bool is_recovered_ = false;
 };
 
 }  // namespace little_raft::node::detail

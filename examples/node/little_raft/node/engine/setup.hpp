@@ -76,7 +76,7 @@ inline TransportOptions<> transport_options(const NodeOptions& o, const Start& s
 }
 
 template <class Env = detail::SystemEnvironment>
-Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o) {
+Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o, bool has_database = false) {
     Options<detail::BasicMachine<Env>> raft;
     raft.heartbeat_timeout = o.heartbeat;
     raft.election_timeout_range = {o.election_timeout, 2 * o.election_timeout};
@@ -85,6 +85,13 @@ Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o) {
     raft.lease_reads = o.lease_drift.value_or(Duration::max());
     raft.snapshot_delta = o.snapshot_every;
     raft.snapshot_trailing = o.snapshot_every / 10;
+    raft.snapshot_chunk_bytes = Env::tuning().chunk_bytes;
+    raft.incremental_snapshots = has_database;
+    if (o.snapshot_every == NodeOptions().snapshot_every) {
+        raft.snapshot_growth_percent = detail::snapshot_growth_percent;
+        // A checkpoint interrupts the database, so it waits for log_bytes_max.
+        if (has_database) raft.snapshot_delta = UINT64_MAX;
+    }
     return raft;
 }
 

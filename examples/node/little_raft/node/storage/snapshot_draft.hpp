@@ -21,8 +21,12 @@ class SnapshotDraft {
         if (file_ && !is_in_place_) Disk::discard(path_);  // It may be what has filled the disk.
     }
 
-    /// Before the first write.
-    void set_checkpoint(Checkpoint checkpoint) { head_.checkpoint = std::move(checkpoint); }
+    /// Before the first write. The draft holds on to the name of the directory.
+    void set_checkpoint(std::shared_ptr<const std::string> directory,
+                        std::vector<CheckpointFile> files) {
+        head_.checkpoint = {*directory, std::move(files)};
+        checkpoint_directory_ = std::move(directory);
+    }
 
     /// The offset counts within the data.
     void write(std::uint64_t offset, std::string_view bytes) {
@@ -73,6 +77,7 @@ class SnapshotDraft {
 
     std::string target_, path_;
     SnapshotHead<Config> head_;
+    std::shared_ptr<const std::string> checkpoint_directory_;
     std::optional<typename Disk::File> file_;
     std::uint64_t data_at_ = 0;
     std::shared_ptr<const Open> finished_;

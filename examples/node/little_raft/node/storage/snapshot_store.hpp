@@ -57,13 +57,17 @@ class SnapshotStore {
                                        fmt::format(".received.{}", ++received_));
     }
 
+    static bool is_older(const Draft& finished, const std::shared_ptr<const Open>& than) {
+        return than &&
+               finished.finished()->head().last_included.index < than->head().last_included.index;
+    }
+
     /// Takes a finished draft. On return this snapshot or a newer one is durable.
     void install(Draft& draft) {
         const std::lock_guard installing(install_mutex_);
         const std::shared_ptr<const Open> old = latest();
         // Safety: the log may be cut up to the newer one already.
-        if (old && draft.finished()->head().last_included.index < old->head().last_included.index)
-            return;
+        if (is_older(draft, old)) return;
         lock_.require_in_place();
         std::shared_ptr<const Open> next = with_reservation(draft.finished());
         draft.replace_target();
@@ -76,12 +80,16 @@ class SnapshotStore {
         return reserve(fmt::format("{}{:016x}", checkpoint_prefix, Disk::random_number()));
     }
 
-    /// A database may make a checkpoint under a longer name, and rename it.
+    /// Never throws: what it cannot remove now waits for the next call.
     void remove_unused_checkpoints() {
         const std::lock_guard removing(remove_mutex_);
-        for (const std::string& name : Disk::list_directories(directory_))
-            if (name.starts_with(checkpoint_prefix) && !is_reserved(name))
-                Disk::remove_tree(directory_ + "/" + name);
+        try {
+            for (const std::string& name : Disk::list_directories(directory_))
+                if (name.starts_with(checkpoint_prefix) && !is_reserved(name))
+                    Disk::remove_tree(directory_ + "/" + name);
+        } catch (const std::exception&) {
+            return;
+        }
     }
 
  private:
@@ -95,6 +103,7 @@ class SnapshotStore {
         return reservation;
     }
 
+    /// A database may make a checkpoint under a longer name, and rename it.
     bool is_reserved(const std::string& name) {
         const std::lock_guard lock(mutex_);
         return std::any_of(reservations_.begin(), reservations_.end(), [&](const auto& weak) {

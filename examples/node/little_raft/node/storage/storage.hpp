@@ -155,8 +155,9 @@ class DiskStorage {
     }
     /// Null if there is none. It does not wait for the disk.
     OpenSnapshot open_snapshot() {
-        if (next_.received) return next_.received->finished();
-        return job_.received ? job_.received->finished() : snapshots_.latest();
+        OpenSnapshot latest = snapshots_.latest();
+        const std::shared_ptr<Draft>& received = next_.received ? next_.received : job_.received;
+        return received && !Snapshots::is_older(*received, latest) ? received->finished() : latest;
     }
     /// Calls `ended`, for other threads whose work the loop waits for.
     void wake_loop() const { ended_(); }

@@ -5,13 +5,12 @@
 #include <chrono>
 #include <map>
 
-#include "../util/logger.hpp"
-#include "little_raft.hpp"
+#include "../util/progress.hpp"
 
 namespace little_raft::node {
 
-/// Tells of each snapshot when its last chunk has left or arrived. Those that are lost on the way
-/// are sent again, which counts as the same one.
+/// Tells of each snapshot when its last chunk has left or arrived, and meanwhile of a long one.
+/// Chunks that are lost on the way are sent again, which counts as the same snapshot.
 class Transfers {
  public:
     Transfers(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
@@ -20,11 +19,13 @@ class Transfers {
         Transfer& last = last_[other];
         bool begins = chunk.offset == 0 && last.complete;
         if (begins || last.up_to != chunk.last_included.index)
-            last = {chunk.last_included.index, now, false};
+            last = {chunk.last_included.index, now, false,
+                    detail::ProgressLog(fmt::format("snapshot {} replica {}", what_, other.value),
+                                        0, now)};
+        if (last.progress && !last.complete) last.progress->note(chunk.offset, now, log_);
         if (!chunk.done || std::exchange(last.complete, true)) return;
         std::chrono::duration<double> took = now - last.began;
-        std::uint64_t bytes = chunk.offset;
-        if constexpr (requires { chunk.data.data(); }) bytes += chunk.data.size();
+        const std::uint64_t bytes = chunk.offset + little_raft::detail::size_in_chunks(chunk.data);
         log_.info("snapshot {} replica {}: {:.1f} MB, up to entry {}, in {:.2f} s", what_,
                   other.value, static_cast<double>(bytes) / 1e6, last.up_to.value, took.count());
     }
@@ -34,6 +35,7 @@ class Transfers {
         Index up_to;
         Clock::time_point began;
         bool complete = false;
+        std::optional<detail::ProgressLog> progress = {};
     };
 
     Logger log_;

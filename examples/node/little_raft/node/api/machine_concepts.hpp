@@ -1,0 +1,89 @@
+// Which optional members a user's machine has.
+#ifndef LITTLE_RAFT_NODE_MACHINE_CONCEPTS_HPP
+#define LITTLE_RAFT_NODE_MACHINE_CONCEPTS_HPP
+
+#include <filesystem>
+#include <iosfwd>
+
+#include "machine_types.hpp"
+
+namespace little_raft::node {
+
+namespace detail {
+
+/// In braces, these two reach no template of a machine that knows nothing of the context.
+struct NoContext {};
+template <class M>
+concept TakesContext = requires(M& m, const typename M::Command& command,
+                                const NodeApplyContext& context) {
+    m.apply(command, {context});
+}
+&&!requires(M & m, const typename M::Command& command) { m.apply(command, {NoContext{}}); };
+
+template <class M>
+requires requires(M& m, const typename M::Command& command) { m.apply(command); } || TakesContext<M>
+decltype(auto) call_apply(M& machine, const typename M::Command& command,
+                          [[maybe_unused]] const NodeApplyContext& context) {
+    if constexpr (TakesContext<M>)
+        return machine.apply(command, context);
+    else
+        return machine.apply(command);
+}
+
+template <class M>
+concept IsOffLoop = std::same_as<typename M::NodeState, NodeStateOffLoop>;
+template <class M>
+concept IsOnDisk = std::same_as<typename M::NodeState, NodeStateOnDisk>;
+
+template <class M>
+concept SavesToStream = IsOffLoop<M> &&(
+    requires(M& m, std::ostream& out) { m.save(out); } ||
+    requires(M & m, std::istream& in) { m.load(in); });
+
+template <class M>
+constexpr void check_database_members() {
+    using Path = const std::filesystem::path&;
+    static_assert(
+        TakesContext<M>,
+        "little_raft: an on-disk machine needs apply(const Command&, const NodeApplyContext&)");
+    static_assert(
+        requires(M & m, Path path) {
+            { m.open(path) } -> std::same_as<void>;
+        },
+        "little_raft: an on-disk machine needs void open(const std::filesystem::path&)");
+    static_assert(
+        requires(const M& m) {
+            { m.position() } -> std::convertible_to<std::string>;
+        },
+        "little_raft: an on-disk machine needs std::string position() const");
+    static_assert(
+        requires(M & m, Path path) {
+            { m.checkpoint(path) } -> std::same_as<void>;
+        },
+        "little_raft: an on-disk machine needs void checkpoint(const std::filesystem::path&)");
+    static_assert(
+        requires(M & m) {
+            { m.close() } -> std::same_as<void>;
+        },
+        "little_raft: an on-disk machine needs void close()");
+}
+
+}  // namespace detail
+
+template <class M>
+using AnswerOf = std::remove_cvref_t<decltype(detail::call_apply(
+    std::declval<M&>(), std::declval<const typename M::Command&>(), NodeApplyContext()))>;
+
+// One of the two is enough here, so that a misspelled other one does not compile.
+template <class M>
+concept SavesItself = (requires(M & m) { m.save(); }) ||
+                      (requires(M & m) { m.load(std::string()); });
+template <class M>
+concept SavesAndLoads = requires(M& m) {
+    std::as_const(m).save();
+    { m.load(std::string_view()) } -> std::same_as<void>;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_MACHINE_CONCEPTS_HPP

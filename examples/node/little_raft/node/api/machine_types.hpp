@@ -1,0 +1,47 @@
+// The library's types that a user's machine may name.
+#ifndef LITTLE_RAFT_NODE_MACHINE_TYPES_HPP
+#define LITTLE_RAFT_NODE_MACHINE_TYPES_HPP
+
+#include <chrono>
+#include <stdexcept>
+#include <string>
+
+#include "little_raft.hpp"
+
+namespace little_raft {
+
+/// The second parameter of `apply`, if it has one. It is the same on all replicas.
+struct NodeApplyContext {
+    /// Rises from each command to the next, with gaps.
+    std::uint64_t number = 0;
+    Term term = {};                 ///< Of the leader that put the command into the log.
+    std::string_view cluster = {};  ///< Its identity, in hex. Valid during the call.
+
+    /// What an on-disk machine stores with the command's effect. A short text.
+    std::string position() const { return std::string(cluster) + ":" + std::to_string(number); }
+};
+
+/// Throw it from `apply` if this replica alone cannot go on. It stops, and the command has no
+/// answer from it.
+struct ReplicaFault : std::runtime_error {
+    using runtime_error::runtime_error;
+};
+
+/// With `using NodeState = NodeStateOffLoop;` a machine lets another thread call its save, load,
+/// encode and decode. Nothing else touches the machine meanwhile.
+struct NodeStateOffLoop {};
+
+/// With `using NodeState = NodeStateOnDisk;` a machine keeps its state in a database. It has:
+/// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
+/// - `std::string position() const`: the one stored last; empty if there is none.
+/// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
+///   both or neither. It need not sync. An exception stops this replica.
+/// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
+///   from which open() gets the present state. They must not change afterwards.
+/// - `void close()`.
+/// They are called in several threads, but one at a time.
+struct NodeStateOnDisk {};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_MACHINE_TYPES_HPP

@@ -1,0 +1,73 @@
+// Saving or loading a state, in a thread of its own.
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_JOB_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_JOB_HPP
+
+#include <future>
+
+#include "../util/progress.hpp"
+#include "../util/unique_function.hpp"
+
+namespace little_raft::node::detail {
+
+/// The destructor cancels the job, and waits for it.
+template <class Host>
+class SnapshotJob {
+ public:
+    using Work = UniqueFunction<void(JobProgress&)>;
+
+    /// `what` and `total` are as in ProgressLog. `clean_up` follows the work in any case, and
+    /// `wake` comes last. Throws if there is no thread.
+    SnapshotJob(std::string what, std::uint64_t total, Work work, std::function<void()> clean_up,
+                std::function<void()> wake)
+        : progress_log_(std::move(what), total, Host::now()),
+          thread_(Host::async([shared = shared_, work = std::move(work),
+                               clean_up = std::move(clean_up), wake = std::move(wake)]() mutable {
+              shared->run(std::move(work));
+              clean_up();
+              shared->has_ended = true;
+              wake();
+          })) {}
+    SnapshotJob(const SnapshotJob&) = delete;
+    ~SnapshotJob() { cancel(); }
+
+    /// It ends after its next block.
+    void cancel() { shared_->progress.is_cancelled = true; }
+    bool has_ended() const { return shared_->has_ended; }
+    /// Precondition: it has ended.
+    void rethrow_failure() const {
+        if (shared_->failure) std::rethrow_exception(shared_->failure);
+    }
+
+    std::uint64_t bytes_done() const { return shared_->progress.bytes; }
+    /// Call it on the loop, now and then. True: the job has come further since the last call.
+    bool report(Time now, const Logger& log) {
+        const std::uint64_t bytes = bytes_done();
+        progress_log_.note(bytes, now, log);
+        return std::exchange(reported_, bytes) != bytes;
+    }
+
+ private:
+    struct Shared {
+        /// What the work holds is freed here, not on the loop.
+        void run(Work work) {
+            try {
+                work(progress);
+            } catch (...) {
+                failure = std::current_exception();
+            }
+        }
+
+        JobProgress progress;
+        std::exception_ptr failure;
+        std::atomic<bool> has_ended = false;
+    };
+
+    std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
+    ProgressLog progress_log_;
+    std::uint64_t reported_ = 0;
+    std::future<void> thread_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_JOB_HPP

@@ -1,0 +1,131 @@
+// On a follower: the chunks of its leader's snapshot, written to a file in a thread.
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_RECEIVER_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_RECEIVER_HPP
+
+#include "../storage/storage.hpp"
+#include "streamed_snapshot.hpp"
+
+namespace little_raft::node::detail {
+
+template <class T, class Disk>
+class SnapshotReceiver {
+    using Storage = DiskStorage<T, Membership, Disk>;
+
+ public:
+    /// Called in the thread. It reads what the machine needs of a snapshot while the loop waits.
+    using ReadFront = std::function<std::string(StreamReader&)>;
+
+    /// A whole and durable file, for DiskStorage::save_received.
+    struct Received {
+        std::shared_ptr<typename Storage::Draft> draft;
+        std::string front = {};
+    };
+
+    /// The storage outlives this.
+    SnapshotReceiver(Storage& storage, Logger log, ReadFront read_front = {})
+        : storage_(storage), log_(std::move(log)), read_front_(std::move(read_front)) {}
+
+    /// The machine's append_raft_chunk.
+    bool append_chunk(StreamedSnapshot& received,
+                      const InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
+        if (Disk::now() < retry_at_) return false;
+        try {
+            if (!received.handle) received.handle = begin({chunk.last_included, chunk.membership});
+            Incoming& incoming = incoming_of(received);
+            incoming.rethrow_failure();
+            if (incoming.has_last_chunk) return chunk.done && incoming.is_finished;
+            if (incoming.queued > queue_bytes_max) return false;
+            write(incoming, chunk);
+            received.size += chunk.data.size;
+            return !chunk.done;
+        } catch (const std::exception& failure) {
+            received = {};
+            on_failure(failure);
+            return false;
+        }
+    }
+
+    /// For the machine's set_snapshot.
+    Received take(const StreamedSnapshot& received) {
+        backoff_ = backoff_min;
+        return std::move(incoming_of(received).result);
+    }
+
+    /// Of the snapshot that is on its way, if there is one.
+    std::optional<std::uint64_t> bytes_written() const {
+        const auto incoming = last_.lock();
+        if (!incoming) return std::nullopt;
+        return static_cast<const Incoming*>(incoming.get())->progress.bytes;
+    }
+
+ private:
+    /// Twice what a leader sends without a response. A slower disk makes it repeat chunks.
+    static constexpr std::uint64_t queue_bytes_max = std::uint64_t{32} << 20;
+    static constexpr Duration backoff_min = std::chrono::seconds(1),
+                              backoff_max = std::chrono::seconds(16);
+
+    struct Incoming : TransferState, std::enable_shared_from_this<Incoming> {
+        Received result;  // For jobs, until it is finished.
+        std::atomic<std::uint64_t> queued = 0;
+        std::atomic<bool> is_finished = false;
+        bool has_last_chunk = false;
+    };
+
+    static Incoming& incoming_of(const StreamedSnapshot& received) {
+        return *static_cast<Incoming*>(received.handle.get());
+    }
+
+    std::shared_ptr<void> begin(SnapshotHead<Membership> head) {
+        const auto incoming = std::make_shared<Incoming>();
+        incoming->result.draft = storage_.snapshots().begin_received(std::move(head));
+        std::shared_ptr<void> handle = worker_.handle_for(incoming);
+        last_ = handle;
+        return handle;
+    }
+
+    void write(Incoming& incoming, const InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
+        incoming.queued += chunk.data.size;
+        incoming.has_last_chunk = chunk.done;
+        worker_.post([this, transfer = incoming.shared_from_this(), offset = chunk.offset,
+                      bytes = chunk.data.chunk, is_last = chunk.done] {
+            transfer->attempt([&] {
+                transfer->result.draft->write(offset, bytes);
+                transfer->progress.bytes += bytes.size();
+                if (is_last) finish(*transfer);
+            });
+            transfer->queued -= bytes.size();
+            if (transfer->has_failed()) transfer->result = {};  // It may fill the disk.
+        });
+    }
+
+    void finish(Incoming& incoming) const {
+        auto& [draft, front] = incoming.result;
+        draft->finish(incoming.progress.canceller());
+        if (read_front_) {
+            SnapshotReader<Membership, Disk> reader(draft->finished());
+            StreamReader in = reader.stream(0);
+            front = read_front_(in);
+        }
+        incoming.is_finished = true;
+    }
+
+    void on_failure(const std::exception& failure) {
+        if (!may_pass(failure)) return storage_.fail(failure.what());
+        log_.warn("the leader's snapshot cannot be stored, and is asked for again in {} s: {}",
+                  backoff_ / std::chrono::seconds(1), failure.what());
+        retry_at_ = Disk::now() + backoff_;
+        backoff_ = std::min(2 * backoff_, backoff_max);
+    }
+
+    Storage& storage_;
+    Logger log_;
+    ReadFront read_front_;
+    std::weak_ptr<void> last_;
+    Time retry_at_ = {};
+    Duration backoff_ = backoff_min;
+    TransferWorker<Disk> worker_;  // Last, because its jobs use the others.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_RECEIVER_HPP

@@ -1,0 +1,84 @@
+// What the sender and the receiver of snapshots share.
+#ifndef LITTLE_RAFT_NODE_STREAMED_SNAPSHOT_HPP
+#define LITTLE_RAFT_NODE_STREAMED_SNAPSHOT_HPP
+
+#include "../storage/disk_error.hpp"
+#include "../util/progress.hpp"
+
+namespace little_raft::node::detail {
+
+/// The SnapshotData of a machine whose snapshots stay on disk: a handle, or in a message one chunk.
+struct StreamedSnapshot {
+    std::uint64_t size = 0;
+    std::string chunk = {};
+    std::shared_ptr<void> handle = {};
+
+    static StreamedSnapshot of_chunk(std::string_view bytes) {
+        return {bytes.size(), std::string(bytes)};
+    }
+
+    std::uint64_t get_raft_size() const { return size; }
+    const std::string& encode() const { return chunk; }
+    static std::optional<StreamedSnapshot> decode(std::string_view bytes) {
+        return of_chunk(bytes);
+    }
+};
+
+/// The part of a transfer that its jobs share with the loop.
+class TransferState {
+ public:
+    JobProgress progress;
+
+    /// For a job. After a failure, or when the replica has dropped the transfer, it does nothing.
+    void attempt(const auto& work) {
+        if (has_failed_ || progress.is_cancelled) return;
+        try {
+            work();
+        } catch (const std::exception&) {
+            failure_ = std::current_exception();
+            has_failed_ = true;
+        }
+    }
+    bool has_failed() const { return has_failed_; }
+    void rethrow_failure() const {
+        if (has_failed_) std::rethrow_exception(failure_);
+    }
+
+ private:
+    std::exception_ptr failure_;
+    std::atomic<bool> has_failed_ = false;
+};
+
+/// A thread that begins with the first job, because most replicas never have one.
+template <class Host>
+class TransferWorker {
+ public:
+    ~TransferWorker() {
+        if (worker_) worker_->stop();
+    }
+
+    /// Throws if there is no thread.
+    void post(std::function<void()> job) {
+        if (!worker_) worker_.emplace();
+        worker_->post(std::move(job));
+    }
+
+    /// A handle for the replica, which this outlives. When the replica drops it, the transfer's
+    /// jobs end, and its files are closed in the thread: to free a large one takes the system long.
+    template <class Transfer>
+    std::shared_ptr<void> handle_for(std::shared_ptr<Transfer> transfer) {
+        auto drop = [this, transfer](const void*) mutable {
+            transfer->progress.is_cancelled = true;
+            if (worker_) worker_->post([last = std::move(transfer)] {});
+            transfer.reset();
+        };
+        return {transfer.get(), std::move(drop)};
+    }
+
+ private:
+    std::optional<typename Host::Worker> worker_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_STREAMED_SNAPSHOT_HPP

@@ -1,0 +1,137 @@
+// The directory of an on-disk machine.
+//
+// The snapshot and the log are the truth, and the database is a copy that may have lost its latest
+// writes. Its position says how far it reaches. If that is before the snapshot, it is replaced by
+// the snapshot's checkpoint. Otherwise the log is replayed from the snapshot on, for the sessions,
+// and the database is given only the commands that follow its position.
+//
+// It may also be ahead of this replica's log. That is safe, because it has only committed commands,
+// and these have the same numbers when they arrive again.
+#ifndef LITTLE_RAFT_NODE_DATABASE_HPP
+#define LITTLE_RAFT_NODE_DATABASE_HPP
+
+#include "../api/service.hpp"
+#include "../storage/checkpoint_files.hpp"
+#include "../util/numbers.hpp"
+
+namespace little_raft::node::detail {
+
+/// What NodeApplyContext::position() says. As constructed, it lies before all commands.
+struct DatabasePosition {
+    std::string cluster = {};
+    std::uint64_t number = 0;
+
+    static DatabasePosition parse(const std::string& text) {
+        if (text.empty()) return {};
+        const std::size_t colon = text.find(':');
+        const auto number = colon == text.npos ? std::nullopt : to_positive(text.substr(colon + 1));
+        if (!number) throw std::runtime_error("position() returns what no command has given it");
+        return {text.substr(0, colon), *number};
+    }
+
+    friend bool operator==(const DatabasePosition&, const DatabasePosition&) = default;
+};
+
+/// How the data of an on-disk machine's snapshot begins. This is a stored format.
+struct CheckpointFront {
+    std::string own;  ///< What ReplicatedState::save_own returned.
+    DatabasePosition position;
+    std::vector<CheckpointFile> files;  ///< Their bytes follow.
+};
+
+/// For one thread at a time. If a member throws, nobody knows the state any more, except for
+/// checkpoint().
+template <class Disk>
+class Database {
+    using Snapshot = std::shared_ptr<const OpenSnapshot<Membership, Disk>>;
+
+ public:
+    Database(DatabaseCalls calls, std::string directory)
+        : calls_(std::move(calls)), directory_(std::move(directory)) {}
+    Database(const Database&) = delete;
+    ~Database() {
+        try {
+            close();
+        } catch (...) {
+            return;  // The next start finds out what was lost.
+        }
+    }
+
+    bool is_open() const { return is_open_; }
+    DatabasePosition position() const { return DatabasePosition::parse(calls_.position()); }
+
+    /// At a start without a snapshot.
+    void open() {
+        if (Disk::exists(marker_)) return replace([] {});
+        Disk::make_directories(directory_);
+        try {
+            open_as_it_is();
+        } catch (const std::exception& failure) {
+            throw std::runtime_error(fmt::format(
+                "the database in {} does not open (if you remove that directory, it is rebuilt "
+                "from the snapshot and the log): {}",
+                directory_, failure.what()));
+        }
+    }
+
+    /// At a start with a snapshot. `cluster` is this cluster's identity.
+    void open(const Snapshot& snapshot, const CheckpointFront& front, std::string_view cluster,
+              const OnBytes& on_bytes) {
+        open();
+        const DatabasePosition has = position(), needs = front.position;
+        // After a recovery, the snapshot's position is still one of the old cluster.
+        const bool is_later =
+            has.cluster == cluster && (needs.cluster != cluster || has.number > needs.number);
+        if (has.number == 0 || (has != needs && !is_later)) restore(snapshot, front, on_bytes);
+    }
+
+    void restore(const Snapshot& snapshot, const CheckpointFront& front, const OnBytes& on_bytes) {
+        replace([&] { unpack_checkpoint<Disk>(snapshot, front.files, directory_, on_bytes); });
+        if (position() != front.position)
+            throw std::runtime_error(
+                "the database has another position than when the snapshot was made: checkpoint() "
+                "must leave out no write");
+    }
+
+    DatabasePosition checkpoint(const std::string& directory) {
+        DatabasePosition at = position();
+        calls_.checkpoint(directory);
+        return at;
+    }
+
+    void close() {
+        if (std::exchange(is_open_, false)) calls_.close();
+    }
+
+ private:
+    void open_as_it_is() {
+        calls_.open(directory_);
+        is_open_ = true;
+    }
+
+    /// Safety: the marker tells the next start that the directory holds only a part of the files.
+    void replace(const auto& fill) {
+        close();
+        typename Disk::File(marker_, O_WRONLY | O_CREAT).sync();
+        sync_parent();
+        Disk::remove_tree(directory_);
+        Disk::make_directories(directory_);
+        fill();
+        sync_parent();
+        Disk::remove(marker_);
+        sync_parent();
+        open_as_it_is();
+    }
+
+    void sync_parent() const {
+        typename Disk::File(directory_of<Disk>(directory_), O_RDONLY | O_DIRECTORY).sync();
+    }
+
+    DatabaseCalls calls_;
+    std::string directory_, marker_ = directory_ + ".incomplete";
+    bool is_open_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DATABASE_HPP

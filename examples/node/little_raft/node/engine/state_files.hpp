@@ -1,0 +1,206 @@
+// A Node's state as the data of a snapshot or backup: the node's own part as one string, which is
+// called its front, and then the user's part.
+//
+// Saving and loading each have a step on the loop, and one that any thread may do.
+#ifndef LITTLE_RAFT_NODE_STATE_FILES_HPP
+#define LITTLE_RAFT_NODE_STATE_FILES_HPP
+
+#include "../storage/storage.hpp"
+#include "database.hpp"
+#include "replicated_state.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Disk>
+class StateFiles {
+ public:
+    using Storage = DiskStorage<Proposal, Membership, Disk>;
+    using Draft = typename Storage::Draft;
+    using OpenSnapshot = typename Storage::OpenSnapshot;
+    enum class Target { snapshot, backup };
+
+    /// `release` says that the user's machine is not needed any more.
+    using Release = std::function<void()>;
+    struct Save {
+        bool needs_machine;
+        UniqueFunction<void(Draft&, const OnBytes&, const Release&)> write;
+    };
+    struct Load {
+        std::function<void(const OnBytes&)> read;
+        std::function<void()> finish = [] {};  ///< Afterwards, on the loop.
+    };
+
+    /// State and storage outlive this.
+    StateFiles(ReplicatedState& state, Storage& storage) : state_(state), storage_(storage) {
+        if (service_.database)
+            database_.emplace(*service_.database, storage.directory() + "/state");
+    }
+    ~StateFiles() {
+        if (!scratch_) return;
+        Disk::discard(path_of(scratch_) + ".incomplete");
+        database_.reset();
+        scratch_.reset();
+        remove_unused_checkpoints();
+    }
+
+    /// For a recovery, which also applies what was not committed, and may be given up. It works on
+    /// a copy of the database.
+    void use_scratch_database() {
+        if (!database_) return;
+        scratch_ = storage_.snapshots().reserve_checkpoint();
+        database_.emplace(*service_.database, path_of(scratch_));
+    }
+    void remove_unused_checkpoints() const {
+        if (service_.database) storage_.snapshots().remove_unused_checkpoints();
+    }
+
+    /// Precondition: no entry is applied in part.
+    Save begin_save(Target target) {
+        std::string own = state_.save_own();
+        const StreamLimits limits{Disk::tuning().block_bytes, state_.allows_huge_structs()};
+        if (database_)
+            return {true, [this, own = std::move(own), target](Draft& draft, auto& on_bytes,
+                                                               auto& release) {
+                        save_database(own, target, draft, on_bytes, release);
+                    }};
+        if (service_.write_state && !service_.streams_off_loop) return encode_now(own, limits);
+        auto write_users = service_.write_state;
+        if (!write_users)
+            write_users = [saved = service_.save()](StreamWriter& out) { out.raw(saved()); };
+        return {bool(service_.write_state),
+                [own = std::move(own), write_users = std::move(write_users), limits](
+                    Draft& draft, auto& on_bytes, auto& release) {
+                    StreamWriter out(draft.writer(on_bytes), limits);
+                    write_users(out.bytes(own));
+                    release();  // So a small state never waits for the disk.
+                    out.flush();
+                }};
+    }
+
+    static std::string read_front(StreamReader& in) { return std::string(in.bytes()); }
+
+    /// For a leader's snapshot. The node's own part is loaded on return.
+    Load begin_load(const OpenSnapshot& snapshot, std::string_view front) {
+        const CheckpointFront checkpoint = load_own(front);
+        if (database_)
+            return {[=, this](const OnBytes& on_bytes) {
+                        database_->restore(snapshot, checkpoint, on_bytes);
+                        remove_unused_checkpoints();
+                    },
+                    [this, at = checkpoint.position] { skip_up_to(at, at); }};
+        const std::uint64_t begin = size_of_bytes(front.size());
+        if (service_.read_state && service_.streams_off_loop)
+            return {[=, this](const OnBytes& on_bytes) { read_state(snapshot, begin, on_bytes); }};
+        const auto bytes = std::make_shared<std::string>();
+        return {[=](const OnBytes& on_bytes) { *bytes = read_rest(snapshot, begin, on_bytes); },
+                [this, bytes] { service_.load(*bytes); }};
+    }
+
+    /// At the start, all in this thread. The snapshot may be null.
+    void load(const OpenSnapshot& snapshot, const OnBytes& on_bytes) {
+        if (!snapshot) return database_ ? open_database() : void();
+        SnapshotReader<Membership, Disk> reader(snapshot);
+        StreamReader in = reader.stream(0);
+        const CheckpointFront checkpoint = load_own(in.bytes());
+        if (database_) {
+            database_->open(snapshot, checkpoint, state_.identity_text(), on_bytes);
+            skip_up_to(database_->position(), checkpoint.position);
+        } else if (service_.read_state) {
+            read_state(snapshot, in.offset(), on_bytes);
+        } else {
+            service_.load(read_rest(snapshot, in.offset(), on_bytes));
+        }
+    }
+
+ private:
+    /// Programs that know no databases refuse a front that ends so.
+    static constexpr std::string_view checkpoint_suffix = "little_raft checkpoint 1";
+
+    std::string path_of(const typename Storage::Snapshots::Reservation& name) const {
+        return storage_.directory() + "/" + *name;
+    }
+
+    /// For a machine whose encode() stays on the loop, which must not wait for the disk.
+    Save encode_now(std::string_view own, StreamLimits limits) const {
+        std::vector<std::pair<std::uint64_t, std::string>> writes;
+        StreamWriter out(
+            [&](std::uint64_t at, std::string_view bytes) { writes.emplace_back(at, bytes); },
+            limits);
+        service_.write_state(out.bytes(own));
+        out.flush();
+        return {false, [writes = std::move(writes)](Draft& draft, auto& on_bytes, auto&) mutable {
+                    const WriteAt write = draft.writer(on_bytes);
+                    for (auto& [at, bytes] : writes) write(at, std::string(std::move(bytes)));
+                }};
+    }
+
+    void save_database(const std::string& own, Target target, Draft& draft, const OnBytes& on_bytes,
+                       const Release& release) {
+        const auto name = storage_.snapshots().reserve_checkpoint();
+        CheckpointFront front{own, database_->checkpoint(path_of(name)), {}};
+        release();
+        front.files =
+            seal_checkpoint<Disk>(path_of(name), storage_.snapshots().latest().get(), on_bytes);
+        if (target == Target::snapshot) draft.set_checkpoint(name, front.files);
+        StreamWriter out(draft.writer(on_bytes), {Disk::tuning().block_bytes});
+        out.bytes(to_bytes(front).append(checkpoint_suffix));
+        if (target == Target::backup) pack_checkpoint<Disk>(path_of(name), front.files, out);
+        out.flush();
+    }
+
+    /// Without a database, the result is empty.
+    CheckpointFront load_own(std::string_view front) {
+        if (front.ends_with(checkpoint_suffix) != database_.has_value())
+            throw std::runtime_error(
+                fmt::format("the snapshot is of a machine that keeps {} state on disk",
+                            database_ ? "no" : "its"));
+        CheckpointFront checkpoint;
+        if (database_) {
+            front.remove_suffix(checkpoint_suffix.size());
+            checkpoint = decoded<CheckpointFront>(front, "the snapshot");
+        }
+        state_.load_own(database_ ? checkpoint.own : front);
+        return checkpoint;
+    }
+
+    void open_database() {
+        database_->open();
+        skip_up_to(database_->position(), {});
+    }
+
+    /// What the snapshot holds may be of the cluster before a recovery. Nothing else may.
+    void skip_up_to(const DatabasePosition& has, const DatabasePosition& of_snapshot) {
+        const bool is_inherited = has == of_snapshot && has.cluster != state_.identity_text();
+        state_.skip_up_to(is_inherited ? DatabasePosition{} : has);
+    }
+
+    void read_state(const OpenSnapshot& snapshot, std::uint64_t begin,
+                    const OnBytes& on_bytes) const {
+        SnapshotReader<Membership, Disk> reader(snapshot);
+        StreamReader in = reader.stream(begin, on_bytes);
+        service_.read_state(in);
+    }
+
+    static std::string read_rest(const OpenSnapshot& snapshot, std::uint64_t begin,
+                                 const OnBytes& on_bytes) {
+        SnapshotReader<Membership, Disk> reader(snapshot);
+        std::string bytes;
+        make_room(bytes, snapshot->size() - begin);
+        for_each_block<Disk>(begin, snapshot->size(), on_bytes,
+                             [&](std::uint64_t at, std::string& block) {
+                                 reader.read(at, block);
+                                 bytes += block;
+                             });
+        return bytes;
+    }
+
+    ReplicatedState& state_;
+    const Service& service_ = state_.service();
+    Storage& storage_;
+    typename Storage::Snapshots::Reservation scratch_;
+    std::optional<Database<Disk>> database_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_STATE_FILES_HPP

@@ -1,0 +1,110 @@
+// The threads that save and load a Node's state. While one of them has the user's machine, the loop
+// goes on, but neither applies nor reads.
+#ifndef LITTLE_RAFT_NODE_STATE_JOBS_HPP
+#define LITTLE_RAFT_NODE_STATE_JOBS_HPP
+
+#include "../cluster/snapshot_job.hpp"
+#include "state_files.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Disk>
+class StateJobs {
+    using Files = StateFiles<Disk>;
+    using Draft = typename Files::Draft;
+
+ public:
+    using Job = SnapshotJob<Disk>;
+
+    /// Files and storage outlive this, and this outlives its jobs.
+    StateJobs(Files& files, typename Files::Storage& storage) : files_(files), storage_(storage) {}
+
+    /// As of the last advance().
+    bool is_busy() const { return is_busy_; }
+    /// Null if there is none.
+    const Job* load_job() const { return load_job_.get(); }
+    std::uint64_t load_size() const { return load_size_; }
+
+    /// `end(draft)` gets the finished draft, in the thread. `earlier` is a job that uses the same
+    /// file, if there is one. Precondition: it is not busy, and no entry is applied in part.
+    std::unique_ptr<Job> save(typename Files::Target target, std::shared_ptr<Draft> draft,
+                              std::function<void(Draft&)> end, std::unique_ptr<Job> earlier = {}) {
+        typename Files::Save save = files_.begin_save(target);
+        const auto is_released = std::make_shared<std::atomic<bool>>(!save.needs_machine);
+        const auto release = [this, is_released] {
+            if (!is_released->exchange(true)) storage_.wake_loop();
+        };
+        auto work = [write = std::move(save.write), draft = std::move(draft), end = std::move(end),
+                     earlier = std::move(earlier), release](JobProgress& progress) mutable {
+            earlier.reset();
+            write(*draft, progress.counter(), release);
+            write = {};
+            draft->finish(progress.canceller());
+            end(*draft);
+        };
+        auto job = std::make_unique<Job>(
+            target == Files::Target::backup ? "writes a backup" : "saves a snapshot", 0,
+            std::move(work),
+            [this, release] {
+                release();
+                files_.remove_unused_checkpoints();
+            },
+            waker());
+        is_released_ = is_released;
+        is_busy_ = save.needs_machine;
+        return job;
+    }
+
+    /// Precondition: it is not busy.
+    void load(const typename Files::OpenSnapshot& snapshot, std::string_view front) {
+        load_ = files_.begin_load(snapshot, front);
+        load_size_ = snapshot->size();
+        is_busy_ = true;
+        begin_load();
+    }
+
+    /// Called before each poll. Throws what a load has thrown.
+    void advance(const Logger& log) {
+        if (!is_busy_) return;
+        if (load_) advance_load(log);
+        is_busy_ = load_ || (is_released_ && !*is_released_);
+    }
+
+ private:
+    std::function<void()> waker() const {
+        return [this] { storage_.wake_loop(); };
+    }
+
+    void begin_load() {
+        try {
+            load_job_ = std::make_unique<Job>(
+                "loads the leader's snapshot", load_size_,
+                [read = load_->read](JobProgress& progress) { read(progress.counter()); }, [] {},
+                waker());
+        } catch (const std::system_error&) {
+            return;  // There is no thread just now.
+        }
+    }
+
+    void advance_load(const Logger& log) {
+        if (!load_job_) return begin_load();
+        load_job_->report(Disk::now(), log);
+        if (!load_job_->has_ended()) return;
+        load_job_->rethrow_failure();
+        load_->finish();
+        load_job_.reset();
+        load_.reset();
+    }
+
+    Files& files_;
+    typename Files::Storage& storage_;
+    bool is_busy_ = false;
+    std::shared_ptr<const std::atomic<bool>> is_released_;  // By the last save.
+    std::optional<typename Files::Load> load_;
+    std::uint64_t load_size_ = 0;
+    std::unique_ptr<Job> load_job_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_STATE_JOBS_HPP

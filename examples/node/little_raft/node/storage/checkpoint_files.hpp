@@ -1,0 +1,111 @@
+// The files of a database's checkpoint: making them durable, and copying them into and out of a
+// snapshot. All of this throws DiskError.
+#ifndef LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
+#define LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
+
+#include "snapshot_reader.hpp"
+
+namespace little_raft::node::detail {
+
+/// A database links the files that it never changes into each checkpoint. Those that the last
+/// snapshot has are durable, and their checksums are known.
+template <class Disk>
+const CheckpointFile* find_unchanged(const OpenSnapshot<Membership, Disk>* last,
+                                     const CheckpointFile& file, const std::string& path) {
+    if (!last) return nullptr;
+    const std::vector<CheckpointFile>& known = last->head().checkpoint.files;
+    const auto found =
+        std::lower_bound(known.begin(), known.end(), file,
+                         [](const auto& a, const auto& b) { return a.name < b.name; });
+    const bool is_same = found != known.end() && found->size == file.size &&
+                         Disk::is_same_file(last->path_of(*found), path);
+    return is_same ? &*found : nullptr;
+}
+
+/// Syncs what a database has put into this directory, and lists it in the order of the names.
+template <class Disk>
+std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
+                                            const OpenSnapshot<Membership, Disk>* last,
+                                            const OnBytes& on_bytes) {
+    if (!Disk::exists(directory))
+        throw std::runtime_error("checkpoint() has not made " + directory);
+    if (!Disk::list_directories(directory).empty())
+        throw std::runtime_error("a checkpoint consists of files, but " + directory +
+                                 " has a directory");
+    std::vector<std::string> names = Disk::list(directory);
+    std::sort(names.begin(), names.end());
+    std::vector<CheckpointFile> files;
+    for (const std::string& name : names) {
+        const std::string path = directory + "/" + name;
+        CheckpointFile& file = files.emplace_back(CheckpointFile{name, Disk::size_of(path)});
+        if (const CheckpointFile* known = find_unchanged(last, file, path)) {
+            file.sha256 = known->sha256;
+            continue;
+        }
+        typename Disk::File opened(path, O_RDONLY);
+        file.sha256 = hash_file<Disk>(opened, path, file.size, on_bytes);
+        opened.sync();
+    }
+    for (const std::string& changed : {directory, directory_of<Disk>(directory)})
+        typename Disk::File(changed, O_RDONLY | O_DIRECTORY).sync();
+    return files;
+}
+
+/// Calls `copy(offset, block)` for each block of a file. That fills the block and passes it on.
+template <class Disk>
+void copy_checked(const CheckpointFile& file, const std::string& source, const OnBytes& on_bytes,
+                  const auto& copy) {
+    Sha256 hash;
+    for_each_block<Disk>(0, file.size, on_bytes, [&](std::uint64_t at, std::string& block) {
+        copy(at, block);
+        hash.add(block);
+    });
+    if (hash.finish() != file.sha256) throw DiskError::of_damage(source + " is damaged");
+}
+
+/// Appends the files of this directory, one after the other.
+template <class Disk>
+void pack_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files,
+                     StreamWriter& out) {
+    for (const CheckpointFile& file : files) {
+        const std::string path = directory + "/" + file.name;
+        const typename Disk::File opened(path, O_RDONLY);
+        copy_checked<Disk>(file, path, ignore_bytes, [&](std::uint64_t at, std::string& block) {
+            read_exactly(opened, path, at, block);
+            out.raw(block);
+        });
+    }
+}
+
+/// Copies the files with which a snapshot's data ends into an empty directory, and syncs them.
+template <class Disk>
+void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk>>& snapshot,
+                       const std::vector<CheckpointFile>& files, const std::string& directory,
+                       const OnBytes& on_bytes) {
+    std::uint64_t offset = snapshot->size();
+    for (const CheckpointFile& file : files) {
+        const bool is_plain_name = !file.name.empty() && file.name.find('/') == file.name.npos;
+        if (!is_plain_name || file.size > offset)
+            throw DiskError::of_damage(snapshot->path() + " is damaged");
+        offset -= file.size;
+    }
+    SnapshotReader<Membership, Disk> reader(snapshot);
+    for (const CheckpointFile& file : files) {
+        const std::string path = directory + "/" + file.name;
+        typename Disk::File copy(path, O_WRONLY | O_CREAT | O_TRUNC);
+        copy_checked<Disk>(file, file.name + " of " + snapshot->path(), on_bytes,
+                           [&](std::uint64_t at, std::string& block) {
+                               reader.read(offset + at, block);
+                               require_room<Disk>(path, offset + at, block.size());
+                               copy.write(block);
+                               copy.write_back(at, block.size());
+                           });
+        copy.sync();
+        offset += file.size;
+    }
+    typename Disk::File(directory, O_RDONLY | O_DIRECTORY).sync();
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP

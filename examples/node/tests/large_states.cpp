@@ -1,0 +1,161 @@
+// Snapshots of Nodes: which thread saves and loads, how often, and what happens meanwhile.
+#include <fstream>
+
+#include "nodes.hpp"
+
+namespace {
+
+using namespace node_tests;
+
+/// Lets a test hold a machine within its save or load.
+struct Gate {
+    void pass() {
+        ++entered;
+        thread = std::this_thread::get_id();
+        while (is_closed) std::this_thread::sleep_for(1ms);
+    }
+    std::atomic<bool> is_closed = false;
+    std::atomic<int> entered = 0;
+    std::atomic<std::thread::id> thread;
+};
+
+struct Streamed {
+    using NodeState = NodeStateOffLoop;
+    using Command = std::string;
+    std::size_t apply(const Command& more) { return text.append(more).size(); }
+    void save(std::ostream& out) const {
+        gate->pass();
+        out << text;
+    }
+    void load(std::istream& in) {
+        gate->pass();
+        text.assign(std::istreambuf_iterator<char>(in), {});
+    }
+    Gate* gate = nullptr;
+    std::string text = {};
+};
+
+struct Encoded {
+    struct Part {
+        std::string encode() const { return gate.pass(), "part"; }
+        static std::optional<Part> decode(std::string_view) { return gate.pass(), Part(); }
+    };
+    static inline Gate gate;
+
+    using Command = int;
+    void apply(Command) {}
+    Part part;
+};
+
+struct Rows {
+    using Command = std::string;
+    void apply(const Command& row) { rows.push_back(row); }
+    std::vector<std::string> rows;
+};
+
+bool has_work(const NodeStatus& status, NodeSnapshotWork::Kind kind) {
+    return std::any_of(status.snapshot_work.begin(), status.snapshot_work.end(),
+                       [kind](const NodeSnapshotWork& work) { return work.kind == kind; });
+}
+
+template <class M>
+void write_until_the_log_is_cut(Node<M>& node, const typename M::Command& command) {
+    while (node.status().raft.first_log_index.value <= 1) node.submit(command).get();
+}
+
+}  // namespace
+
+TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
+    Scratch scratch;
+    Gate leaders, followers;
+    Node<Streamed> leader(sole_voter(scratch), {&leaders});
+    leader.submit(std::string(3 << 20, 'a')).get();
+    write_until_the_log_is_cut(leader, "b");
+
+    followers.is_closed = true;
+    NodeOptions newcomer = joining(scratch, 2);
+    newcomer.snapshot_every = 0;
+    Node<Streamed> follower(newcomer, {&followers});
+    auto added = leader.add({{2}, own_address(2), true});
+    REQUIRE(eventually([&] { return has_work(follower.status(), NodeSnapshotWork::loading); }));
+    const Index loaded = follower.status().raft.snapshot.index;
+    for (int i = 0; i < 3; ++i) leader.submit("c").get();
+    const Index last = leader.status().raft.last_applied;
+    CHECK(eventually([&] { return follower.status().raft.commit_index >= last; }));
+    CHECK(follower.status().raft.last_applied == loaded);
+    CHECK(error_of(follower.read([](const Streamed&) {}, 50ms)) == NodeError::not_done);
+    followers.is_closed = false;
+    added.get();
+    CHECK(follower.read(&Streamed::text).get() == leader.read(&Streamed::text).get());
+
+    // While the leader saves, the other one's commands are committed and answered.
+    REQUIRE(eventually([&] { return leader.status().snapshot_work.empty(); }));
+    const int saves = leaders.entered;
+    leaders.is_closed = true;
+    while (leaders.entered == saves) follower.submit("d").get();
+    const std::size_t size = follower.submit("e").get();
+    CHECK(has_work(leader.status(), NodeSnapshotWork::saving));
+    leaders.is_closed = false;
+    CHECK(leader.submit("f").get() == size + 1);
+}
+
+TEST_CASE("large_state_own_encoding_stays_on_the_loop") {
+    Scratch scratch;
+    const auto loop_of = [](Node<Encoded>& node) {
+        return node.read([](const Encoded&) { return std::this_thread::get_id(); }).get();
+    };
+    Node<Encoded> leader(sole_voter(scratch));
+    write_until_the_log_is_cut(leader, 1);
+    CHECK(Encoded::gate.thread.load() == loop_of(leader));
+    NodeOptions newcomer = joining(scratch, 2);
+    newcomer.snapshot_every = 0;
+    Node<Encoded> follower(newcomer);
+    leader.add({{2}, own_address(2), true}).get();
+    const std::thread::id loop = loop_of(follower);
+    CHECK(Encoded::gate.thread.load() == loop);
+}
+
+TEST_CASE("large_state_waits_for_the_log_to_grow") {
+    const auto snapshots_with = [](std::uint64_t snapshot_every) {
+        Scratch scratch;
+        std::atomic<int> begun = 0;
+        NodeOptions chosen = sole_voter(scratch);
+        {
+            Node<Rows> node(chosen, {std::vector<std::string>(100, std::string(200'000, 'x'))});
+            write_until_the_log_is_cut(node, "");
+        }
+        chosen.snapshot_every = snapshot_every;
+        chosen.on_event = [&](const node::Event& event) {
+            begun += event.text.starts_with("snapshot_begun");
+        };
+        Node<Rows> node(chosen);
+        for (int i = 0; i < 10'010; ++i) node.submit("").get();
+        return begun.load();
+    };
+    CHECK(snapshots_with(NodeOptions().snapshot_every) == 0);
+    CHECK(snapshots_with(9'999) == 1);
+}
+
+TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
+    Scratch scratch;
+    std::atomic<bool> is_told = false;
+    NodeOptions first = sole_voter(scratch);
+    first.snapshot_every = 50;
+    first.on_event = [&](const node::Event& event) {
+        if (event.level == node::Event::error && event.text.find("is damaged") != event.text.npos)
+            is_told = true;
+    };
+    Node<Rows> leader(first);
+    const std::string row(3 << 20, 'a');
+    leader.submit(row).get();
+    write_until_the_log_is_cut(leader, "b");
+    std::fstream(first.directory + "/snapshot").seekp(1000).put('x');
+
+    Node<Rows> follower(joining(scratch, 2));
+    auto added = leader.add({{2}, own_address(2), true});
+    REQUIRE(eventually([&] { return is_told.load(); }));
+    CHECK(follower.status().raft.last_applied == Index{});
+    for (int i = 0; i < 50; ++i) leader.submit("c").get();
+    added.get();
+    CHECK(follower.read([&](const Rows& state) { return state.rows.at(0) == row; }).get());
+}

@@ -1,0 +1,189 @@
+// Nodes whose machines keep their state in a database.
+#include <fstream>
+
+#include "nodes.hpp"
+
+namespace {
+
+using namespace node_tests;
+namespace fs = std::filesystem;
+
+/// Its database is a file with a line for each command: the position, and the word.
+struct Journal {
+    using NodeState = NodeStateOnDisk;
+    using Command = std::string;
+
+    void open(const fs::path& directory) {
+        path = directory / "journal";
+        last = words = {};
+        std::ifstream in(path);
+        for (std::string at, word; in >> at >> word; last = at) words += word;
+        std::ofstream(path, std::ios::app).flush();
+    }
+    std::string position() const { return last; }
+    std::string apply(const Command& word, const NodeApplyContext& context) {
+        if (word == fails_at) throw std::runtime_error("database is locked");
+        ++*applied;
+        last = context.position();
+        std::ofstream(path, std::ios::app) << last << ' ' << word << '\n';
+        return words += word;
+    }
+    void checkpoint(const fs::path& directory) const {
+        fs::create_directory(directory);
+        fs::copy(path, directory);
+    }
+    void close() {}
+
+    std::shared_ptr<std::atomic<int>> applied = std::make_shared<std::atomic<int>>();
+    std::string fails_at = {};
+    fs::path path = {};
+    std::string last = {}, words = {};
+};
+
+struct Written {
+    Scratch scratch;
+    NodeOptions first = sole_voter(scratch);
+    fs::path journal = fs::path(first.directory) / "state/journal";
+    std::string words;
+
+    /// A snapshot has some of the words, and the log has three more.
+    Written() {
+        first.snapshot_every = 20;
+        Node<Journal> node(first);
+        for (char word = 'A'; node.status().raft.first_log_index.value <= 1; word ^= 1)
+            node.submit({word}).get();
+        for (const char* word : {"x", "y", "z"}) words = node.submit(word).get();
+        first.snapshot_every = 0;
+    }
+
+    /// Returns how many commands the machine was given.
+    int restart() {
+        const Journal machine;
+        Node<Journal> node(first, machine);
+        CHECK(node.read(&Journal::words).get() == words);
+        return *machine.applied;
+    }
+
+    void drop_last_lines(std::size_t count) const {
+        std::vector<std::string> lines;
+        std::ifstream in(journal);
+        for (std::string line; std::getline(in, line);) lines.push_back(line);
+        std::ofstream out(journal);
+        for (std::size_t i = 0; i + count < lines.size(); ++i) out << lines[i] << '\n';
+    }
+
+    std::size_t checkpoints() const {
+        std::size_t count = 0;
+        for (const auto& entry : fs::directory_iterator(first.directory))
+            count += entry.path().filename().string().starts_with("checkpoint-");
+        return count;
+    }
+};
+
+}  // namespace
+
+TEST_CASE("on_disk_restart_applies_what_follows_the_position") {
+    Written written;
+    CHECK(written.restart() == 0);
+    written.drop_last_lines(2);
+    CHECK(written.restart() == 2);
+    written.drop_last_lines(written.words.size() - 1);  // It is behind the snapshot now.
+    const int after_snapshot = written.restart();
+    CHECK((after_snapshot >= 3 && after_snapshot < static_cast<int>(written.words.size()) - 1));
+    fs::remove_all(written.journal.parent_path());
+    CHECK(written.restart() == after_snapshot);
+    std::ofstream(written.first.directory + "/state.incomplete").flush();
+    CHECK(written.restart() == after_snapshot);
+    CHECK(written.checkpoints() == 1);
+}
+
+TEST_CASE("on_disk_state_reaches_a_new_replica") {
+    Written written;
+    Node<Journal> leader(written.first);
+    {
+        Node<Journal> follower(joining(written.scratch, 2));
+        leader.add({{2}, own_address(2), true}).get();
+        CHECK(follower.submit("!").get() == written.words + "!");
+    }
+    fs::remove_all(written.scratch.path + "/2/state");
+    Node<Journal> follower(joining(written.scratch, 2));
+    CHECK(follower.read(&Journal::words).get() == written.words + "!");
+}
+
+TEST_CASE("on_disk_exception_stops_one_replica") {
+    Written written;
+    Node<Journal> leader(written.first);
+    {
+        Node<Journal> follower(joining(written.scratch, 2), {.fails_at = "!"});
+        leader.add({{2}, own_address(2), true}).get();
+        CHECK(error_of(follower.submit("!")) == NodeError::unknown);
+        CHECK(follower.wait() == 1);
+        CHECK(follower.status().fault.find("database is locked") != std::string::npos);
+    }
+    Node<Journal> follower(joining(written.scratch, 2));
+    CHECK(follower.submit("?").get() == written.words + "!?");
+}
+
+TEST_CASE("on_disk_backup_and_recovery") {
+    Written written;
+    NodeOptions restored = options(written.scratch, 7, 0);
+    restored.restore = written.scratch.path + "/backup";
+    restored.address = own_address(7);
+    Node<Journal>(written.first).backup(restored.restore).get();
+    CHECK(written.checkpoints() == 1);
+    CHECK_THROWS_WITH(Node<Length>::recover(restored),
+                      doctest::Contains("keeps its state on disk"));
+    Node<Journal>::recover(restored);
+    restored.restore.clear();
+    for (const char* more : {"!", "!!"})
+        CHECK(Node<Journal>(restored).submit("!").get() == written.words + more);
+
+    // The database has the skipped command, and is left alone until the new cluster starts.
+    NodeOptions alone = written.first;
+    alone.replay = true;
+    alone.on_event = [&](const node::Event& event) {
+        if (event.text.starts_with("applying"))
+            alone.skip = {std::string(event.text.substr(event.text.rfind(' ') + 1))};
+    };
+    Node<Journal>::recover(NodeOptions(alone));
+    CHECK(written.restart() == 0);
+    std::swap(alone.replay, alone.alone);
+    Node<Journal>::recover(alone);
+    written.words.pop_back();
+    CHECK(written.restart() == 0);
+    CHECK(written.checkpoints() == 1);
+}
+
+TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {
+    Written written, other;
+    NodeOptions fresh = sole_voter(other.scratch);
+    fresh.directory = other.scratch.path + "/fresh";
+    fs::create_directory(fresh.directory);
+    fs::copy(other.journal.parent_path(), fresh.directory + "/state");
+    {
+        Node<Journal> node(fresh);
+        CHECK(error_of(node.submit("!")) == NodeError::unknown);
+        CHECK(node.status().fault.find("another cluster") != std::string::npos);
+    }
+
+    for (const auto& entry : fs::recursive_directory_iterator(written.first.directory))
+        if (entry.path().string().find("/checkpoint-") != std::string::npos &&
+            entry.is_regular_file())
+            std::fstream(entry.path()).seekp(-2, std::ios::end).put('#');
+    NodeOptions inspect = written.first;
+    inspect.inspect = true;
+    CHECK(Node<Journal>::recover(inspect).find("journal is damaged") != std::string::npos);
+    fs::remove(written.journal);
+    CHECK_THROWS_WITH(Node<Journal>(written.first), doctest::Contains("is damaged"));
+}
+
+TEST_CASE("replica_fault_is_no_answer") {
+    struct Faulty {
+        using Command = int;
+        void apply(Command) { throw ReplicaFault("the cache is gone"); }
+    };
+    Scratch scratch;
+    Node<Faulty> node(sole_voter(scratch));
+    CHECK(error_of(node.submit(1)) == NodeError::unknown);
+    CHECK(node.status().fault.find("the cache is gone") != std::string::npos);
+}
