@@ -276,6 +276,18 @@ inline constexpr bool has_part_of_reads = (requires { typename M::Read; }) ||
                                           (requires { &M::apply_read; }) ||
                                           (requires { &M::abandon_read; });
 template <class M>
+inline constexpr bool has_part_of_streaming = detail::Streamed<detail::SnapshotDataOf<M>> ||
+                                              (requires { &M::read_raft_chunk; }) ||
+                                              (requires { &M::append_raft_chunk; });
+template <class M>
+inline constexpr bool may_be_busy = (requires(M & machine) { machine.is_raft_state_busy(); }) ||
+                                    (requires { &M::is_raft_state_busy; });
+template <class M>
+inline constexpr bool hears_positions = (requires(M & machine) {
+                                            machine.register_raft_position(LogPosition{});
+                                        }) ||
+                                        (requires { &M::register_raft_position; });
+template <class M>
 inline constexpr bool has_part_of_encoding = (requires { &M::encode_answer; }) ||
                                              (requires { &M::decode_answer; });
 
@@ -292,6 +304,10 @@ constexpr bool check() {
                   "little_raft: the machine below Sessions must not save its state by itself");
     static_assert(!std::is_same_v<A, RaftApplyStep>,
                   "little_raft: the machine below Sessions must apply a transition in one call");
+    static_assert(!has_part_of_streaming<M>,
+                  "little_raft: the machine below Sessions must have its snapshots in memory");
+    static_assert(!may_be_busy<M>,
+                  "little_raft: the machine below Sessions must not give its state to a worker");
     if constexpr (has_part_of_reads<M>) static_assert(LinearizableReads<M>, "a part is missing");
     if constexpr (requires { &M::register_answer; })
         static_assert(RegistersAnswers<M, A>, "little_raft: register_answer is amiss");
@@ -495,6 +511,11 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
         bool outside = id.transition && id.client == ClientId{};
         if (!outside && state > TransitionState::applied)
             report({id.client, id.sequence, SessionOutcome::ask_again});
+    }
+
+    /// M is also told the positions of entries that it does not get, such as repeated requests.
+    void register_raft_position(LogPosition at) requires session_detail::hears_positions<M> {
+        machine_.register_raft_position(at);
     }
 
     /// Satisfies the receiver's part of RegisterClient and ClientRequest [PhD 6.3, Figure 6.1].

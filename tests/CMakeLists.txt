@@ -27,7 +27,8 @@ target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_setting
 # of its own.
 set(shared_programs replica storage simulator swarms)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions)
-set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps)
+set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps
+    large_snapshots)
 set(files_of_simulator kit kit_costs kit_laws kit_members)
 set(files_of_swarms metamorphic swarm swarm_members)
 

@@ -1,5 +1,5 @@
-// Machines that keep their own state or make snapshots in the background: right ones pass the
-// swarm and the contracts, and the kit finds each of their usual mistakes.
+// Machines that keep their own state, make snapshots in the background or stream them: right ones
+// pass the swarm and the contracts, and the kit finds each of their usual mistakes.
 #include "kit_machines.hpp"
 
 #include <doctest/doctest.h>
@@ -68,7 +68,7 @@ void fails(const Check& check, const std::string& words) {
 
 // ----- In clusters -------------------------------------------------------------------------------
 
-TEST_CASE_TEMPLATE("clusters of such machines break no law", S, DatabaseTest, BackgroundTest) {
+TEST_CASE_TEMPLATE("clusters of such machines break no law", S, DatabaseTest, StreamingTest) {
     // From 1,000 schedules on, each kind of restart and of overtaking must have happened.
     Result result = check<S>(Settings::from_environment({.schedules = 1'000 / one_in}));
     CHECK_MESSAGE(result.passed, result.text);
@@ -99,10 +99,25 @@ TEST_CASE("a cluster shows the mistakes of such machines") {
     CHECK(broken_by(Mistake::not_given_up) == Law::snapshots_come_back);
 }
 
+TEST_CASE("a cluster shows the mistakes of machines that stream") {
+    auto broken_by = [](Mistake mistake) {
+        Making making(mistake);
+        Result result = check<StreamingTest>(
+            {.timeline_directory = std::filesystem::temp_directory_path().string(),
+             .shrinks = false});
+        REQUIRE(result.failure);
+        return result.failure->law;
+    };
+    CHECK(broken_by(Mistake::handle_follows) == Law::snapshots_come_back);
+    CHECK(broken_by(Mistake::chunk_too_long) == Law::snapshots_come_back);
+    CHECK(broken_by(Mistake::old_part_stays) == Law::snapshots_come_back);
+    CHECK(broken_by(Mistake::never_busy) == Law::state_machine_safety);
+}
+
 // ----- By themselves -----------------------------------------------------------------------------
 
-TEST_CASE_TEMPLATE("such machines keep all contracts", S, DurableTest, BackgroundTest,
-                   DatabaseTest) {
+TEST_CASE_TEMPLATE("such machines keep all contracts", S, DurableTest, BackgroundTest, DatabaseTest,
+                   StreamingTest) {
     passes(check_machine<S>());
     passes(check_snapshots<S>());
     passes(check_restarts_on_memory_disk<S>(Open<S>{}, {.rounds = 100 / one_in, .length = 12}));
@@ -123,6 +138,18 @@ TEST_CASE("check_snapshots finds the mistakes of snapshots in the background") {
     fails(with(Mistake::last_removed), "while the next snapshot is under way");
 }
 
+TEST_CASE("check_snapshots finds the mistakes of machines that stream") {
+    auto with = [](Mistake mistake) {
+        Making making(mistake);
+        return check_snapshots<StreamingTest>();
+    };
+    fails(with(Mistake::handle_follows), "once a newer one has been saved");
+    fails(with(Mistake::chunk_too_long), "no bytes, or too many");
+    fails(with(Mistake::old_part_stays), "where an earlier transfer was given up");
+    fails(with(Mistake::never_busy), "make another state");
+    fails(with(Mistake::not_given_up), "after set_snapshot overtook");
+}
+
 TEST_CASE("check_restarts finds what a crash inside a call or a power loss breaks") {
     auto with = [](Mistake mistake) {
         Making making(mistake);
@@ -134,6 +161,8 @@ TEST_CASE("check_restarts finds what a crash inside a call or a power loss break
     fails(with(Mistake::late_state), "is not what it was to save");
     for (Mistake mistake : {Mistake::not_synced, Mistake::not_given_up, Mistake::last_removed})
         fails(with(mistake), "was durable");
+    Making making(Mistake::not_synced);
+    fails(check_restarts_on_memory_disk<StreamingTest>(Open<StreamingTest>{}), "was durable");
 }
 
 TEST_CASE("check_restarts works in real directories") {

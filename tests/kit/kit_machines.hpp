@@ -1,9 +1,10 @@
-// Subjects whose machines keep their own state, make their snapshots in the background, or both.
-// Each can be given one of the mistakes that such machines invite.
+// Subjects whose machines keep their own state, make their snapshots in the background, or stream
+// them. Each can be given one of the mistakes that such machines invite.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -24,10 +25,14 @@ enum class Mistake {
     state_first,           // set_snapshot replaces the state before it saves the snapshot.
     skips_after_snapshot,  // Takes the first transition after set_snapshot for one that it has.
     not_synced,            // Calls a snapshot durable that is not.
-    late_state,     // Saves the state at which the snapshot ends, not that at which it began.
-    not_given_up,   // Goes on with a snapshot that set_snapshot has overtaken.
-    last_removed,   // Removes the last snapshot when it begins the next.
-    step_survives,  // set_snapshot does not give up a transition that is applied in part.
+    late_state,      // Saves the state at which the snapshot ends, not that at which it began.
+    not_given_up,    // Goes on with a snapshot that set_snapshot has overtaken.
+    last_removed,    // Removes the last snapshot when it begins the next.
+    step_survives,   // set_snapshot does not give up a transition that is applied in part.
+    handle_follows,  // A handle reads the last snapshot, whichever that is by now.
+    chunk_too_long,  // Reads to the end of the snapshot.
+    old_part_stays,  // Appends a new transfer to what an earlier one has left.
+    never_busy,      // Does not say that its worker still loads the state.
 };
 inline Mistake mistake = Mistake::none;
 
@@ -159,6 +164,83 @@ struct Test : lrt::Subject<Machine<keeps_state, background>> {
     }
 };
 
+/// A chunk, or the handle of a file.
+struct Streamed {
+    std::shared_ptr<const std::string> bytes;
+    std::uint64_t size = 0;
+    std::uint64_t get_raft_size() const { return size; }
+};
+
+/// Streams its snapshots, and loads them in the background. Its workers go on whenever the machine
+/// is asked, as if they were threads. Its digest includes the positions of the transitions.
+class StreamingMachine {
+ public:
+    using Transition = lrt::Command;
+    using SnapshotData = Streamed;
+    using Snapshot = lr::Snapshot<Streamed>;
+
+    StreamingMachine() = default;
+    explicit StreamingMachine(Files files) : inner_(std::move(files)) {}
+    std::uint64_t digest() const { return inner_.digest; }
+
+    void register_transition_state(std::uint64_t, lr::TransitionState) {}
+    std::vector<lrt::Command> get_pending_transitions() { return {}; }
+    void register_raft_position(lr::LogPosition at) { next_ = at; }
+    lr::RaftApplyStep apply_transition(const lrt::Command& command) {
+        inner_.apply({lrt::mix(command.id, lrt::mix(next_.index.value, next_.term.value))});
+        return lr::RaftApplyStep::done;
+    }
+
+    void create_snapshot(lr::Index index, lr::Term term) { inner_.create_snapshot(index, term); }
+    std::optional<std::uint64_t> sync_snapshot() { return inner_.sync_snapshot(); }
+    std::optional<Snapshot> get_snapshot() {
+        auto saved = inner_.get_snapshot();
+        if (!saved) return std::nullopt;
+        if (saved->last_included != opened_.last_included)
+            opened_ = {saved->last_included, make(saved->data)};
+        return opened_;
+    }
+    void set_snapshot(const Snapshot& snapshot) {
+        inner_.set_snapshot({snapshot.last_included, *snapshot.data.bytes});
+        loading_ = std::exchange(inner_.digest, 0);
+    }
+    bool is_raft_state_busy() {
+        if (!loading_ || mistake == Mistake::never_busy) return false;
+        if (is_ready()) inner_.digest = *std::exchange(loading_, {});
+        return true;
+    }
+
+    std::optional<Streamed> read_raft_chunk(const Streamed& file, std::uint64_t offset,
+                                            std::uint64_t bytes_max) {
+        if (!is_ready()) return std::nullopt;
+        if (mistake == Mistake::handle_follows && file.bytes != get_snapshot()->data.bytes)
+            return Streamed{};
+        if (mistake == Mistake::chunk_too_long) bytes_max = file.size;
+        return make(file.bytes->substr(lrt::as_size(offset), lrt::as_size(bytes_max)));
+    }
+    bool append_raft_chunk(Streamed& received, const lr::InstallSnapshot<Streamed>& chunk) {
+        if (!is_ready()) return false;
+        if (chunk.data.size == 0) return true;
+        if (mistake != Mistake::old_part_stays) part_ = received.bytes ? *received.bytes : "";
+        part_ += *chunk.data.bytes;
+        received = {make(part_).bytes, received.size + chunk.data.size};
+        return !chunk.done;  // It has yet to sync.
+    }
+
+ private:
+    static Streamed make(const std::string& bytes) {
+        return {std::make_shared<const std::string>(bytes), bytes.size()};
+    }
+    bool is_ready() { return ++calls_ % 3 == 0; }
+
+    Machine<false, true> inner_;
+    Snapshot opened_;
+    std::string part_;
+    std::optional<std::uint64_t> loading_;
+    lr::LogPosition next_;
+    std::uint64_t calls_ = 0;
+};
+
 }  // namespace machines
 
 struct DurableTest : machines::Test<true, false> {};
@@ -166,4 +248,12 @@ struct BackgroundTest : machines::Test<false, true> {};
 /// Both, in clusters whose members change.
 struct DatabaseTest : machines::Test<true, true> {
     static constexpr bool members_change = true;
+};
+struct StreamingTest : little_raft::testing::Subject<machines::StreamingMachine> {
+    static constexpr bool async_disk = true;
+    static constexpr bool members_change = true;
+    static Machine::Transition transition(little_raft::testing::Random&, std::uint64_t number) {
+        return {number};
+    }
+    static std::uint64_t digest(const Machine& machine) { return machine.digest(); }
 };

@@ -129,6 +129,53 @@ TEST_CASE("a state that is larger than the limit is not saved again and again") 
     CHECK(leader.store.snapshots <= 4);
 }
 
+TEST_CASE("snapshot_delta waits until the log has grown in proportion to the state") {
+    struct Row {
+        std::uint64_t delta, percent;
+        bool incremental;
+        int snapshots;
+    };
+    for (Row row : {Row{10, 0, false, 30},
+                    {10, 5, false, 30},
+                    {10, 50, false, 6},
+                    {10, 200, false, 2},
+                    {10, UINT64_MAX, false, 1},
+                    {10, 50, true, 30},
+                    {UINT64_MAX, 50, false, 0}}) {
+        CAPTURE(row.percent);
+        Leader leader({.snapshot_delta = row.delta,
+                       .snapshot_growth_percent = row.percent,
+                       .incremental_snapshots = row.incremental});
+        leader.store.state_bytes = 100'000;
+        for (int i = 0; i < 300; ++i) leader.write(1'000 - sizeof(lr::Entry<Blob>));
+        CHECK(leader.store.snapshots == row.snapshots);
+    }
+}
+
+TEST_CASE("with incremental snapshots, the log keeps to its limit however large the state is") {
+    Leader leader(
+        {.snapshot_delta = UINT64_MAX, .log_bytes_max = 10'000, .incremental_snapshots = true});
+    leader.store.state_bytes = 100'000;
+    for (int i = 0; i < 100; ++i) {
+        leader.write(1'000);
+        CHECK(leader.entries() <= 20);
+    }
+}
+
+TEST_CASE("the log behind a large snapshot stays until it is four times as large") {
+    Leader leader({.snapshot_trailing = 0, .log_bytes_max = 10'000});
+    leader.store.state_bytes = 100'000;
+    for (int i = 0; i < 30; ++i) leader.write(1'000);
+    leader.send_snapshot_to_2();
+    Index needed = leader.replica.status().progress.at(1).next_index;
+    for (int i = 0; i < 350; ++i) leader.write(1'000);
+    CHECK(leader.replica.status().first_log_index <= needed);
+    for (int i = 0; i < 500; ++i) {
+        leader.write(1'000);
+        CHECK(leader.entries() <= 500);
+    }
+}
+
 TEST_CASE("a leader keeps the log for a follower that is sent a snapshot, within a limit") {
     Leader leader({.snapshot_trailing = 0, .log_bytes_max = 10'000});
     for (int i = 0; i < 30; ++i) leader.write(1'000);

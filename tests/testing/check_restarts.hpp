@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "buffered_machine.hpp"
 #include "check_storage.hpp"
 #include "contract_basics.hpp"
 #include "crash_media.hpp"
@@ -199,7 +200,6 @@ class RestartTrial {
 template <class S, class Medium>
 Check check_restarts_in(Medium& medium, ContractSettings settings) {
     using Trial = RestartTrial<S, Medium>;
-    SubjectTraits<S>::check();
     static_assert(SubjectTraits<S>::keeps_own_state || SubjectTraits<S>::snapshotting,
                   "little_raft: check_restarts is for a machine that keeps its state or snapshots");
     Watch watch;
@@ -234,16 +234,18 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
 /// power losses, see check_restarts_on_memory_disk.
 template <class S, class Open>
 Check check_restarts(Open open, const StorageSettings& settings = {}) {
-    detail::DirectoryMedium<Open> medium(open, settings.parent);
-    return detail::check_restarts_in<S>(medium, settings.contract);
+    SubjectTraits<S>::check();
+    detail::DirectoryMedium medium(detail::open_buffered<S>(open), settings.parent);
+    return detail::check_restarts_in<detail::Buffered<S>>(medium, settings.contract);
 }
 
 /// The same for a machine that can be put on a MemoryDisk: `open(MemoryDisk&)`. It must use that
 /// disk only within the calls that it is given, and not from a thread.
 template <class S, class Open>
 Check check_restarts_on_memory_disk(Open open, ContractSettings settings = {.length = 12}) {
-    detail::MemoryMedium<Open> medium(open);
-    return detail::check_restarts_in<S>(medium, settings);
+    SubjectTraits<S>::check();
+    detail::MemoryMedium medium(detail::open_buffered<S>(open));
+    return detail::check_restarts_in<detail::Buffered<S>>(medium, settings);
 }
 
 }  // namespace little_raft::testing

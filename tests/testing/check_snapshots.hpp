@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "buffered_machine.hpp"
 #include "contract_basics.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "streams.hpp"
 
 namespace little_raft::testing {
 
@@ -81,7 +83,8 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
     using D = typename Traits::D;
     using Held = std::optional<typename Traits::Given>;
     // A machine that is told the positions of transitions needs room for them.
-    const std::uint64_t room = Traits::keeps_own_state ? steps.size() : 0;
+    const std::uint64_t room =
+        Traits::keeps_own_state || Traits::hears_positions ? steps.size() : 0;
     const LogPosition older{Term{1}, Index{room + 2}}, at{Term{3}, Index{room + 7}};
     auto feed = [&](auto& machine, typename Step::Part part) {
         auto [term, index] = part == Step::after ? at : LogPosition{Term{1}, {}};
@@ -167,6 +170,51 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
     return {};
 }
 
+/// What is wrong with the way of a streamed snapshot to another machine; empty: nothing.
+template <class S>
+std::string stream_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
+                         std::uint64_t chunk) {
+    using Traits = SubjectTraits<S>;
+    if (typename Traits::D{}.get_raft_size() != 0) return "SnapshotData{} is not empty";
+    std::vector<typename Traits::T> transitions;
+    for (const auto& step : steps) transitions.push_back(step.transition);
+    const auto control = machine_after<S>(transitions);
+    const auto sender = machine_after<S>(transitions);
+    const auto receiver = new_machine<S>();
+    const LogPosition at{Term{1}, Index{steps.size() + 1}};
+    create_snapshot<S>(*sender, at, {});
+    const auto snapshot = sender->get_snapshot();
+    if (!snapshot) return "get_snapshot after create_snapshot gives nothing";
+    if (Streams<S>::copy(*sender, *snapshot, chunk).chunks.empty())
+        return "read_raft_chunk returns no bytes, or too many";
+    create_snapshot<S>(*sender, {Term{1}, at.index + 1}, {});
+    const auto sent = Streams<S>::copy(*sender, *snapshot, chunk);
+    if (sent.chunks.empty()) return "it cannot be read once a newer one has been saved";
+
+    if (sent.chunks.size() > 1) {
+        auto given_up = sent.snapshot;
+        Streams<S>::append(*receiver, given_up.data,
+                           Streams<S>::chunk_for(given_up, sent.chunks.front(), false));
+    }
+    auto arrived = Streams<S>::receive(*receiver, sent);
+    if (!arrived) return "after append_raft_chunk, the size is not that of what has arrived";
+    if (!Streams<S>::append(*receiver, arrived->data, Streams<S>::chunk_for(*arrived, {}, true)))
+        return "an empty last chunk changes the size of what has arrived";
+    receiver->set_snapshot(*arrived);
+    Traits::await_state(*receiver);
+    if (Traits::equal(*receiver, *control)) return {};
+    return "its chunks make another state, where an earlier transfer was given up";
+}
+
+/// The same for machines of every kind.
+template <class S>
+std::string any_snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
+                               std::uint64_t chunk) {
+    if constexpr (SubjectTraits<S>::streams)
+        if (std::string what = stream_fault<S>(steps, chunk); !what.empty()) return what;
+    return snapshot_fault<Buffered<S>>(steps, chunk);
+}
+
 }  // namespace detail
 
 /// A snapshot must be the whole state: what is restored from it is equal, now and later; it
@@ -188,10 +236,10 @@ Check check_snapshots(ContractSettings settings = {}) {
             steps.push_back({part, Traits::transition(random, ++number)});
         }
         std::uint64_t chunk = 1 + random.below(20);
-        std::string what = detail::snapshot_fault<S>(steps, chunk);
+        std::string what = detail::any_snapshot_fault<S>(steps, chunk);
         if (what.empty()) continue;
         detail::shrink(steps, 3, [&](const std::vector<SnapshotStep>& candidate) {
-            std::string found = detail::snapshot_fault<S>(candidate, chunk);
+            std::string found = detail::any_snapshot_fault<S>(candidate, chunk);
             if (!found.empty()) what = found;
             return !found.empty();
         });

@@ -60,6 +60,7 @@ class Conduct {
         check_heartbeat(i, now + s_.nodes_[i].origin);
         check_snapshot(i);
         check_trailing(i);
+        if constexpr (Simulator<S>::Traits::streams) check_streams(i);
         if (!s_.nodes_[i].witnessed.poll.only_applies) {
             check_transfer(i, now);
             check_removed(i, now);
@@ -97,9 +98,16 @@ class Conduct {
         check_news(i, message);
     }
 
+    void uses_state(std::size_t i, const char* otherwise) {
+        if constexpr (Simulator<S>::Traits::may_be_busy)
+            s_.ghost_.require(Law::calls_as_promised, !s_.nodes_[i].machine.is_busy(), otherwise,
+                              i);
+    }
+
     /// Those in the background take turns, from half the limit on.
     void begins_snapshot(std::size_t i) {
         check_whole(i, "a snapshot is begun while a transition is applied in part");
+        uses_state(i, "a snapshot is begun while the state is busy");
         if (Simulator<S>::measures) return;  // It may be due by bytes.
         std::uint64_t entries = s_.status(i).last_applied - s_.status(i).snapshot.index;
         std::uint64_t delta = s_.configuration_.snapshot_delta;
@@ -118,6 +126,7 @@ class Conduct {
     /// that took the read. Or it needs a lease that had not ended by then.
     void answers_read(std::size_t i) {
         check_whole(i, "a read sees a transition that is applied in part");
+        uses_state(i, "a read is served while the state is busy");
         const Status& now = s_.status(i);
         const Witnessed& seen = s_.nodes_[i].witnessed;
         if (now.role != Role::leader) return void(++s_.coverage()[Event::read_on_follower]);
@@ -134,6 +143,25 @@ class Conduct {
  private:
     void check_whole(std::size_t i, const char* otherwise) {
         s_.ghost_.require(Law::calls_as_promised, !s_.nodes_[i].machine.inside, otherwise, i);
+    }
+
+    /// Handles hold files. And any poll may be the one that a machine asked for when it had read a
+    /// chunk.
+    void check_streams(std::size_t i) {
+        constexpr Law law = Law::bounded_memory;
+        const auto& replica = *s_.nodes_[i].replica;
+        const auto* incoming = Inspect::incoming(replica);
+        s_.ghost_.require(law,
+                          !incoming || incoming->last_included.index > s_.status(i).commit_index,
+                          "a follower keeps a part of a snapshot that it does not need", i);
+        s_.ghost_.require(law, Inspect::spare(replica) == Index{},
+                          "a former leader keeps the handle of a snapshot", i);
+        if (!Inspect::outgoing(replica) || s_.nodes_[i].witnessed.poll.only_applies) return;
+        for (const Progress& peer : s_.status(i).progress)
+            s_.ghost_.require(
+                Law::liveness,
+                !peer.chunks.awaits_read || peer.chunk_sent == Inspect::stamp(replica),
+                "a poll does not ask for the chunk that was not ready", i);
     }
 
     /// A log that is cut too far costs followers a snapshot.

@@ -125,11 +125,14 @@ bool same_data(const little_raft::detail::SnapshotDataOf<typename S::Machine>& a
         return a == b;
     } else if constexpr (little_raft::detail::ByteString<D>) {
         return std::equal(a.data(), a.data() + a.size(), b.data(), b.data() + b.size());
+    } else if constexpr (SubjectTraits<S>::streams) {
+        return a.get_raft_size() == b.get_raft_size();  // A chunk makes no machine.
     } else if constexpr (SubjectTraits<S>::snapshotting) {
         auto one = new_machine<S>();
         auto other = new_machine<S>();
         one->set_snapshot({{Term{1}, Index{1}}, a});
         other->set_snapshot({{Term{1}, Index{1}}, b});
+        for (auto* machine : {one.get(), other.get()}) SubjectTraits<S>::await_state(*machine);
         return SubjectTraits<S>::equal(*one, *other);
     } else {
         return true;

@@ -104,8 +104,13 @@ enum class Event : std::uint8_t {
     slow_machine_borne,
     fixed_tick_borne,
     change_ended_well,
+    chunk_not_ready,
+    snapshot_unreadable,
+    chunk_not_taken,
+    chunks_lost,
+    state_busy,
 };
-inline constexpr std::size_t event_kinds = 90;
+inline constexpr std::size_t event_kinds = 95;
 
 inline const char* name_of(Event event) {
     static constexpr std::array<const char*, event_kinds> names = {
@@ -198,7 +203,12 @@ inline const char* name_of(Event event) {
         "clusters at work beside a disk that hung",
         "clusters at work beside a slow machine",
         "clusters at work that were polled at a fixed tick",
-        "clusters at work whose members changed as asked for"};
+        "clusters at work whose members changed as asked for",
+        "chunks that were not read yet",
+        "snapshots that could not be read",
+        "chunks that a machine was not ready for",
+        "snapshots whose chunks a machine lost",
+        "polls in which a worker had the state"};
     return names[static_cast<std::size_t>(event)];
 }
 

@@ -13,6 +13,7 @@
 #include "contract_basics.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "streams.hpp"
 
 namespace little_raft::testing {
 
@@ -56,7 +57,13 @@ typename SubjectTraits<S>::D draw_data(Random& random, std::uint64_t& number) {
             Traits::apply(*machine, Traits::transition(random, ++number),
                           {Term{1}, Index{20 - left}});
         }
-        return create_snapshot<S>(*machine, {Term{1}, Index{20}}, {});
+        D data = create_snapshot<S>(*machine, {Term{1}, Index{20}}, {});
+        if constexpr (Traits::streams) {
+            if (data.get_raft_size() == 0) return D{};
+            const std::uint64_t offset = random.below(data.get_raft_size());
+            return Streams<S>::read(*machine, data, offset, 1 + random.below(5000)).value_or(D{});
+        }
+        return data;
     } else {
         return D{};
     }

@@ -187,8 +187,8 @@ inline void Ghost::check_order(std::size_t i, const Status& status, bool is_due,
             "a snapshot is of more than was applied", i);
     require(law, status.last_applied <= status.commit_index,
             "a replica applies what is not committed", i);
-    bool waits_for_disk = limits_.applies_synced && syncs;
-    require(law, status.last_applied == status.commit_index || is_due || waits_for_disk,
+    bool waits = (limits_.applies_synced && syncs) || seen_[i].busy;
+    require(law, status.last_applied == status.commit_index || is_due || waits,
             "a poll leaves something to apply, and does not ask for the next one at once", i);
     require(law, status.commit_index <= status.last_log_index, "the commit index is beyond the log",
             i);

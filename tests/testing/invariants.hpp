@@ -314,6 +314,9 @@ class Ghost {
     /// In the poll that is on, the replica looked after a snapshot in the background.
     void saves(std::size_t i) { seen_[i].saves = true; }
 
+    /// In the poll that is on, a worker had the machine's state.
+    void is_busy(std::size_t i) { seen_[i].busy = seen_[i].saves = true; }
+
     /// A former leader may send the snapshot that ends there again, so it keeps the log behind it.
     void keeps_spare(std::size_t i, Index index) { held_[i].spare = index; }
 
@@ -445,7 +448,7 @@ class Ghost {
         just_applied_.clear();
         just_saved_.clear();
         just_committed_.clear();
-        seen.log_changed = seen.saves = false;
+        seen.log_changed = seen.saves = seen.busy = false;
         seen.term = status.term;
         seen.role = status.role;
         seen.commit_index = status.commit_index;
@@ -576,6 +579,7 @@ class Ghost {
         bool log_changed = false;
         std::optional<Term> disk_lost_in;
         bool saves = false;
+        bool busy = false;
     };
 
     void count(TransitionState state) {

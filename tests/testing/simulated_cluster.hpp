@@ -142,6 +142,8 @@ void SimulatedCluster<S, true>::register_membership(const Membership& membership
     // A constructor passes over the entries that its machine has kept. Their indexes cannot be seen
     // from here, but the next snapshot shows whether it arrived at the right members.
     if (SubjectTraits<S>::keeps_own_state && !lives && state == MembershipState::applied) return;
+    if (state == MembershipState::applied)
+        Conduct<S>(s).uses_state(this->node, "a membership is applied while the state is busy");
     s.trace(testing::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
     s.ghost_.membership_reported(this->node, membership, state,
                                  lives ? s.status(this->node).last_applied : Index{},

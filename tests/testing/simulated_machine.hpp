@@ -19,6 +19,7 @@
 #include "little_raft.hpp"
 #include "narration.hpp"
 #include "record.hpp"
+#include "streams.hpp"
 #include "subject.hpp"
 
 namespace little_raft::testing {
@@ -54,6 +55,11 @@ struct SimulatedMachineBase {
     LogPosition next;               // Of the transition that it is given.
     std::optional<Saved> saved;     // On disk.
     LogPosition position;           // Of a state that it keeps on disk.
+    std::uint64_t saved_bytes = 0;
+    /// Where `saved` has a handle, which ends with the process: what the next one finds on disk.
+    typename detail::Streams<S>::Copy saved_chunks;
+    /// However quick the user's worker is, it has the state until so many more polls have begun.
+    std::uint64_t busy_polls = 0;
 
     /// A snapshot in the background. However quick the user's machine is, the replica hears of its
     /// end only after a number of polls that follows from the seed.
@@ -70,6 +76,10 @@ struct SimulatedMachineBase {
     /// The process ends. `entropy` says how much of the state that it keeps had reached the disk.
     void crash(std::uint64_t entropy);
     void restore(const Saved& snapshot);
+    void will_poll();
+    /// One time in `one_in`, a worker takes the state.
+    void maybe_become_busy(std::uint64_t one_in);
+    bool is_busy() const { return busy_polls > 0; }
     std::uint64_t fingerprint() const {
         std::uint64_t hash =
             Traits::keeps_own_state ? mix(applied_hash, position.index.value) : applied_hash;
@@ -79,6 +89,8 @@ struct SimulatedMachineBase {
 
     LogPosition get_durable_position() const requires Traits::keeps_own_state { return position; }
     void register_log_position(LogPosition at) requires Traits::keeps_own_state { next = at; }
+    void register_raft_position(LogPosition at) requires Traits::hears_positions { next = at; }
+    bool is_raft_state_busy() const requires Traits::may_be_busy { return is_busy(); }
 
     void register_transition_state(const typename Traits::Id& id, TransitionState state);
     Applied apply_transition(const Transition& transition) {
@@ -99,6 +111,8 @@ struct SimulatedMachine<S, true> : SimulatedMachineBase<S> {
     using SnapshotData = typename SubjectTraits<S>::D;
     using Saved = typename SubjectTraits<S>::Saved;
     using Created = std::conditional_t<SubjectTraits<S>::background, void, SnapshotData>;
+    using Chunk = InstallSnapshot<SnapshotData, typename SubjectTraits<S>::Config>;
+    static constexpr bool streams = SubjectTraits<S>::streams;
 
     std::optional<Saved> get_snapshot() { return this->saved; }
     /// `membership` is there where members change.
@@ -108,12 +122,26 @@ struct SimulatedMachine<S, true> : SimulatedMachineBase<S> {
     std::optional<std::uint64_t> sync_snapshot();
     /// Between two polls, the snapshot in the background goes on.
     void work();
+    auto read_raft_chunk(const SnapshotData& data, std::uint64_t offset,
+                         std::uint64_t bytes_max) requires streams {
+        return read_chunk(data, offset, bytes_max);
+    }
+    bool append_raft_chunk(SnapshotData& received, const Chunk& chunk) requires streams {
+        return append_chunk(received, chunk);
+    }
 
  private:
+    /// While there are faults, these two add the delays and failures that a real disk has.
+    std::optional<SnapshotData> read_chunk(const SnapshotData& data, std::uint64_t offset,
+                                           std::uint64_t bytes_max);
+    bool append_chunk(SnapshotData& received, const Chunk& chunk);
     void begin_saving(Saved snapshot);
     void end_saving();
     void keep(Saved snapshot);
     void check_saved();
+    void note_saved();
+
+    LogPosition arrived_;  // Of the snapshot that set_snapshot may be given now.
 };
 
 // ----- What it does ------------------------------------------------------------------------------
@@ -125,6 +153,15 @@ void SimulatedMachineBase<S>::start() {
     reads.clear();
     inside = false;
     touched = true;
+    Traits::await_state(*machine);
+    if constexpr (Traits::streams) {
+        auto found = saved ? detail::Streams<S>::receive(*machine, saved_chunks) : std::nullopt;
+        if (found) saved->data = std::move(found->data);
+        if (saved && !found) {
+            simulator->ghost_.fail(Law::snapshots_come_back, "a new machine loses chunks", node);
+            return;
+        }
+    }
     const Ghost& ghost = simulator->ghost_;
     applied_hash = ghost.applied_hash(position.index);
     if constexpr (Traits::keeps_own_state) {
@@ -133,6 +170,8 @@ void SimulatedMachineBase<S>::start() {
         if constexpr (Traits::snapshotting) {
             if (saved && saved->last_included.index <= position.index) {
                 restore(*saved);
+                if constexpr (Traits::streams)
+                    if (auto own = machine->get_snapshot()) saved->data = std::move(own->data);
                 index = saved->last_included.index;
             }
         }
@@ -147,7 +186,9 @@ void SimulatedMachineBase<S>::start() {
 template <class S>
 void SimulatedMachineBase<S>::crash(std::uint64_t entropy) {
     Simulator<S>& s = *simulator;
+    if (Traits::streams && saved) saved->data = {};
     machine.reset();
+    busy_polls = 0;
     if (std::exchange(saving, {})) ++s.coverage()[Event::snapshot_crashed];
     if (s.failure()) position = {};  // It may be anywhere.
     if (position.index == Index{}) return;
@@ -178,6 +219,22 @@ void SimulatedMachineBase<S>::restore(const Saved& snapshot) {
     } else {
         machine->set_snapshot({snapshot.last_included, snapshot.data});
     }
+    Traits::await_state(*machine);
+}
+
+template <class S>
+void SimulatedMachineBase<S>::will_poll() {
+    if (!is_busy()) return maybe_become_busy(100);
+    busy_polls = simulator->has_faults() ? busy_polls - 1 : 0;
+    if (is_busy()) ++simulator->coverage()[Event::state_busy];
+}
+
+template <class S>
+void SimulatedMachineBase<S>::maybe_become_busy(std::uint64_t one_in) {
+    Simulator<S>& s = *simulator;
+    if (!Traits::may_be_busy || !s.has_faults() || !s.random_.one_in(one_in)) return;
+    busy_polls = 1 + s.random_.below(s.random_.one_in(2) ? 4 : 40);
+    s.note(Record::What::snapshot, node, "gives its state to a worker");
 }
 
 template <class S>
@@ -211,9 +268,9 @@ template <class S>
 RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     Simulator<S>& s = *simulator;
     if (s.nodes_[node].dead) return RaftApplyStep::done;
-    // While there are faults, a poll may end before any step. Later, transitions have deadlines.
-    bool may_pause =
-        AppliesInSteps<typename Traits::M> && !s.healing_ && s.configuration_.untimed == 0;
+    Conduct<S>(s).uses_state(node, "a transition is applied while the state is busy");
+    // While there are faults, a poll may end before any step.
+    bool may_pause = AppliesInSteps<typename Traits::M> && s.has_faults();
     if (may_pause && pause_calls == 0 && s.random_.one_in(16))
         pause_calls = 1 + s.random_.below(40);
     held = may_pause && pause_calls > 0 && --pause_calls > 0;
@@ -226,6 +283,12 @@ RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     if (s.work_) s.work_->applies(node);
     std::uint64_t number = s.number_of(transition.get_id());
     if constexpr (Traits::keeps_own_state) s.ghost_.keeps(node, position, number);
+    if constexpr (Traits::hears_positions) {
+        const auto& log = Inspect::log(*s.nodes_[node].replica);
+        s.ghost_.require(Law::calls_as_promised,
+                         log.holds(next) && s.number_of(log[next.index]) == number,
+                         "a machine is told another position than that of its transition", node);
+    }
     if constexpr (std::equality_comparable<Transition>) {
         bool same = number != unknown_number && transition == s.transition(number);
         s.ghost_.require(Law::state_machine_safety, same,
@@ -292,6 +355,7 @@ auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term 
     Saved snapshot{{last_included_term, last_included_index}, {}, membership...};
     Conduct<S>(s).begins_snapshot(this->node);
     (s.ghost_.snapshot_taken(last_included_index, membership), ...);
+    this->maybe_become_busy(2);
     if constexpr (SubjectTraits<S>::background) {
         begin_saving(std::move(snapshot));
     } else {
@@ -307,7 +371,7 @@ template <class S>
 void SimulatedMachine<S, true>::keep(Saved snapshot) {
     Simulator<S>& s = *this->simulator;
     this->saved = std::move(snapshot);
-    check_saved();
+    note_saved();
     ++s.coverage()[Event::snapshot_created];
     if (s.record_) {
         s.note(Record::What::snapshot, this->node,
@@ -369,6 +433,12 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
     Simulator<S>& s = *this->simulator;
     if (s.nodes_[this->node].dead) return;
     if (s.work_) s.work_->saves(this->node);
+    Conduct<S>(s).uses_state(this->node, "a snapshot is set while the state is busy");
+    if (s.failure() && streams) return;  // Its handle may stand for nothing.
+    if (streams && !s.nodes_[this->node].booting &&
+        !s.ghost_.require(Law::calls_as_promised, arrived_ == snapshot.last_included,
+                          "a snapshot is set before the machine is ready for it", this->node))
+        return;
     if (std::exchange(this->saving, {})) ++s.coverage()[Event::snapshot_overtaken];
     if constexpr (SubjectTraits<S>::keeps_own_state) {
         s.ghost_.require(
@@ -385,7 +455,8 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
     }
     this->applied_hash = s.ghost_.applied_hash(snapshot.last_included.index);
     this->saved = snapshot;
-    check_saved();
+    note_saved();
+    this->maybe_become_busy(2);
     if (s.nodes_[this->node].booting) return;
     s.ghost_.installed(this->node);
     ++s.coverage()[Event::snapshot_installed];
@@ -396,12 +467,80 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
 }
 
 template <class S>
+auto SimulatedMachine<S, true>::read_chunk(const SnapshotData& data, std::uint64_t offset,
+                                           std::uint64_t bytes_max) -> std::optional<SnapshotData> {
+    Simulator<S>& s = *this->simulator;
+    if (s.nodes_[this->node].dead ||
+        !s.ghost_.require(Law::calls_as_promised, offset < data.get_raft_size() && bytes_max > 0,
+                          "a chunk is asked for that has no bytes", this->node))
+        return std::nullopt;
+    if (s.has_faults() && s.random_.one_in(4)) {
+        ++s.coverage()[Event::chunk_not_ready];
+        return std::nullopt;
+    }
+    if (s.has_faults() && s.random_.one_in(40)) {
+        ++s.coverage()[Event::snapshot_unreadable];
+        return SnapshotData{};
+    }
+    if (s.has_faults() && s.random_.one_in(4)) bytes_max = 1 + s.random_.below(bytes_max);
+    auto chunk = detail::Streams<S>::read(*this->machine, data, offset, bytes_max);
+    s.ghost_.require(Law::snapshots_come_back, chunk.has_value(),
+                     "read_raft_chunk returns no bytes, or too many", this->node);
+    return chunk;
+}
+
+template <class S>
+bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk& chunk) {
+    Simulator<S>& s = *this->simulator;
+    arrived_ = {};
+    if (s.nodes_[this->node].dead ||
+        !s.ghost_.require(Law::calls_as_promised, chunk.offset == received.get_raft_size(),
+                          "a machine is given a chunk that is not the next", this->node))
+        return false;
+    if (s.has_faults() && s.random_.one_in(10)) {
+        const bool fails = s.random_.one_in(3);
+        ++s.coverage()[fails ? Event::chunks_lost : Event::chunk_not_taken];
+        if (fails) received = {};
+        return false;
+    }
+    typename detail::Streams<S>::Chunk given{chunk.last_included, chunk.offset, chunk.data,
+                                             chunk.done, chunk.sent};
+    if constexpr (SubjectTraits<S>::keeps_membership) given.membership = chunk.membership;
+    if (!s.ghost_.require(
+            Law::snapshots_come_back, detail::Streams<S>::append(*this->machine, received, given),
+            "after append_raft_chunk, the size is not that of what has arrived", this->node))
+        return false;
+    if (!chunk.done) return true;
+    if (s.has_faults() && s.random_.one_in(3)) return false;  // It syncs.
+    arrived_ = chunk.last_included;
+    return true;
+}
+
+/// `saved` has changed.
+template <class S>
+void SimulatedMachine<S, true>::note_saved() {
+    this->saved_bytes = little_raft::detail::size_in_chunks(this->saved->data);
+    check_saved();
+    if constexpr (streams) {
+        auto own = this->machine->get_snapshot();
+        if (!own) return;
+        this->saved_chunks = detail::Streams<S>::copy(*this->machine, *own);
+        this->saved->data = std::move(own->data);
+        this->simulator->ghost_.require(
+            Law::snapshots_come_back, !this->saved_chunks.chunks.empty(),
+            "read_raft_chunk returns no bytes, or too many", this->node);
+    }
+}
+
+template <class S>
 void SimulatedMachine<S, true>::check_saved() {
     auto given = this->machine->get_snapshot();
     bool same = given && given->last_included == this->saved->last_included;
     if constexpr (SubjectTraits<S>::keeps_membership)
         same = same && testing::same(given->membership, this->saved->membership);
-    if constexpr (std::equality_comparable<SnapshotData>) {
+    if constexpr (streams) {
+        same = same && given->data.get_raft_size() == this->saved_bytes;
+    } else if constexpr (std::equality_comparable<SnapshotData>) {
         same = same && given->data == this->saved->data;
     }
     this->simulator->ghost_.require(Law::snapshots_come_back, same,

@@ -248,6 +248,8 @@ class Simulator {
             machine.touched = other.machine.touched;
             machine.inside = other.machine.inside;
             machine.saved = other.machine.saved;
+            machine.saved_bytes = other.machine.saved_bytes;
+            machine.saved_chunks = other.machine.saved_chunks;
             machine.position = other.machine.position;
             machine.saving = other.machine.saving;
             if (other.machine.machine)
@@ -325,6 +327,9 @@ class Simulator {
     bool syncs_meanwhile() const {
         return Traits::async_disk && configuration_.async_disk != 0 && configuration_.untimed == 0;
     }
+
+    /// Whether a machine may keep its replica waiting. After the faults, work has deadlines.
+    bool has_faults() const { return !healing_ && configuration_.untimed == 0; }
 
     void trace(std::uint64_t what) { trace_ = mix(trace_, what); }
 
@@ -473,6 +478,7 @@ class Simulator {
         const auto before = Narration<S>::before(status(i));
         if (configuration_.untimed != 0) set_timers(node);
         Conduct<S>(*this).will_poll(i);
+        node.machine.will_poll();
         Time deadline = node.replica->poll(now + node.origin);
         if (std::exchange(node.machine.held, false) && deadline != never)
             deadline = now + node.origin;
@@ -490,6 +496,7 @@ class Simulator {
         bool asks_later = node.disk.syncing && node.deadline <= now;
         bool fails = node.disk.failed && !asks_later;
         if (syncs_meanwhile() && !fails) node.disk.keep_up(*node.replica);
+        if (node.machine.is_busy()) ghost_.is_busy(i);
         if (node.machine.inside) ghost_.saves(i);  // A snapshot that is due has to wait.
         ghost_.keeps_spare(i, Inspect::spare(*node.replica));
         ghost_.polled(i, status(i), now + node.origin, deadline, fails, node.disk.syncing);

@@ -101,6 +101,11 @@ struct SubjectTraits {
     static constexpr bool keeps_own_state = KeepsOwnState<M>;
     static constexpr bool background =
         snapshotting && (BackgroundSnapshots<M> || BackgroundSnapshots<M, Membership>);
+    static constexpr bool streams = little_raft::detail::Streamed<D>;
+    static constexpr bool may_be_busy = ReportsRaftStateBusy<M>;
+    static constexpr bool hears_positions = requires(M & machine) {
+        machine.register_raft_position(LogPosition{});
+    };
     static constexpr bool draws = requires(Random & random, std::uint64_t number) {
         { S::transition(random, number) } -> std::convertible_to<T>;
     };
@@ -151,6 +156,18 @@ struct SubjectTraits {
             static_assert(keeps_own_state,
                           "little_raft: the machine needs both LogPosition get_durable_position() "
                           "and register_log_position(LogPosition)");
+        if constexpr (
+            streams || requires { &M::read_raft_chunk; } || requires { &M::append_raft_chunk; })
+            static_assert(StreamsRaftSnapshots<M, decltype(Given::membership)>,
+                          "little_raft: a machine that streams needs read_raft_chunk, "
+                          "append_raft_chunk, and get_raft_size in its SnapshotData");
+        if constexpr (requires { &M::is_raft_state_busy; })
+            static_assert(may_be_busy,
+                          "little_raft: the machine needs bool is_raft_state_busy() and an "
+                          "apply_transition that returns RaftApplyStep");
+        if constexpr (requires { &M::register_raft_position; })
+            static_assert(hears_positions,
+                          "little_raft: register_raft_position does not take a LogPosition");
         if constexpr (requires { &S::transition; })
             static_assert(draws,
                           "little_raft: the subject's transition is not "
@@ -237,9 +254,20 @@ struct SubjectTraits {
         }
     }
 
-    /// One call, as a replica makes it: a machine that keeps its own state is told the position.
+    /// Waits while a worker has the machine's state.
+    static void await_state([[maybe_unused]] M& machine) {
+        if constexpr (may_be_busy) {
+            Watch::call("the end of the machine's is_raft_state_busy()", [&] {
+                while (machine.is_raft_state_busy()) threading::yield();
+            });
+        }
+    }
+
+    /// One call, as a replica makes it: a machine that asks for the position is told it.
     static RaftApplyStep step(M& machine, const T& transition, [[maybe_unused]] LogPosition at) {
+        await_state(machine);
         if constexpr (keeps_own_state) machine.register_log_position(at);
+        if constexpr (hears_positions) machine.register_raft_position(at);
         if constexpr (AppliesInSteps<M>) {
             return machine.apply_transition(transition);
         } else {
@@ -257,9 +285,14 @@ struct SubjectTraits {
         });
     }
 
-    /// Calls create_snapshot, with the membership if the machine keeps it.
+    /// Calls create_snapshot, with the membership if the machine keeps it. The machine has its
+    /// state back when this returns.
     static auto begin_snapshot(M& machine, LogPosition at,
                                [[maybe_unused]] const auto& membership) {
+        struct Await {
+            M& awaited;
+            ~Await() { await_state(awaited); }
+        } after_the_call{machine};
         if constexpr (keeps_membership) {
             return machine.create_snapshot(at.index, at.term, membership);
         } else {

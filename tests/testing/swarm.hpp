@@ -275,6 +275,10 @@ Coverage impossible_for() {
     for (Event event : {Event::snapshot_outlasted_applies, Event::snapshot_outlasted_term,
                         Event::snapshot_overtaken, Event::snapshot_crashed})
         coverage[event] = Traits::background ? 0 : 1;
+    for (Event event : {Event::chunk_not_ready, Event::snapshot_unreadable, Event::chunk_not_taken,
+                        Event::chunks_lost})
+        coverage[event] = Traits::streams ? 0 : 1;
+    coverage[Event::state_busy] = Traits::may_be_busy ? 0 : 1;
     if (!Traits::encodes) coverage[Law::messages_survive] = 1;
     if (!Traits::observes) coverage[Law::linearizability] = 1;
     if (!MachineModel<S>::is_possible) coverage[Event::history_decided] = 1;

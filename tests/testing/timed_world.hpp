@@ -44,7 +44,8 @@ class World {
  public:
     using Message = typename Simulator<S>::Message;
     static constexpr bool travels_whole =
-        !little_raft::detail::ByteString<typename SubjectTraits<S>::D>;
+        !little_raft::detail::ByteString<typename SubjectTraits<S>::D> &&
+        !SubjectTraits<S>::streams;
 
     World(Simulator<S>& simulator, std::size_t leader)
         : s_(simulator),
@@ -70,8 +71,7 @@ class World {
     /// In how many parts a replica's snapshot travels.
     std::uint64_t chunks(std::size_t i) const {
         if constexpr (SubjectTraits<S>::snapshotting && !travels_whole) {
-            const auto& saved = s_.nodes_[i].machine.saved;
-            if (saved) return saved->data.size() / s_.configuration_.chunk_bytes + 1;
+            return s_.nodes_[i].machine.saved_bytes / s_.configuration_.chunk_bytes + 1;
         }
         return 1;
     }

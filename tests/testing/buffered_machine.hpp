@@ -1,0 +1,132 @@
+// Makes a machine that streams its snapshots, or is busy with its state, look like one that has
+// them in memory and whose calls block. So the contracts of snapshots and restarts check both.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "contract_basics.hpp"
+#include "little_raft.hpp"
+#include "streams.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing::detail {
+
+template <class S>
+inline constexpr bool needs_buffer = SubjectTraits<S>::snapshotting &&
+                                     (SubjectTraits<S>::streams || SubjectTraits<S>::may_be_busy);
+
+template <class S>
+class BufferedMachine {
+    using Traits = SubjectTraits<S>;
+    using Given = typename Traits::Given;
+
+ public:
+    using Transition = typename Traits::T;
+    using SnapshotData =
+        std::conditional_t<Traits::streams, typename Streams<S>::Copy, typename Traits::D>;
+    using Held = Snapshot<SnapshotData, decltype(Given::membership)>;
+    using Created = std::conditional_t<Traits::background, void, SnapshotData>;
+
+    explicit BufferedMachine(std::unique_ptr<typename Traits::M> machine)
+        : inner_(std::move(machine)) {
+        Traits::await_state(*inner_);
+    }
+    const typename Traits::M& inner() const { return *inner_; }
+
+    void register_transition_state(const typename Traits::Id& id, TransitionState state) {
+        inner_->register_transition_state(id, state);
+    }
+    void register_raft_position(LogPosition at) { next_ = at; }
+    void register_log_position(LogPosition) requires Traits::keeps_own_state {}
+    LogPosition get_durable_position() requires Traits::keeps_own_state {
+        return inner_->get_durable_position();
+    }
+    void apply_transition(const Transition& transition) {
+        Traits::apply(*inner_, transition, next_);
+    }
+    std::vector<Transition> get_pending_transitions() { return inner_->get_pending_transitions(); }
+
+    Created create_snapshot(Index index, Term term, const Membership& membership = {}) {
+        const LogPosition at{term, index};
+        if constexpr (Traits::background) {
+            Traits::begin_snapshot(*inner_, at, membership);
+        } else {
+            Given made{at, Traits::begin_snapshot(*inner_, at, membership)};
+            if constexpr (Traits::keeps_membership) made.membership = membership;
+            return data_of(made);
+        }
+    }
+    std::optional<std::uint64_t> sync_snapshot() requires Traits::background {
+        return inner_->sync_snapshot();
+    }
+    std::optional<Held> get_snapshot() {
+        std::optional<Given> own = inner_->get_snapshot();
+        if (!own) return std::nullopt;
+        return Held{own->last_included, data_of(*own), own->membership};
+    }
+    /// At its start, a replica gives a machine the handle that get_snapshot returned.
+    void set_snapshot(const Held& snapshot) {
+        if constexpr (Traits::streams) {
+            std::optional<Given> given = inner_->get_snapshot();
+            if (!given || given->last_included != snapshot.last_included)
+                given = Streams<S>::receive(*inner_, snapshot.data);
+            if (given) inner_->set_snapshot(*given);
+        } else {
+            inner_->set_snapshot(snapshot);
+        }
+        Traits::await_state(*inner_);
+    }
+
+ private:
+    SnapshotData data_of(const Given& snapshot) {
+        if constexpr (Traits::streams) {
+            return Streams<S>::copy(*inner_, snapshot);
+        } else {
+            return snapshot.data;
+        }
+    }
+
+    std::unique_ptr<typename Traits::M> inner_;
+    LogPosition next_;
+};
+
+template <class S>
+struct BufferedSubject : Subject<BufferedMachine<S>> {
+    using Traits = SubjectTraits<S>;
+    using T = typename Traits::T;
+    static constexpr bool members_change = Traits::members_change;
+
+    static BufferedMachine<S> machine() { return BufferedMachine<S>(new_machine<S>()); }
+    static T transition(Random& random, std::uint64_t number) {
+        return Traits::transition(random, number);
+    }
+    static bool equal(const BufferedMachine<S>& a, const BufferedMachine<S>& b) {
+        return Traits::equal(a.inner(), b.inner());
+    }
+    static std::string show(const T& transition) { return Traits::show(transition); }
+};
+
+/// The subject itself, where its machine needs no buffer.
+template <class S>
+using Buffered = std::conditional_t<needs_buffer<S>, BufferedSubject<S>, S>;
+
+/// A function that opens machines of Buffered<S>.
+template <class S, class Open>
+auto open_buffered(Open open) {
+    if constexpr (needs_buffer<S>) {
+        return [open](auto& place) mutable {
+            auto machine = open(place);
+            return machine ? std::make_unique<BufferedMachine<S>>(std::move(machine)) : nullptr;
+        };
+    } else {
+        return open;
+    }
+}
+
+}  // namespace little_raft::testing::detail

@@ -1,0 +1,88 @@
+// A machine that StreamsRaftSnapshots, as the kit calls it. Each call waits until the machine is
+// ready, so a run does not depend on how fast the machine's threads are.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "little_raft.hpp"
+#include "subject.hpp"
+#include "threads.hpp"
+#include "watch.hpp"
+
+namespace little_raft::testing::detail {
+
+template <class S>
+struct Streams {
+    using Traits = SubjectTraits<S>;
+    using M = typename Traits::M;
+    using D = typename Traits::D;
+    using Given = typename Traits::Given;
+    using Chunk = InstallSnapshot<D, decltype(Given::membership)>;
+
+    /// A snapshot that outlives its machine, which a handle may not.
+    struct Copy {
+        Given snapshot = {};         ///< Without its data.
+        std::vector<D> chunks = {};  ///< None: they could not be read.
+    };
+
+    /// Empty: the machine returned no bytes, or more than there are or were asked for.
+    static std::optional<D> read(M& machine, const D& data, std::uint64_t offset,
+                                 std::uint64_t bytes_max) {
+        D chunk = Watch::call("the machine's read_raft_chunk()", [&] {
+            for (;; threading::yield())
+                if (auto found = machine.read_raft_chunk(data, offset, bytes_max)) return *found;
+        });
+        const std::uint64_t size = chunk.get_raft_size();
+        if (size == 0 || size > bytes_max || offset + size > data.get_raft_size()) return {};
+        return chunk;
+    }
+
+    /// Repeats the chunk as a leader does. False: `received` has another size than it should.
+    static bool append(M& machine, D& received, Chunk chunk) {
+        const std::uint64_t end = chunk.offset + chunk.data.get_raft_size();
+        Watch::call("the machine's append_raft_chunk()", [&] {
+            for (; !machine.append_raft_chunk(received, std::as_const(chunk)); threading::yield()) {
+                if (received.get_raft_size() == chunk.offset) continue;
+                if (received.get_raft_size() != end || !chunk.done) return;
+                chunk.offset = end;
+                chunk.data = {};
+            }
+        });
+        return received.get_raft_size() == end;
+    }
+
+    static Copy copy(M& machine, const Given& snapshot, std::uint64_t bytes_max = 64 * 1024) {
+        Copy made{{snapshot.last_included, {}, snapshot.membership}};
+        const std::uint64_t size = snapshot.data.get_raft_size();
+        if (size == 0) made.chunks.emplace_back();
+        for (std::uint64_t offset = 0; offset < size;) {
+            std::optional<D> chunk = read(machine, snapshot.data, offset, bytes_max);
+            if (!chunk) return {};
+            offset += chunk->get_raft_size();
+            made.chunks.push_back(std::move(*chunk));
+        }
+        return made;
+    }
+
+    /// Returns what set_snapshot may be given. Empty: the machine lost chunks.
+    static std::optional<Given> receive(M& machine, const Copy& sent) {
+        Given arrived = sent.snapshot;
+        for (const D& data : sent.chunks) {
+            const bool done = &data == &sent.chunks.back();
+            if (!append(machine, arrived.data, chunk_for(arrived, data, done))) return {};
+            if (done) return arrived;
+        }
+        return {};
+    }
+
+    /// The chunk that follows what has arrived.
+    static Chunk chunk_for(const Given& arrived, const D& data, bool done) {
+        const std::uint64_t offset = arrived.data.get_raft_size();
+        return {arrived.last_included, offset, data, done, {}, arrived.membership};
+    }
+};
+
+}  // namespace little_raft::testing::detail
