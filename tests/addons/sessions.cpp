@@ -1174,3 +1174,14 @@ TEST_CASE("a machine with sessions is what the library asks of every machine") {
     lrt::Check snapshots = lrt::check_snapshots<ClusterTest>();
     CHECK_MESSAGE(snapshots.passed, snapshots.text);
 }
+
+TEST_CASE("a machine below Sessions is told the positions, if it asks for them") {
+    struct Positioned : Plain {
+        lr::LogPosition next;
+        void register_raft_position(lr::LogPosition at) { next = at; }
+    };
+    static_assert(!lr::session_detail::hears_positions<lr::Sessions<Plain>>);
+    lr::Sessions<Positioned> machine;
+    machine.register_raft_position({{2}, {7}});
+    CHECK((machine.machine().next == lr::LogPosition{{2}, {7}}));
+}

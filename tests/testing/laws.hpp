@@ -119,7 +119,8 @@ inline const LawText& text_of(Law law) {
          "follow each other; the log is cut only where a saved snapshot covers it. "
          "One snapshot is under way at a time, none begins before it is due, and the trailing "
          "entries stay. A machine that keeps its own state is given only "
-         "what is synced, with its position.",
+         "what is synced, with its position. A busy state is left alone. Chunks are appended in "
+         "order, and set when the machine is ready.",
          "the Storage and Snapshotting concepts"},
         {"Faults Have Causes", "A replica stops itself only after its disk failed.",
          "the documentation of Status::fault"},
