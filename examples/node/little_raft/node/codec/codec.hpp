@@ -1,7 +1,7 @@
 // Your values as bytes, and back: to_bytes(value), from_bytes<T>(bytes).
 //
 // A value is a number, an enum, a string, a duration, a time point, or an optional, variant, pair,
-// tuple, array, container or plain struct of values. Any other class has two members of its own:
+// tuple, array, container or plain struct of values. Any other has a NodeCodec, or two members:
 //
 //     std::string encode() const;
 //     static std::optional<T> decode(std::string_view bytes);
@@ -21,6 +21,7 @@
 #include "container_check.hpp"
 #include "msgpack_io.hpp"
 #include "reflection.hpp"
+#include "user_codec.hpp"
 
 namespace little_raft::node {
 
@@ -51,9 +52,6 @@ inline constexpr bool is_a = false;
 template <template <class...> class Template, class... Arguments>
 inline constexpr bool is_a<Template<Arguments...>, Template> = true;
 
-// One of the two is enough here, so that a misspelled other one does not compile.
-template <class T>
-concept EncodesItself = (requires { &T::encode; }) || (requires { &T::decode; });
 template <class T>
 concept Container = requires(T& all, typename T::value_type item) {
     all.clear();
@@ -160,7 +158,7 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
     if constexpr (detail::WrittenAsIs<T>) {
         out.bytes(value);
     } else if constexpr (EncodesItself<T>) {
-        out.bytes(value.encode());
+        out.bytes(detail::encode_by_user(value));
     } else if constexpr (Scalar<T>) {
         out.number(codec::to_number(value));
     } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -182,7 +180,8 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
         std::apply([&](const auto&... item) { (codec::put(out, item, depth), ...); }, value);
     } else {
         static_assert(std::is_aggregate_v<T>,
-                      "little_raft: this type is no plain struct, so it needs encode and decode");
+                      "little_raft: this type is no plain struct, so it needs encode and decode, "
+                      "as members or in a NodeCodec");
         if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
         const auto put_fields = [&] {
             node::with_fields(value,
@@ -247,7 +246,7 @@ void take_struct(In& in, T& value, int depth) {
 template <class T, class In>
 void take(In& in, T& value, [[maybe_unused]] int depth) {
     if constexpr (EncodesItself<T>) {
-        std::optional<T> decoded = T::decode(in.bytes());
+        std::optional<T> decoded = detail::decode_by_user<T>(in.bytes());
         if (!decoded) return in.refuse();
         value = std::move(*decoded);
     } else if constexpr (Scalar<T>) {

@@ -82,8 +82,8 @@ constexpr void require_plain_container() {
                   "little_raft: this type adds members to a standard container, and they would not "
                   "be saved. Make the container a member, or give the type encode and decode");
     static_assert(base != 0 || !std::is_same_v<typename T::value_type, T>,
-                  "little_raft: this type is its own value_type, as a JSON value is. Wrap it in a "
-                  "class with encode and decode");
+                  "little_raft: this type is its own value_type, as a JSON value is. Give it a "
+                  "NodeCodec");
 }
 
 }  // namespace little_raft::node::detail

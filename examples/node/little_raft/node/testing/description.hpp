@@ -78,7 +78,8 @@ class Describer {
     std::string describe(const T& value) {
         if constexpr (codec::EncodesItself<T>) {
             is_partial = true;
-            return fmt::format("<encoded {:x}>", digest_in_any_order(value.encode()));
+            return fmt::format("<encoded {:x}>",
+                               digest_in_any_order(detail::encode_by_user(value)));
         } else if constexpr (std::is_enum_v<T>) {
             return describe(static_cast<std::underlying_type_t<T>>(value));
         } else if constexpr (std::is_arithmetic_v<T>) {

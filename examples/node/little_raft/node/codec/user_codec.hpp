@@ -1,0 +1,84 @@
+// Types that the user's own code turns into bytes: by members, or by a NodeCodec.
+#ifndef LITTLE_RAFT_NODE_USER_CODEC_HPP
+#define LITTLE_RAFT_NODE_USER_CODEC_HPP
+
+#include <concepts>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace little_raft {
+
+/// Specialize it, also partially, for a type to which you cannot add members:
+///
+///     static std::string encode(const T& value);
+///     static std::optional<T> decode(std::string_view bytes);
+///
+/// It takes the place of any other encoding of T. Every file that uses T with a node must see it.
+template <class T>
+struct NodeCodec {
+    using LittleRaftUnspecialized = void;
+};
+
+namespace node {
+
+namespace detail {
+
+template <class T>
+concept HasNodeCodec = !requires {
+    typename NodeCodec<std::remove_cv_t<T>>::LittleRaftUnspecialized;
+};
+
+template <class T>
+constexpr void check_node_codec() {
+    // Safety: the node's own files and messages consist of these.
+    static_assert(!std::is_arithmetic_v<T> && !std::is_same_v<T, std::string>,
+                  "little_raft: a NodeCodec must not match numbers or std::string");
+    static_assert(
+        requires(const T& value) {
+            { NodeCodec<T>::encode(value) } -> std::same_as<std::string>;
+        },
+        "little_raft: NodeCodec<T> needs static std::string encode(const T&)");
+    static_assert(
+        requires(std::string_view bytes) {
+            { NodeCodec<T>::decode(bytes) } -> std::same_as<std::optional<T>>;
+        },
+        "little_raft: NodeCodec<T> needs static std::optional<T> decode(std::string_view)");
+}
+
+template <class T>
+decltype(auto) encode_by_user(const T& value) {
+    if constexpr (HasNodeCodec<T>) {
+        check_node_codec<T>();
+        return NodeCodec<T>::encode(value);
+    } else {
+        return value.encode();
+    }
+}
+
+template <class T>
+std::optional<T> decode_by_user(std::string_view bytes) {
+    if constexpr (HasNodeCodec<T>) {
+        check_node_codec<T>();
+        return NodeCodec<T>::decode(bytes);
+    } else {
+        return T::decode(bytes);
+    }
+}
+
+}  // namespace detail
+
+namespace codec {
+
+// One of the two members is enough here, so that a misspelled other one does not compile.
+template <class T>
+concept EncodesItself = detail::HasNodeCodec<T> ||(requires { &T::encode; }) ||
+                        (requires { &T::decode; });
+
+}  // namespace codec
+
+}  // namespace node
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_USER_CODEC_HPP
