@@ -40,7 +40,10 @@ class Server {
     int run() {
         connections_.listen();
         driver_.start();
-        driver_.report_to(monitor_, [this](auto& report) { complete_report(report); });
+        driver_.report_to(monitor_, {[this](auto& report) { complete_report(report); },
+                                     [this] {
+                                         machine_.read({nullptr, monitor_ticket, {}});
+                                     }});
         std::optional<node::detail::OperatorPorts> ports(std::in_place, monitor_, port_options(),
                                                          transport_.logger());
         stop_at_signals();
@@ -64,6 +67,9 @@ class Server {
     using Clock = std::chrono::steady_clock;
     using Driver = node::detail::Driver<Server, Machine, Address>;
     friend Driver;
+
+    /// No client has it, so Reads takes that read back before it is done.
+    static constexpr std::uint64_t monitor_ticket = 0;
 
     // ===== The loop ==============================================================================
 
@@ -116,6 +122,9 @@ class Server {
 
     void complete_report(node::detail::Report& report) {
         dispatcher_.count_waiters();
+        if (machine_.snapshot_failures().age(Clock::now()) > Clock::duration{})
+            report.snapshots.push_back({"saving"});
+        if (shell_.writes_backup()) report.snapshots.push_back({"backup"});
         for (std::uint64_t writes : figures_.writes_ended) report.commands += writes;
         if (options_.metrics_port > 0)
             report.own_metrics = server_metrics(machine_.store(), figures_);
@@ -141,7 +150,10 @@ class Server {
         return {storage, node::random_number(),
                 [this](auto ticket, auto how, auto reply) { writes_.end(ticket, how, reply); },
                 [this](auto ticket, auto how, auto reply) { reads_.end(ticket, how, reply); },
-                [this](const auto& read) { return reads_.takes_back(read); }};
+                [this](const auto& read) {
+                    if (read.ticket == monitor_ticket) monitor_.on_read();
+                    return reads_.takes_back(read);
+                }};
     }
 
     static std::string command_at(const Transport::Peer& peer) {

@@ -45,6 +45,8 @@ class ShellCommands {
         return backup_ended_ && advance_backup();
     }
 
+    bool writes_backup() const { return backup_ended_ != nullptr; }
+
     /// Waits for a backup that is being written.
     void stop() { saver_.stop(); }
 

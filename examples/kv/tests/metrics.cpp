@@ -17,6 +17,10 @@ Ran admin(Cluster& cluster, std::size_t replica, std::vector<std::string> words)
     return run_command(words);
 }
 
+void wait_until_ready(Cluster& cluster, std::size_t replica) {
+    REQUIRE(wait_until([&] { return admin(cluster, replica, {"status"}).code == 0; }));
+}
+
 void check_ran(const Ran& ran, int code, const std::string& text) {
     CHECK_MESSAGE((ran.code == code && ran.output.find(text) != std::string::npos), ran.output);
 }
@@ -26,6 +30,7 @@ void check_ran(const Ran& ran, int code, const std::string& text) {
 TEST_CASE("admin_from_a_shell") {
     Cluster cluster({.replicas = 1, .spares = 1, .arguments = {"--election-timeout", "2000"}});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    wait_until_ready(cluster, 0);
     check_ran(admin(cluster, 0, {"status"}), 0, cluster.full_address(0) + "  leader");
     check_ran(admin(cluster, 0, {"status", "--json"}), 0, R"("ready":true)");
     check_ran(admin(cluster, 0, {"add", "2"}), 2, "--admin takes");
@@ -34,6 +39,7 @@ TEST_CASE("admin_from_a_shell") {
 
     cluster.start(1);
     check_ran(admin(cluster, 0, {"add", "2", cluster.full_address(1)}), 0, "ok");
+    wait_until_ready(cluster, 1);
     check_ran(admin(cluster, 1, {"remove", "1"}), 3, "run this on replica 1");
     check_ran(admin(cluster, 0, {"transfer", "2"}), 0, "ok");
     CHECK(raft_field(cluster, 1, "role") == "leader");
@@ -52,6 +58,7 @@ TEST_CASE("metrics") {
     int port = free_port();
     Cluster cluster({.replicas = 1, .arguments = {"--metrics-port", std::to_string(port)}});
     REQUIRE(write(cluster, {"SET", "hidden key", "hidden value"}).is("+OK"));
+    wait_until_ready(cluster, 0);
     std::string answer = get(port, "/metrics");
     CHECK(answer.starts_with("HTTP/1.1 200 OK\r\n"));
     CHECK(answer.find("hidden") == std::string::npos);

@@ -10,7 +10,7 @@ import stat
 import subprocess
 
 from cluster import SERVICE
-from harness import TIMEOUT, beside, wait_until
+from harness import TIMEOUT, Process, beside, wait_until
 from processes import main, offline
 
 
@@ -26,6 +26,10 @@ def status_of(i):
     return json.loads(admin(f"data{i}", "status", "--json", status=None).stdout)
 
 
+def wait_until_ready(directory):
+    wait_until(lambda: admin(directory, "status", status=None).returncode == 0, "it is ready")
+
+
 def insist(i, *words):
     """Repeats a command that was not done, or whose outcome is unknown."""
     ran = wait_until(lambda: [ran for ran in [admin(f"data{i}", *words, status=None)] if ran.returncode < 3], f"{words} ends")[0]
@@ -34,6 +38,7 @@ def insist(i, *words):
 
 
 def test_admin_commands(c):
+    c.election_timeout = "1000"
     c.start_all()
     c[1].insist("append word")
     insist(1, "transfer", 2)
@@ -58,8 +63,9 @@ def test_admin_commands(c):
 
 
 def test_admin_says_why_it_waits(c):
+    c.election_timeout = "1000"
     c.start_all()
-    leader = c.leader()
+    wait_until_ready(f"data{(leader := c.leader())}")
     ran = admin(f"data{leader}", "add", 4, c.address(4), status=4)
     assert f"waiting: replica 4 is not connected at {c.address(4)}" in ran.stderr and "outcome unknown" in ran.stderr
     assert ran.stdout == ""
@@ -67,6 +73,19 @@ def test_admin_says_why_it_waits(c):
     c[3].kill()
     wait_until(lambda: status_of(1)["leader"] is None, "no leader is known")
     assert "waiting: no leader is known" in admin("data1", "remove", 4, status=3).stderr
+
+
+def test_admin_shows_a_backup(c):
+    c.broken_disks = True
+    c.start(1, c.members([1])).insist("append word")
+    wait_until_ready("data1")
+    os.mkdir("data1/backups")
+    pathlib.Path("control1/hang").touch()
+    backup = Process([SERVICE, "--dir", "data1", "--admin", "backup", "data1/backups/file"], stderr=subprocess.STDOUT)
+    assert any("waiting: writing a backup" in line for line in iter(backup.read_line, ""))
+    assert [work["activity"] for work in status_of(1)["snapshots"]] == ["backup"]
+    os.remove("control1/hang")
+    assert backup.wait(TIMEOUT) == 0
 
 
 def test_admin_with_a_blocked_loop(c):
@@ -82,14 +101,14 @@ def test_admin_socket_file(c):
     os.umask(0)
     c.start(1, c.members([1]), directory).insist("length")
     assert path.stat().st_mode == stat.S_IFSOCK | 0o600
-    admin(directory, "status")
+    wait_until_ready(directory)
     assert c.start(2, c.members([2]), directory).exit_status() == 1
     admin(directory, "status")  # The second process has left the socket alone.
 
     c[1].kill()
     assert json.loads(admin(directory, "remove", 1, "--json", status=3).stdout)["outcome"] == "not_done"
     c.start(1, [], directory).insist("length")
-    admin(directory, "status")
+    wait_until_ready(directory)
     c[1].stop()
     assert not path.exists()
 
@@ -109,7 +128,7 @@ def test_admin_mistakes(c):
             client.connect("data1/admin.sock")
             client.sendall(request)
             assert client.makefile("rb").read() == b"pthe replica does not know that command\nx2\n"
-    admin("data1", "status")
+    wait_until_ready("data1")
 
 
 if __name__ == "__main__":

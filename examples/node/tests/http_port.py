@@ -7,7 +7,7 @@ import os
 import pathlib
 import socket
 
-from admin_socket import insist
+from admin_socket import insist, wait_until_ready
 from harness import PORT, TIMEOUT, beside, wait_until
 from processes import ends, main
 
@@ -45,6 +45,7 @@ def connect(c, i):
 def test_http_metrics(c):
     c.broken_disks, c.election_timeout = True, "2000"
     start(c, 1, c.members([1])).insist("length")
+    wait_until_ready("data1")
     before = metrics(c, 1)
     for _ in range(5):
         assert c[1].ask("append private-word").isdigit()
@@ -76,7 +77,7 @@ def test_http_probes(c):
         start(c, i)
     c[1].insist("length")
     insist(1, "transfer", 1)
-    assert get(c, 1, "/ready") == (200, "ok\n")
+    wait_until(lambda: get(c, 1, "/ready") == (200, "ok\n"), "it is ready")
     c[3].kill()
     wait_until(lambda: json.loads(get(c, 1, "/status")[1])["members"][2]["state"] == "not connected", "it shows the dead")
     c[2].kill()

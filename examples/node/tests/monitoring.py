@@ -21,8 +21,10 @@ def test_promtool(c):
 
 
 def test_status_page(c):
+    c.election_timeout = "2000"
     start_all(c, ["--cluster", MARKUP])
     insist(1, "transfer", 1)
+    insist(1, "status")
     page = f"http://{c.network}.1:{HTTP_PORT}/"
     with contextlib.closing(Browser(f"{c.network}.1")) as browser:
         def shows(selector, text):

@@ -94,12 +94,10 @@ class Driver {
         program_.post_turn();
     }
 
-    /// From now on the monitor gets reports, to which `complete` adds what the program knows. It
-    /// outlives this.
-    void report_to(Monitor& monitor, std::function<void(Report&)> complete) {
+    /// From now on the monitor gets reports. It outlives this.
+    void report_to(Monitor& monitor, Monitor::Program program) {
         monitor_ = &monitor;
-        complete_report_ = std::move(complete);
-        monitor.start(status(), [this] { wake(); });
+        monitor.start(status(), std::move(program), [this] { wake(); });
         publish_report();
     }
 
@@ -116,7 +114,7 @@ class Driver {
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
         if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
-        if (monitor_) monitor_->before_poll();
+        if (monitor_) monitor_->before_poll(status());
         Time due = polls ? poll() : stand_aside();
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
@@ -271,7 +269,6 @@ class Driver {
         report.has_stopped = has_ended();
         report.has_fault = has_fault;
         if (has_ended()) report.raft.leader.reset();
-        complete_report_(report);
         monitor_->publish(std::move(report));
     }
 
@@ -313,7 +310,6 @@ class Driver {
     bool holds_back_ = false;  // The last turn has not flushed.
     Health health_;
     Monitor* monitor_ = nullptr;
-    std::function<void(Report&)> complete_report_;
     Term handed_over_in_;
     std::optional<Time> stop_asked_;
     bool hands_over_ = false;  // In order to stop.

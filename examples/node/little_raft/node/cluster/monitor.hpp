@@ -25,13 +25,29 @@ class Monitor {
 
     // ----- On the loop ---------------------------------------------------------------------------
 
+    struct Program {
+        /// Adds what only the program knows.
+        std::function<void(Report&)> complete_report;
+        /// Begins a linearizable read of nothing, and calls on_read() if that succeeds. A follower
+        /// has no other way to know that it has caught up.
+        std::function<void()> begin_read;
+    };
+
     /// `wake` asks for a turn, from any thread.
-    void start(const Status& status, std::function<void()> wake) {
+    void start(const Status& status, Program program, std::function<void()> wake) {
         stopwatch_.start(status);
+        program_ = std::move(program);
         wake_ = std::move(wake);
     }
 
-    void before_poll() { poll_began_ = Clock::now(); }
+    void on_read() { has_caught_up_ = true; }
+
+    void before_poll(const Status& status) {
+        poll_began_ = Clock::now();
+        if (has_caught_up_ || !status.leader || poll_began_ < next_read_) return;
+        next_read_ = poll_began_ + read_every;
+        program_.begin_read();
+    }
 
     /// True: it is time to publish.
     bool after_poll(const Status& status, const auto& storage_figures) {
@@ -42,7 +58,9 @@ class Monitor {
     }
 
     void publish(Report report) {
+        program_.complete_report(report);
         report.taken = Clock::now();
+        report.has_caught_up = has_caught_up_;
         report.cluster = cluster_;
         report.timings = stopwatch_.timings();
         report.apply_wait = stopwatch_.apply_wait(report.taken);
@@ -74,7 +92,7 @@ class Monitor {
 
  private:
     static constexpr std::chrono::seconds sample_every{1};
-    static constexpr std::chrono::milliseconds wait_max{250};
+    static constexpr std::chrono::milliseconds wait_max{250}, read_every{250};
     static constexpr std::size_t samples_max = 300, events_max = 50, event_bytes_max = 400;
 
     /// A fault or a failed snapshot quotes an exception, which may show the user's data.
@@ -115,7 +133,9 @@ class Monitor {
 
     // The loop's own.
     Stopwatch stopwatch_;
-    Time poll_began_;
+    Program program_;
+    Time poll_began_, next_read_;
+    bool has_caught_up_ = false;
     Report sampled_;
 
     std::mutex mutex_;  // Of the rest.

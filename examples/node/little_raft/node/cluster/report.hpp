@@ -18,8 +18,8 @@ struct MemberReport {
 };
 
 struct SnapshotReport {
-    std::string activity;  ///< "saving", "loading", "receiving" or "sending".
-    std::uint64_t bytes_done = 0;
+    std::string activity;  ///< "saving", "loading", "receiving", "sending" or "backup".
+    std::uint64_t bytes_done = 0, bytes_total = 0;  ///< 0: unknown.
     std::optional<ReplicaId> to = {};
 };
 
@@ -59,7 +59,8 @@ struct Report {
     std::string own_metrics = {};  ///< In Prometheus' format.
 
     // From the Monitor.
-    Duration blocked_for = {};  ///< If the loop does not respond: the age of all the above.
+    bool has_caught_up = false;  ///< At some time since the start.
+    Duration blocked_for = {};   ///< If the loop does not respond: the age of all the above.
     std::deque<Sample> history = {};
     std::deque<RecentEvent> events = {};
 
@@ -87,7 +88,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
         member.lost_disk = (peer && peer->lost) || transport.has_lost_disk(id);
         if (peer && report.leads()) member.match_index = peer->match_index;
         if (peer && report.leads() && peer->state == Progress::snapshot && member.is_connected)
-            report.snapshots.push_back({"sending", peer->offset, id});
+            report.snapshots.push_back({"sending", peer->offset, 0, id});
         report.members.push_back(std::move(member));
     }
     const auto& introduction = transport.introduction();

@@ -58,7 +58,16 @@ class BasicLoop {
 
     /// Called before the first turn. The monitor outlives this.
     void report_to(Monitor& monitor) {
-        driver_.report_to(monitor, [this](Report& report) { report.commands = commands_taken_; });
+        auto begin_read = [this, &monitor] {
+            take({Call::read,
+                  {},
+                  {},
+                  Env::now() + options_.election_timeout,
+                  [&monitor](const NodeError* error, auto) {
+                      if (!error) monitor.on_read();
+                  }});
+        };
+        driver_.report_to(monitor, {[this](Report& report) { complete(report); }, begin_read});
     }
     const Logger& logger() const { return log_; }
 
@@ -242,6 +251,13 @@ class BasicLoop {
         published_.snapshot_work.clear();
         machine_.list_snapshot_work(published_.snapshot_work);
         backups_.list_snapshot_work(published_.snapshot_work);
+    }
+
+    void complete(Report& report) const {
+        constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
+        report.commands = commands_taken_;
+        for (const NodeSnapshotWork& work : published_.snapshot_work)
+            report.snapshots.push_back({activities[work.kind], work.bytes_done, work.bytes_total});
     }
 
     void publish_end(const std::string& fault) {

@@ -22,9 +22,16 @@ inline std::string why_not_live(const Report& report) {
 }
 
 inline std::string describe(const SnapshotReport& snapshot) {
-    return fmt::format("{} a snapshot{}, {:.1f} MB so far", snapshot.activity,
-                       snapshot.to ? fmt::format(" to replica {}", snapshot.to->value) : "",
-                       static_cast<double>(snapshot.bytes_done) / 1e6);
+    auto megabytes = [](std::uint64_t bytes) { return static_cast<double>(bytes) / 1e6; };
+    std::string text =
+        snapshot.activity == "backup" ? "writing a backup" : snapshot.activity + " a snapshot";
+    if (snapshot.to) text += fmt::format(" to replica {}", snapshot.to->value);
+    if (snapshot.bytes_total > 0)
+        text += fmt::format(", {:.1f} of {:.1f} MB", megabytes(snapshot.bytes_done),
+                            megabytes(snapshot.bytes_total));
+    else if (snapshot.bytes_done > 0)
+        text += fmt::format(", {:.1f} MB so far", megabytes(snapshot.bytes_done));
+    return text;
 }
 
 /// Why this replica cannot serve commands now. Empty: it can.
@@ -47,7 +54,7 @@ inline std::string why_not_ready(const Report& report) {
     if (report.apply_wait > wait_max)
         return fmt::format("{} committed entries are yet to be applied",
                            report.raft.commit_index.value - report.raft.last_applied.value);
-    return {};
+    return report.has_caught_up ? "" : "this replica has not caught up since its start";
 }
 
 inline std::string progress_of(const MemberReport& member, const Report& report) {
@@ -66,7 +73,11 @@ inline std::string progress_of(const MemberReport& member, const Report& report)
 /// What a command that has not ended is doing, or waits for.
 inline std::string progress_of(const AdminCommand& command, const Report& report) {
     if (std::string why = why_not_ready(report); !why.empty()) return why;
-    if (command.verb == AdminCommand::backup) return "writing " + command.file;
+    if (command.verb == AdminCommand::backup) {
+        for (const SnapshotReport& snapshot : report.snapshots)
+            if (snapshot.activity == "backup") return describe(snapshot);
+        return "the backup is being prepared";
+    }
     const MemberReport* target = report.find_member(command.member.id);
     if (target && command.verb == AdminCommand::add && !target->votes)
         return progress_of(*target, report);

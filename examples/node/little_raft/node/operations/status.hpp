@@ -73,7 +73,9 @@ inline Json member_json(const MemberReport& member, const Report& report) {
 inline Json snapshot_json(const SnapshotReport& snapshot) {
     return Json::object({{"activity", snapshot.activity},
                          {"bytes_done", snapshot.bytes_done},
-                         {"to", id_json(snapshot.to)}});
+                         {"bytes_total", snapshot.bytes_total},
+                         {"to", id_json(snapshot.to)},
+                         {"text", describe(snapshot)}});
 }
 
 inline Json event_json(const RecentEvent& event) {

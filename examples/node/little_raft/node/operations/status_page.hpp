@@ -103,7 +103,7 @@ inline constexpr std::string_view script = R"js("use strict";
 /**
  * @typedef {{id: number, address: string, role: string, state: string, connected: boolean,
  *            lag: number | null}} Member
- * @typedef {{activity: string, bytes_done: number, to: number | null}} Snapshot
+ * @typedef {{text: string}} Snapshot
  * @typedef {{time: number, level: string, text: string}} LoggedEvent
  * @typedef {{id: number, cluster: string, identity: string, cluster_version: number,
  *            version: string, ready: boolean, problem: string, term: number,
@@ -183,9 +183,7 @@ function showMembers(status) {
     element("td", member.role, member.role),
     element("td", member.connected && member.state !== "lost its disk" ? "" : "bad", member.state),
     element("td", "", member.lag === null ? "\u2013" : whole(member.lag)))));
-  const notes = status.snapshots.map(({activity, bytes_done: bytes, to}) =>
-    `This replica is ${activity} a snapshot${to === null ? "" : ` to replica ${to}`}: ` +
-    `${rounded(bytes / 1e6)} MB so far.`);
+  const notes = status.snapshots.map(snapshot => `This replica is ${snapshot.text}.`);
   if (status.members_change) notes.push("A change of the members is under way.");
   const items = notes.map(note => element("li", "warning", note));
   if (status.leader !== null && status.leader !== status.id)

@@ -1,0 +1,120 @@
+// What operators are told: timings, readiness, and the texts of both.
+#include <doctest/doctest.h>
+
+#include "little_raft/node/cluster/monitor.hpp"
+#include "little_raft/node/operations/metrics.hpp"
+#include "little_raft/node/operations/status.hpp"
+
+namespace report_tests {
+
+using namespace little_raft;
+using namespace std::chrono_literals;
+namespace parts = node::detail;
+
+Status at(std::uint64_t log, std::uint64_t commit, std::uint64_t applied,
+          std::uint64_t snapshot = 0) {
+    Status status;
+    status.last_log_index = {log};
+    status.commit_index = {commit};
+    status.last_applied = {applied};
+    status.snapshot.index = {snapshot};
+    return status;
+}
+
+parts::Report healthy() {
+    parts::Report report{.raft = at(10, 10, 10)};
+    report.raft.id = {1};
+    report.raft.leader = report.raft.id;
+    report.members = {{{1}, "a:1", true, true, false, Index{10}},
+                      {{2}, "b:1", false, true, false, Index{4}}};
+    report.takes_part = report.has_caught_up = true;
+    return report;
+}
+
+TEST_CASE("report_times_each_entry") {
+    parts::Stopwatch watch;
+    const auto& [sync, commit, apply] = watch.timings();
+    const Time t;
+    watch.start(at(5, 0, 0));
+    watch.on_poll(at(8, 5, 5), t, t);
+    CHECK(commit.count == 0);  // Those five were there at the start.
+    watch.on_poll(at(9, 7, 6), t + 1s, t + 2s);
+    CHECK((commit.count == 2 && commit.sum == 2));
+    CHECK((apply.count == 6 && apply.sum == 1 && watch.apply_wait(t + 4s) == 3s));
+
+    watch.on_poll(at(7, 7, 7), t + 3s, t + 3s);  // A new leader cuts two entries off,
+    watch.on_poll(at(9, 7, 7), t + 10s, t + 10s);
+    watch.on_poll(at(9, 9, 9), t + 11s, t + 11s);  // ... and its own take one second.
+    CHECK((commit.count == 4 && commit.sum == 4));
+
+    watch.on_poll(at(1001, 1001, 1001, 1000), t + 12s, t + 12s);
+    CHECK((commit.count == 5 && apply.count == 10 && watch.apply_wait(t + 13s) == 0s));
+}
+
+TEST_CASE("report_histogram_buckets") {
+    parts::Report report = healthy();
+    report.timings.sync.add(parts::Seconds(0.001), 2);
+    report.timings.sync.add(1min, 1);
+    const std::string text = parts::metrics_text(report, "x_");
+    for (const char* line :
+         {"bucket{le=\"0.0005\"} 0\n", "bucket{le=\"0.001\"} 2\n", "bucket{le=\"10\"} 2\n",
+          "bucket{le=\"+Inf\"} 3\n", "sum 60.002\n", "count 3\n"})
+        CHECK_MESSAGE(text.find(std::string("\nx_sync_seconds_") + line) != text.npos, line);
+}
+
+TEST_CASE("report_readiness") {
+    auto problem = [](auto change) {
+        parts::Report report = healthy();
+        change(report);
+        return parts::why_not_ready(report) + "/" + parts::why_not_live(report);
+    };
+    CHECK(problem([](auto&) {}) == "/");
+    CHECK(problem([](auto& r) { r.snapshots = {{"saving"}}; }) == "/");
+    CHECK(problem([](auto& r) {
+              r.snapshots = {{"loading", 1'500'000, 3'000'000}};
+          }) == "this replica is loading a snapshot, 1.5 of 3.0 MB/");
+    CHECK(problem([](auto& r) { r.is_stopping = true; }) == "this replica is stopping/");
+    CHECK(problem([](auto& r) { r.sync_wait = 3s; }) == "a sync has not ended after 3 s/");
+    CHECK(problem([](auto& r) { r.blocked_for = 3s; }) == "the loop has been blocked for 3 s/");
+    CHECK(problem([](auto& r) {
+              r.blocked_for = 31s;
+          }).ends_with("/the loop has been blocked for 31 s"));
+
+    const parts::AdminCommand add{parts::AdminCommand::add, {{2}}};
+    parts::Report report = healthy();
+    CHECK(parts::progress_of(add, report) == "replica 2 has 4 of 10 entries");
+    report.snapshots = {{"sending", 2'000'000, 0, ReplicaId{2}}};
+    CHECK(parts::progress_of(add, report) == "sending a snapshot to replica 2, 2.0 MB so far");
+}
+
+TEST_CASE("report_is_not_ready_before_a_read") {
+    parts::Monitor monitor("name");
+    int reads = 0;
+    Status status = at(0, 0, 0);
+    monitor.start(status, {[](auto&) {}, [&] { ++reads; }}, [&] { monitor.publish(healthy()); });
+    monitor.before_poll(status);
+    CHECK(reads == 0);
+    status.leader = ReplicaId{2};
+    monitor.before_poll(status);
+    CHECK(reads == 1);
+    CHECK(parts::why_not_ready(monitor.report()) ==
+          "this replica has not caught up since its start");
+    monitor.on_read();
+    CHECK(parts::why_not_ready(monitor.report()).empty());
+}
+
+TEST_CASE("report_events") {
+    parts::Monitor monitor("name");
+    monitor.start({}, {[](auto&) {}, [] {}}, [&] { monitor.publish({}); });
+    const node::Logger log{monitor.recording({})};
+    for (int i = 0; i < 100; ++i) log.info("filler");
+    log.warn("a snapshot failed, so the log grows: private");
+    log.info("\"\n\xff");
+    const parts::Report report = monitor.report();
+    CHECK(report.events.size() == 50);
+    const std::string json = parts::status_json(report).text();
+    CHECK(json.find("private") == json.npos);
+    CHECK(json.ends_with(R"("text":"\u0022\u005cx0a\u005cxff"}]})"));
+}
+
+}  // namespace report_tests
