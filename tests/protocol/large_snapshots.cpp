@@ -48,6 +48,7 @@ struct Streaming {
         saved = begun;
         return size;
     }
+    bool defers_raft_snapshot() const { return defers; }
     std::optional<lr::Snapshot<File>> get_snapshot() {
         ++opened;
         if (!saved || is_missing) return std::nullopt;
@@ -81,7 +82,7 @@ struct Streaming {
     std::uint64_t read_up_to = UINT64_MAX, takes_up_to = UINT64_MAX;
     bool is_damaged = false, is_missing = false, syncs = false, fails_to_sync = false;
     bool works = false;  ///< A worker saves and loads, until the test ends `busy`.
-    bool busy = false;
+    bool busy = false, defers = false;
 
     std::vector<Command> pending;
     std::vector<int> reads;
@@ -391,4 +392,18 @@ TEST_CASE("a deposed leader keeps its copy of the snapshot, and the log behind i
     CHECK(group.first.machine.opened == (is_calm ? 2 : 1));
     CHECK(group.third.machine.applied == group.first.machine.applied);
     CHECK(group.third.machine.set_snapshot_calls == 1);
+}
+
+TEST_CASE("a machine defers its snapshot, and goes on applying") {
+    Behind<Streamer> group;
+    Streaming& machine = group.first.machine;
+    const Index saved = group.first.status().snapshot.index;
+    machine.defers = true;
+    group.write(50);
+    group.pass(100ms);
+    CHECK(machine.state == 80);
+    CHECK(group.first.status().snapshot.index == saved);
+    machine.defers = false;
+    group.pass(100ms);
+    CHECK(group.first.status().snapshot.index == group.first.status().last_applied);
 }
