@@ -23,6 +23,7 @@
 #include "little_raft/node/api/call_ends.hpp"
 #include "little_raft/node/api/command_line.hpp"
 #include "little_raft/node/api/erased_machine.hpp"
+#include "little_raft/node/api/leader_work.hpp"
 #include "little_raft/node/engine/engine.hpp"
 #include "little_raft/node/util/log_thread.hpp"
 #ifndef LITTLE_RAFT_NODE_COMPILED
@@ -37,7 +38,13 @@ namespace little_raft {
 /// - its state as the members of a plain struct, or `std::string save() const` and
 ///   `void load(std::string_view)`, which replaces the whole state or throws. Instead of the bytes,
 ///   save may return a function that makes them in another thread, while commands go on.
-/// codec.hpp says which types commands, answers and members may have.
+/// codec.hpp says which types commands, answers and members may have. A machine may also have
+/// - a second parameter of `apply`, a `const NodeApplyContext&`, for the time among other things;
+/// - `std::optional<std::chrono::system_clock::time_point> next_timer() const`, which follows from
+///   the state, and `void on_timer(const NodeApplyContext&)`, which goes through the log when that
+///   time has come;
+/// - `std::uint64_t node_digest() const`, which verify() compares instead of the members;
+/// - a type `NodeState`; see NodeStateOffLoop and NodeStateOnDisk.
 ///
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
 /// or a NodeError. It returns a future, or takes a callback that is given the future when that is
@@ -80,30 +87,62 @@ class Node {
     Node(asio::io_context& io, NodeOptions options)
         : Node(&io, std::move(options), std::make_shared<Blank>()) {}
 
-    /// The command takes effect once, and after those that were submitted here before.
-    void submit(const Command& command, Callback<Answer> done, Timeout timeout = {}) {
-        submit_to(std::move(done), command, timeout);
+    /// For a machine that cannot be moved: it is made from the arguments.
+    template <class... Arguments>
+    Node(NodeOptions options, std::in_place_t, Arguments&&... arguments)
+        : Node(nullptr, std::move(options), make_machine(std::forward<Arguments>(arguments)...)) {}
+    template <class... Arguments>
+    Node(asio::io_context& io, NodeOptions options, std::in_place_t, Arguments&&... arguments)
+        : Node(&io, std::move(options), make_machine(std::forward<Arguments>(arguments)...)) {}
+
+    Node(const Node&) = delete;
+    ~Node() {
+        leader_work_->close([this] { return engine_.shut_down(); });
     }
+
+    /// The command takes effect once, and after those that were submitted here before.
     std::future<Answer> submit(const Command& command, Timeout timeout = {}) {
         return submit_to({}, command, timeout);
     }
+    void submit(const Command& command, Callback<Answer> done, Timeout timeout) {
+        submit_to(std::move(done), command, timeout);
+    }
+    void submit(const Command& command, node::detail::GivenCallback<Callback<Answer>> done) {
+        submit_to(std::move(done.callback), command, Timeout());
+    }
+    // These two are templates, so that `{}` as the last argument means a Timeout.
+    template <class = void>
+    std::future<Answer> submit(const Command& command, const NodeSubmitOptions& how) {
+        return submit_to({}, command, how);
+    }
+    template <class = void>
+    void submit(const Command& command, Callback<Answer> done, const NodeSubmitOptions& how) {
+        submit_to(std::move(done), command, how);
+    }
     /// The cheapest form: it calls `handler(NodeResult<Answer>)`, which may be move-only.
     template <class Handler>
-    void submit_then(const Command& command, Handler handler, Timeout timeout = {}) {
-        Call call{Call::submit};
-        node::detail::end_in_handler<Answer>(call, DecodeAnswer(), std::move(handler), options_);
-        ask_with_command(call, command, timeout);
+    void submit_then(const Command& command, Handler handler) {
+        submit_to_handler(std::move(handler), command, Timeout());
+    }
+    template <class Handler>
+    void submit_then(const Command& command, Handler handler,
+                     std::convertible_to<Timeout> auto timeout) {
+        submit_to_handler(std::move(handler), command, Timeout(timeout));
+    }
+    template <class Handler>
+    void submit_then(const Command& command, Handler handler, const NodeSubmitOptions& how) {
+        submit_to_handler(std::move(handler), command, how);
     }
 
     /// Calls `look(const M&)` on a state that has every command that was answered before, on any
     /// replica. What `look` returns or throws is the result; it must not point into the state.
     template <class Read>
     void read(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
-        read_to(std::move(done), std::move(look), timeout);
+        read_to(Call{Call::read}, std::move(done), std::move(look), timeout);
     }
     template <class Read>
     std::future<ResultOf<Read>> read(Read look, Timeout timeout = {}) {
-        return read_to({}, std::move(look), timeout);
+        return read_to(Call{Call::read}, {}, std::move(look), timeout);
     }
     /// As submit_then. What `look` throws becomes a NodeError of the kind `threw`.
     template <class Read, class Handler>
@@ -113,6 +152,46 @@ class Node {
                                                      std::move(handler), options_);
         ask(call, timeout);
     }
+
+    /// As read(), once `holds(const M&)` is true. That is tried after changes, at most every 10 ms,
+    /// so it may miss a state that passes. If the time is over first, the call is `not_done`.
+    template <class Condition, class Read>
+    void read_when(Condition holds, Read look, Callback<ResultOf<Read>> done,
+                   Timeout timeout = {}) {
+        watch_to(std::move(done), std::move(holds), std::move(look), timeout);
+    }
+    template <class Condition, class Read>
+    std::future<ResultOf<Read>> read_when(Condition holds, Read look, Timeout timeout = {}) {
+        return watch_to({}, std::move(holds), std::move(look), timeout);
+    }
+
+    /// As read(), on what this replica has applied. It needs no other replica, and may be stale by
+    /// any time: after a restart it begins at the last snapshot.
+    template <class Read>
+    void read_local(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
+        read_to(Call{Call::read_local}, std::move(done), std::move(look), timeout);
+    }
+    template <class Read>
+    std::future<ResultOf<Read>> read_local(Read look, Timeout timeout = {}) {
+        return read_to(Call{Call::read_local}, {}, std::move(look), timeout);
+    }
+
+#ifdef __cpp_lib_jthread
+    /// Calls `work` in a thread of its own, once each time that this replica has become the leader.
+    /// It must return when it is asked to stop; the destructor waits for that. If it throws, it is
+    /// called again after a second. Safety: a replica may not know yet that another one leads, so
+    /// submit with `in_term`.
+    void while_leading(std::function<void(std::stop_token, NodeLeadership)> work) {
+        leader_work_->add(std::move(work), [this](std::string error) {
+            engine_.ask({Call::log_error, std::move(error)});
+        });
+    }
+#endif
+
+    /// Compares the states of all members at one entry of the log. Each stops applying while it
+    /// goes through its state.
+    void verify(Callback<NodeVerification> done) { verify_to(std::move(done)); }
+    std::future<NodeVerification> verify() { return verify_to({}); }
 
     /// Adds a replica that was started with `join`. Unless it is a learner, it votes once it has
     /// caught up.
@@ -175,7 +254,24 @@ class Node {
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
         : options_(prepared(std::move(options))),
           machine_(machine.get()),
-          engine_(*options_, node::service_of(*machine), io, machine) {}
+          engine_(*options_, service_of(*machine), io, machine) {}
+
+    /// clang 14 cannot make an aggregate with parentheses.
+    template <class... Arguments>
+    static std::shared_ptr<M> make_machine(Arguments&&... arguments) {
+        if constexpr (std::is_aggregate_v<M>)
+            return std::shared_ptr<M>(new M{std::forward<Arguments>(arguments)...});
+        else
+            return std::make_shared<M>(std::forward<Arguments>(arguments)...);
+    }
+
+    node::Service service_of(M& machine) const {
+        node::Service service = node::service_of(machine);
+        service.on_leadership = [work = leader_work_](const auto& leadership) {
+            work->set(leadership);
+        };
+        return service;
+    }
 
     static std::shared_ptr<const NodeOptions> prepared(NodeOptions options) {
         if (!options.recovers())
@@ -197,19 +293,66 @@ class Node {
         };
     }
 
-    std::future<Answer> submit_to(Callback<Answer> done, const Command& command, Timeout timeout) {
+    /// `how` is a Timeout or NodeSubmitOptions.
+    std::future<Answer> submit_to(Callback<Answer> done, const Command& command, const auto& how) {
         Call call{Call::submit};
         auto future = node::detail::end_in_future(call, DecodeAnswer(), std::move(done), options_);
-        ask_with_command(call, command, timeout);
+        ask_with_command(call, command, how);
         return future;
+    }
+    template <class Handler>
+    void submit_to_handler(Handler handler, const Command& command, const auto& how) {
+        Call call{Call::submit};
+        node::detail::end_in_handler<Answer>(call, DecodeAnswer(), std::move(handler), options_);
+        ask_with_command(call, command, how);
     }
 
     template <class Read>
-    std::future<ResultOf<Read>> read_to(Callback<ResultOf<Read>> done, Read look, Timeout timeout) {
-        Call call{Call::read};
+    std::future<ResultOf<Read>> read_to(Call call, Callback<ResultOf<Read>> done, Read look,
+                                        Timeout timeout) {
         auto future =
             node::detail::end_in_future(call, reading(std::move(look)), std::move(done), options_);
         ask(call, timeout);
+        return future;
+    }
+
+    /// What the condition throws is the result.
+    template <class Condition, class Read>
+    std::future<ResultOf<Read>> watch_to(Callback<ResultOf<Read>> done, Condition holds, Read look,
+                                         Timeout timeout) {
+        static_assert(
+            std::predicate<Condition&, const M&>,
+            "little_raft: the condition of read_when takes a const M& and returns a bool");
+        struct Watch {
+            Condition holds;
+            std::exception_ptr failure = {};
+        };
+        const auto watch = std::make_shared<Watch>(Watch{std::move(holds)});
+        Call call{Call::read};
+        call.condition =
+            std::make_unique<std::function<bool()>>([watch, machine = machine_]() -> bool {
+                try {
+                    return std::invoke(watch->holds, *machine);
+                } catch (...) {
+                    watch->failure = std::current_exception();
+                    return true;
+                }
+            });
+        auto look_or_throw = [watch,
+                              look = std::move(look)](const M& machine) mutable -> ResultOf<Read> {
+            if (watch->failure) std::rethrow_exception(watch->failure);
+            return std::invoke(look, machine);
+        };
+        return read_to(std::move(call), std::move(done), std::move(look_or_throw), timeout);
+    }
+
+    std::future<NodeVerification> verify_to(Callback<NodeVerification> done) {
+        Call call{Call::verify};
+        const auto decode = [](std::string_view bytes) {
+            return node::decoded<NodeVerification>(bytes, "the result");
+        };
+        auto future = node::detail::end_in_future(call, decode, std::move(done), options_);
+        ask(call, options_->change_timeout);
         return future;
     }
 
@@ -220,7 +363,8 @@ class Node {
         return future;
     }
 
-    void ask_with_command(Call& call, const Command& command, Timeout timeout) {
+    /// False: the call has ended.
+    bool encode(Call& call, const Command& command) {
         try {
             call.bytes = engine_.take_spare_buffer();
             node::append_bytes(call.bytes, command);
@@ -228,9 +372,23 @@ class Node {
             if (!node::detail::decodes<Command>(call.bytes))
                 throw std::invalid_argument("the command cannot be decoded again");
         } catch (const std::exception& wrong) {
-            return call.fail(NodeError::refused, wrong.what());
+            call.fail(NodeError::refused, wrong.what());
         }
-        ask(call, timeout);
+        return !call.has_ended();
+    }
+
+    void ask_with_command(Call& call, const Command& command, Timeout timeout) {
+        if (encode(call, command)) ask(call, timeout);
+    }
+
+    void ask_with_command(Call& call, const Command& command, const NodeSubmitOptions& how) {
+        if (how.key.size() > node::detail::key_bytes_max)
+            return call.fail(NodeError::refused, "the key takes over 255 bytes");
+        if (!encode(call, command)) return;
+        call.has_conditions = !how.key.empty() || how.in_term;
+        if (call.has_conditions)
+            call.bytes.insert(0, node::to_bytes(node::detail::Conditions{how.key, how.in_term}));
+        ask(call, how.timeout);
     }
 
     void ask(Call& call, Timeout timeout) {
@@ -241,6 +399,8 @@ class Node {
 
     std::shared_ptr<const NodeOptions> options_;
     const M* machine_;  // The engine owns it.
+    std::shared_ptr<node::detail::LeaderWork> leader_work_ =
+        std::make_shared<node::detail::LeaderWork>();
     node::Engine engine_;
 };
 

@@ -277,7 +277,7 @@ TEST_CASE("commands_skipped") {
     Opened side;
     side.submit("b");
     side.submit("c");
-    side.machine.state().before_command = [](const auto& command) {
+    side.machine.state().runner().before_command = [](const auto& command) {
         return command.text() != "1.1.2";
     };
     const Proposal batch = side.next();

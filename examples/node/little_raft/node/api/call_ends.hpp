@@ -11,6 +11,18 @@
 
 namespace little_raft::node::detail {
 
+/// A parameter that takes what a std::function would, but neither `{}` nor designated initializers,
+/// on which clang 14 fails.
+template <class Callback>
+struct GivenCallback {
+    template <class Given>
+    requires(!std::is_void_v<Given> && std::is_convertible_v<Given, Callback>)
+        GivenCallback(Given given)
+        : callback(std::move(given)) {}
+
+    Callback callback;
+};
+
 /// Nobody is there to catch what a user's callback throws, so that is logged.
 void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
     auto log = [&] {

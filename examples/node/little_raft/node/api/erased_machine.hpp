@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_ERASED_MACHINE_HPP
 
 #include "../codec/codec.hpp"
+#include "../codec/digest.hpp"
 #include "../codec/iostreams.hpp"
 #include "../codec/shape.hpp"
 #include "machine_concepts.hpp"
@@ -32,31 +33,43 @@ T decoded(std::string_view bytes, const char* what) {
     });
 }
 
+namespace detail {
+
 /// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
 /// the log would stop them again at each start. A lack of memory is this replica's alone, and so is
 /// whatever goes wrong in a database.
 template <class M>
-Answer apply_to(M& machine, const typename M::Command& command,
-                const NodeApplyContext& context = {}) {
+Answer answer_of(const auto& change) {
     try {
-        if constexpr (std::is_void_v<AnswerOf<M>>) {
-            detail::call_apply(machine, command, context);
+        if constexpr (std::is_void_v<decltype(change())>) {
+            change();
             return {};
         } else {
-            return {node::to_bytes(detail::call_apply(machine, command, context))};
+            const auto& result = change();
+            return {.bytes = node::to_bytes(result),
+                    .digest = static_cast<std::uint32_t>(Digest().add(result).value())};
         }
     } catch (const std::bad_alloc&) {
         throw;
     } catch (const ReplicaFault&) {
         throw;
     } catch (const std::exception& thrown) {
-        if (detail::IsOnDisk<M>) throw;
+        if (IsOnDisk<M>) throw;
         return {thrown.what(), true};
     } catch (...) {
         constexpr const char* text = "apply threw what is no std::exception";
-        if (detail::IsOnDisk<M>) throw ReplicaFault(text);
+        if (IsOnDisk<M>) throw ReplicaFault(text);
         return {text, true};
     }
+}
+
+}  // namespace detail
+
+template <class M>
+Answer apply_to(M& machine, const typename M::Command& command,
+                const NodeApplyContext& context = {}) {
+    return detail::answer_of<M>(
+        [&]() -> decltype(auto) { return detail::call_apply(machine, command, context); });
 }
 
 /// For what a machine's save() returns: the bytes, or a function that makes them.
@@ -139,6 +152,52 @@ void add_members(Service& service, M& machine) {
     };
 }
 
+template <class M>
+void add_timers(Service& service, M& machine) {
+    check_timer_members<M>();
+    service.next_timer = [&machine]() -> std::optional<WallTime> {
+        return std::as_const(machine).next_timer();
+    };
+    service.on_timer = [&machine](const NodeApplyContext& context) {
+        return detail::answer_of<M>([&] { machine.on_timer(context); });
+    };
+}
+
+template <class M>
+void add_state_digest(Service& service, const M& machine) {
+    if constexpr (HasOwnDigest<M>) {
+        static_assert(
+            requires {
+                { machine.node_digest() } -> std::convertible_to<std::uint64_t>;
+            },
+            "little_raft: the member is std::uint64_t node_digest() const");
+        service.digest_state = [&machine] { return StateDigest{machine.node_digest()}; };
+        service.digests_off_loop = IsOffLoop<M> || IsOnDisk<M>;
+    } else if constexpr (!IsOnDisk<M> && !SavesToStream<M> && !SavesItself<M> &&
+                         !codec::EncodesItself<M>) {
+        service.digest_state = [&machine] {
+            Digest digest;
+            digest.add(machine);
+            return StateDigest{digest.value(), digest.is_partial};
+        };
+        service.digests_off_loop = true;
+    }
+}
+
+/// Names are left out, because compilers spell them differently.
+template <class M>
+std::uint64_t identify_program(const MachineShape& shape) {
+    std::vector<Shape> shapes{shape.command, shape.state};
+    if constexpr (!std::is_void_v<AnswerOf<M>>)
+        shapes.push_back(ShapeBuilder::shape_of<AnswerOf<M>>());
+    for (Shape& each : shapes)
+        for (ShapePart& part : each) part.name.clear();
+    const bool members[] = {TakesContext<M>, HasTimers<M>, HasOwnDigest<M>};
+    Digest digest;
+    for (const bool has : members) digest.add(has);
+    return digest.add_number(Digest::digest_format).add_bytes(node::to_bytes(shapes)).value();
+}
+
 inline void add_bytes_from_streams(Service& service) {
     service.save = [write = service.write_state] {
         std::string bytes;
@@ -181,6 +240,9 @@ Service service_of(M& machine) {
     }
     if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
     service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(shape.state);
+    if constexpr (detail::HasTimers<M>) detail::add_timers(service, machine);
+    detail::add_state_digest(service, std::as_const(machine));
+    service.program = detail::identify_program<M>(shape);
     service.shape = node::to_bytes(shape);
     return service;
 }

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <iosfwd>
+#include <optional>
 
 #include "machine_types.hpp"
 
@@ -29,6 +30,39 @@ decltype(auto) call_apply(M& machine, const typename M::Command& command,
     else
         return machine.apply(command);
 }
+
+/// A machine may have had members of these names before they meant anything. It opts in by naming
+/// the context, in apply or on_timer.
+template <class M>
+concept NamesContextInTimer = requires(M& m, const NodeApplyContext& context) {
+    m.on_timer({context});
+}
+&&!requires(M & m) { m.on_timer({NoContext{}}); };
+template <class M>
+concept HasTimerMember = (requires { &M::next_timer; }) || (requires { &M::on_timer; }) ||
+                         (requires(M & m) { m.next_timer(); });
+template <class M>
+concept HasTimers = NamesContextInTimer<M> ||(TakesContext<M>&& HasTimerMember<M>);
+
+template <class M>
+constexpr void check_timer_members() {
+    static_assert(
+        requires(M & m, const NodeApplyContext& context) {
+            { m.on_timer(context) } -> std::same_as<void>;
+        },
+        "little_raft: a machine with timers needs void on_timer(const NodeApplyContext&)");
+    static_assert(
+        requires(const M& m) {
+            {
+                m.next_timer()
+                } -> std::convertible_to<std::optional<std::chrono::system_clock::time_point>>;
+        },
+        "little_raft: a machine with timers needs "
+        "std::optional<std::chrono::system_clock::time_point> next_timer() const");
+}
+
+template <class M>
+concept HasOwnDigest = (requires { &M::node_digest; }) || (requires(M & m) { m.node_digest(); });
 
 template <class M>
 concept IsOffLoop = std::same_as<typename M::NodeState, NodeStateOffLoop>;

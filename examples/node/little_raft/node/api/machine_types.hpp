@@ -10,12 +10,16 @@
 
 namespace little_raft {
 
-/// The second parameter of `apply`, if it has one. It is the same on all replicas.
+/// The second parameter of `apply`, if it has one, and that of `on_timer`. It is the same on all
+/// replicas.
 struct NodeApplyContext {
     /// Rises from each command to the next, with gaps.
     std::uint64_t number = 0;
     Term term = {};                 ///< Of the leader that put the command into the log.
     std::string_view cluster = {};  ///< Its identity, in hex. Valid during the call.
+    /// That leader's clock, in whole microseconds. It steps back if that clock does, or if the next
+    /// leader's is behind.
+    std::chrono::system_clock::time_point time = {};
 
     /// What an on-disk machine stores with the command's effect. A short text.
     std::string position() const { return std::string(cluster) + ":" + std::to_string(number); }

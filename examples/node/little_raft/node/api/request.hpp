@@ -43,6 +43,8 @@ struct NodeStatus {
     /// Rises once all members run a program that knows a later one.
     std::uint64_t cluster_version = node::detail::first_cluster_version;
     std::vector<NodeSnapshotWork> snapshot_work = {};
+    /// Each stays until the other replica is removed, or verify() finds the two states equal.
+    std::vector<NodeDivergence> divergences = {};
 };
 
 namespace node {
@@ -65,16 +67,31 @@ inline void fail(CallEnd& ended, NodeError::Kind how, const std::string& why) {
 }  // namespace detail
 
 struct Call {
-    enum Kind : unsigned char { submit, read, add, remove, transfer, backup, stop } kind;
-    std::string bytes = {};  ///< A command, or the path of a backup.
+    enum Kind : unsigned char {
+        submit,
+        read,
+        add,
+        remove,
+        transfer,
+        backup,
+        stop,
+        read_local,
+        verify,
+        log_error
+    } kind;
+    std::string bytes = {};  ///< A command, the path of a backup, or a line for the log.
     Member member = {};
     Time deadline = {};
     detail::CallEnd ended = [](auto, auto) {};
-    bool calls_back = false;  ///< `ended` runs the user's callback, which belongs on the loop.
-    bool is_shed = false;     ///< The mailbox was full, so the loop only ends it.
+    bool calls_back = false;      ///< `ended` runs the user's callback, which belongs on the loop.
+    bool is_shed = false;         ///< The mailbox was full, so the loop only ends it.
+    bool has_conditions = false;  ///< The bytes of its command begin with detail::Conditions.
+    /// Of a read that waits for it. It does not throw.
+    std::unique_ptr<std::function<bool()>> condition = {};
 
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
     void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }
+    bool holds() const { return !condition || (*condition)(); }
     bool has_ended() const { return !ended; }
     /// About what it takes in memory.
     std::size_t size() const { return sizeof(Call) + bytes.size(); }

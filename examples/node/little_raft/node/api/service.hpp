@@ -6,6 +6,7 @@
 
 #include "../codec/streams.hpp"
 #include "machine_types.hpp"
+#include "service_types.hpp"
 
 namespace little_raft::node {
 
@@ -13,13 +14,29 @@ namespace little_raft::node {
 struct Answer {
     std::string bytes;
     bool threw = false;
-    bool is_gone = false;  ///< A database had the command from before a restart.
+    /// It was applied, but a database had it from before a restart, or the answer was not kept.
+    bool is_gone = false;
+    enum Refusal : unsigned char { none, term_is_over, too_many_keys } refusal = none;
+    std::uint32_t digest = 0;  ///< Replicas compare it.
 };
 
 /// Returns the bytes of a state as it was when this was made. Called once, in any thread.
 using SavedState = std::function<std::string()>;
 
 namespace detail {
+
+using WallTime = std::chrono::system_clock::time_point;
+
+/// A command's conditions. This is a stored format.
+struct Conditions {
+    std::string key = {};
+    std::optional<NodeLeadership> in_term = {};
+};
+
+struct StateDigest {
+    std::uint64_t value = 0;
+    bool is_partial = false;
+};
 
 /// The members of a machine with NodeStateOnDisk.
 struct DatabaseCalls {
@@ -43,6 +60,19 @@ struct Service {
     std::function<void(detail::StreamReader&)> read_state = {};
     bool streams_off_loop = false;  ///< Another thread may call these two.
     std::optional<detail::DatabaseCalls> database = {};
+
+    // The rest is optional.
+    std::function<std::optional<detail::WallTime>()> next_timer = {};
+    std::function<Answer(const NodeApplyContext&)> on_timer = {};
+    std::function<detail::StateDigest()> digest_state = {};
+    bool digests_off_loop = false;
+    /// Stands for the machine's types. Only replicas with the same one compare their digests.
+    std::uint64_t program = 0;
+    /// Called on the loop, when leader work may begin and when it must end.
+    std::function<void(const std::optional<NodeLeadership>&)> on_leadership = {};
+
+    /// Whether its commands need the leader's time.
+    bool needs_time() const { return apply_in_context || on_timer; }
 };
 
 }  // namespace little_raft::node

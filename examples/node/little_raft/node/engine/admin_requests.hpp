@@ -9,6 +9,7 @@
 #include "../cluster/administration.hpp"
 #include "../transport/transport.hpp"
 #include "machine.hpp"
+#include "peer_reports.hpp"
 
 namespace little_raft::node {
 
@@ -24,7 +25,7 @@ struct AdminReply {
     Outcome outcome;
 };
 /// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
-using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply>;
+using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport>;
 template <Environment Env>
 using TransportOfNode =
     Transport<Proposal, StreamedSnapshot, Membership, Address, typename Env::Network>;

@@ -71,7 +71,7 @@ class BasicBackups {
     void maybe_begin(Time now) {
         if (now >= call_.deadline)
             return fail(NodeError::not_done, "not done: the state was not free to be saved");
-        if (!machine_.can_save()) return;
+        if (!machine_.is_at_rest()) return;
         const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
         job_ = machine_.jobs().save(
             Machine::Files::Target::backup,

@@ -33,6 +33,9 @@ class Engine {
     LITTLE_RAFT_NODE_INLINE std::string take_spare_buffer();
     LITTLE_RAFT_NODE_INLINE NodeStatus status() const;
     LITTLE_RAFT_NODE_INLINE int wait();
+    /// The first step of the destructor: all calls end, and later ones fail at once. False: this is
+    /// the loop's thread, so that must wait.
+    LITTLE_RAFT_NODE_INLINE bool shut_down();
 
     LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
                                                        const Service& service);

@@ -130,16 +130,24 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
 }
 
 LITTLE_RAFT_NODE_INLINE Engine::~Engine() {
-    if (parts_->is_on_loop()) {
+    if (!shut_down()) {
         Parts::destroy_after_handler(std::move(parts_));
     } else if (const auto executor = parts_->executor) {
         const auto no_handlers = executor->exclude_handlers();
-        parts_->loop.hand_over_and_end();  // Its callbacks may still use this engine.
         parts_.reset();
-    } else {
+    }
+}
+
+LITTLE_RAFT_NODE_INLINE bool Engine::shut_down() {
+    if (parts_->is_on_loop()) return false;
+    if (const auto executor = parts_->executor) {
+        const auto no_handlers = executor->exclude_handlers();
+        parts_->loop.hand_over_and_end();  // Its callbacks may still use this engine.
+    } else if (parts_->thread.joinable()) {
         ask({Call::stop});
         parts_->thread.join();
     }
+    return true;
 }
 
 LITTLE_RAFT_NODE_INLINE void Engine::ask(Call&& call) { parts_->loop.ask(std::move(call)); }

@@ -104,8 +104,8 @@ class Inbox {
             call.bytes.clear();
             spare_buffer_ = std::move(call.bytes);
         }
-        waiting_.commands.push_back(
-            {call.deadline, std::move(call.ended), size, std::move(own_bytes)});
+        waiting_.commands.push_back({call.deadline, std::move(call.ended), size,
+                                     std::move(own_bytes), call.has_conditions});
     }
 
     std::size_t bytes_max_;

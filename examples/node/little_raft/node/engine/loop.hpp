@@ -6,7 +6,9 @@
 #include "admin_requests.hpp"
 #include "backups.hpp"
 #include "inbox.hpp"
+#include "leadership.hpp"
 #include "setup.hpp"
+#include "verifications.hpp"
 
 namespace little_raft::node {
 
@@ -133,18 +135,26 @@ class BasicLoop {
 
     Time after_poll(Time now) {
         backups_.advance(now);
+        if (driver_.is_stopping()) machine_.expire_watches(never, "this replica stops");
+        const Time for_watches = machine_.serve_at_rest(status_.last_applied);
+        const bool for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
         storage_.save_session(commands_.session_to_close().value);
         if (now >= expire_at_) {
+            compare_with_others(now);
+            refuse_gated(now);
             expire(now, why_late());
             expire_at_ = now + tick;
         }
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
-        return for_admin || for_clients ? now : now + tick;
+        return for_admin || for_clients || for_timers ? now : std::min(for_watches, now + tick);
     }
 
-    void on_leader() { machine_.on_leader_change(); }
+    void on_leader() {
+        machine_.on_leader_change();
+        leader_known_at_ = driver_.now();
+    }
 
     bool is_idle() const {
         return commands_.is_idle() && !commands_.has_kept_answers() && !machine_.has_reads() &&
@@ -154,6 +164,7 @@ class BasicLoop {
     void on_end(const std::string& fault) {
         publish_end(fault);  // First, so that a callback knows better than to ask again.
         inbox_.close();
+        leadership_.end();
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         log_.tell(fault.empty() ? Event::info : Event::critical, why);
         expire(never, why);
@@ -181,6 +192,7 @@ class BasicLoop {
             case Call::submit:
                 return commands_.add(std::move(call));
             case Call::read:
+            case Call::read_local:
                 if (machine_.read_count() * call.size() > call_bytes_max())
                     return call.fail(NodeError::not_done, "not done: too many reads wait");
                 return machine_.add_read(std::move(call));
@@ -190,6 +202,10 @@ class BasicLoop {
                 return admin_requests_.add(std::move(call));
             case Call::backup:
                 return backups_.add(std::move(call));
+            case Call::verify:
+                return verifications_.add(std::move(call));
+            case Call::log_error:
+                return log_.tell(Event::error, call.bytes);
             case Call::stop:
                 driver_.begin_to_stop();
         }
@@ -204,13 +220,24 @@ class BasicLoop {
         const std::pair way(status_.term, transport_.counters().connects);
         if (std::exchange(way_, way) != way) commands_.propose_at_once();
         while (auto proposal = commands_.next(now)) {
-            if (leader == status_.id)
-                machine_.propose(leader, std::move(*proposal));
-            else
-                transport_.send_note(leader, to_bytes(PeerMessage(std::move(*proposal))));
+            propose(std::move(*proposal));
             news |= leader == status_.id;
         }
         return news;
+    }
+
+    /// Precondition: a leader is known.
+    void propose(Proposal proposal) {
+        if (status_.leader == status_.id) return take_proposal(status_.id, std::move(proposal));
+        send(*status_.leader, std::move(proposal));
+    }
+    /// One of verify() must not take the place of its sender's batches.
+    void take_proposal(ReplicaId from, Proposal proposal) {
+        const bool verifies = proposal.holds<VerifyState>();
+        machine_.propose(verifies ? ReplicaId{} : from, std::move(proposal));
+    }
+    void send(ReplicaId to, const PeerMessage& message) {
+        transport_.send_note(to, to_bytes(message));
     }
 
     void on_note(ReplicaId from, std::string_view bytes) {
@@ -221,13 +248,41 @@ class BasicLoop {
         if (const auto* request = std::get_if<AdminRequest>(&*note))
             admin_requests_.on(from, *request, Env::now());
         if (auto* proposal = std::get_if<Proposal>(&*note))
-            machine_.propose(from, std::move(*proposal));
+            take_proposal(from, std::move(*proposal));
+        if (const auto* report = std::get_if<AnswerReport>(&*note)) answers_.on(from, *report);
+        if (const auto* report = std::get_if<StateReport>(&*note)) verifications_.on(from, *report);
+    }
+
+    void compare_with_others(Time now) {
+        answers_.advance(now, transport_);
+        verifications_.advance(now, transport_);
+        divergences_.forget_if([this](ReplicaId id) { return !transport_.members().contains(id); });
+    }
+
+    /// A new cluster raises its version at once, and calls wait for that. Beside an earlier program
+    /// they would wait in vain, and hold up the commands behind them.
+    void refuse_gated(Time now) {
+        const Duration grace =
+            std::max<Duration>(2 * options_.election_timeout, std::chrono::seconds(2));
+        const bool is_level =
+            status_.last_applied > Index{} && status_.last_applied == status_.commit_index;
+        if (storage_.cluster_version() >= version_of_services || !status_.leader || !is_level ||
+            now < leader_known_at_ + grace)
+            return;
+        const std::string why = fmt::format(
+            "this needs cluster version {}, which comes once all members are up and run a program "
+            "that knows it",
+            version_of_services);
+        commands_.refuse_gated("not done: " + why);
+        verifications_.expire(never, why);
     }
 
     void expire(Time now, const std::string& why) {
         commands_.expire(now, why);
         machine_.expire_reads(now, why);
+        machine_.expire_watches(now, now == never ? why : "the condition has not held in time");
         admin_requests_.expire(now, why);
+        verifications_.expire(now, why);
     }
 
     bool has_lost_disk() const { return transport_.introduction().disk == Introduction::lost; }
@@ -248,6 +303,7 @@ class BasicLoop {
         published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
         published_.lost_disk = has_lost_disk();
+        published_.divergences = divergences_.all();
         published_.snapshot_work.clear();
         machine_.list_snapshot_work(published_.snapshot_work);
         backups_.list_snapshot_work(published_.snapshot_work);
@@ -294,9 +350,21 @@ class BasicLoop {
     AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
                                        &driver_.administration()};
     BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
+    Leadership<Env> leadership_{machine_, status_};
+    Divergences divergences_{options_.id, log_};
+    AnswerComparison answers_{
+        machine_.state().runner().history, machine_.state().service().program, status_,
+        divergences_, [this](ReplicaId to, const AnswerReport& report) { send(to, report); }};
+    Verifications<Env> verifications_{
+        machine_,
+        status_,
+        divergences_,
+        2 * options_.election_timeout,
+        {[this](Proposal proposal) { propose(std::move(proposal)); },
+         [this](ReplicaId to, const StateReport& report) { send(to, report); }}};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
-    Time expire_at_ = {};
+    Time expire_at_ = {}, leader_known_at_ = {};
     std::uint64_t commands_taken_ = 0;
 
     std::mutex mutex_;  // Of published_.

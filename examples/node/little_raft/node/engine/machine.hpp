@@ -9,7 +9,8 @@
 #include "proposal_queue.hpp"
 #include "proposer.hpp"
 #include "read_queue.hpp"
-#include "state_jobs.hpp"
+#include "state_digests.hpp"
+#include "watches.hpp"
 
 namespace little_raft::node {
 
@@ -35,8 +36,12 @@ class BasicMachine {
         : storage_(storage),
           commands_(commands),
           log_(std::move(log)),
-          state_(std::move(service),
-                 [&commands](const SessionReply& reply) { commands.on_reply(reply); }) {}
+          state_(
+              std::move(service),
+              [&commands](const SessionReply& reply) { commands.on_reply(reply); }, Env::tuning(),
+              log_) {
+        commands_.set_needs_time(state_.service().needs_time());
+    }
     BasicMachine(const BasicMachine&) = delete;
 
     /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
@@ -53,7 +58,10 @@ class BasicMachine {
     }
     /// Called before each poll.
     void advance() {
-        attempt([this] { jobs_.advance(log_); });
+        attempt([this] {
+            jobs_.advance(log_);
+            digests_.advance();
+        });
         if (save_job_ && save_job_->report(Env::now(), log_))
             snapshot_failures_.on_begin(Env::now());
     }
@@ -77,12 +85,16 @@ class BasicMachine {
         proposed_identity_ = false;
     }
 
+    /// Called for each entry of verify() that is applied, with its sequence.
+    std::function<void(std::uint64_t, Index)> on_verify_entry = [](std::uint64_t, Index) {};
+
     const SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
     ReplicatedState& state() { return state_; }
     Files& files() { return files_; }
     Jobs& jobs() { return jobs_; }
-    /// Whether a job may begin to save the state now.
-    bool can_save() const {
+    StateDigests<Disk>& digests() { return digests_; }
+    /// Whether the state may be read or saved now.
+    bool is_at_rest() const {
         return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry();
     }
 
@@ -100,6 +112,20 @@ class BasicMachine {
     bool has_reads() const { return reads_.size() > 0; }
     bool ask_for_reads() { return reads_.maybe_begin_round(); }
     void expire_reads(Time now, const std::string& why) { reads_.expire(now, why); }
+    void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
+    /// Serves local reads and watches, after a poll. Returns when it wants to be called again.
+    Time serve_at_rest(Index applied) {
+        if (!is_at_rest()) return never;
+        reads_.serve_local();
+        return watches_.advance(applied);
+    }
+
+    /// Precondition: it is at rest, and has timers.
+    std::optional<WallTime> next_timer() {
+        std::optional<WallTime> due;
+        attempt([&] { due = state_.runner().next_timer(); });
+        return due;
+    }
 
     void note_members(const Membership& membership) {
         for (const auto* half : {&membership.members, &membership.outgoing})
@@ -123,10 +149,15 @@ class BasicMachine {
 
     // ----- What the library calls ----------------------------------------------------------------
 
-    std::vector<Proposal> get_pending_transitions() { return proposals_.take(); }
+    std::vector<Proposal> get_pending_transitions() {
+        std::vector<Proposal> taken = proposals_.take();
+        for (Proposal& proposal : taken) proposal.stamp(Env::wall_time());
+        return taken;
+    }
     void register_raft_position(LogPosition position) { state_.set_position(position); }
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
+        if (std::holds_alternative<VerifyState>(proposal.command)) return take_digest(proposal);
         const Time pause_at = Env::now() + step_time;
         bool is_done = true;
         attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
@@ -138,7 +169,10 @@ class BasicMachine {
     }
 
     std::vector<Read> get_pending_reads() { return std::vector<Read>(reads_.take_round() ? 1 : 0); }
-    void apply_read(const Read&) { error_.empty() ? reads_.serve_round() : reads_.abandon_round(); }
+    void apply_read(const Read&) {
+        if (!error_.empty()) return reads_.abandon_round();
+        reads_.serve_round([this](Call watch) { watches_.add(std::move(watch)); });
+    }
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
     bool is_raft_state_busy() const { return jobs_.is_busy(); }
@@ -180,6 +214,7 @@ class BasicMachine {
         if (save_job_) given_up_ = std::move(save_job_);
         if (given_up_) given_up_->cancel();
         snapshot_failures_ = {};
+        digests_.on_snapshot();
         attempt([&] {
             const auto received = receiver_.take(snapshot.data);
             jobs_.load(received.draft->finished(), received.front);
@@ -191,6 +226,16 @@ class BasicMachine {
 
  private:
     static constexpr std::chrono::milliseconds step_time{2};
+
+    RaftApplyStep take_digest(const Proposal& entry) {
+        const Index index = state_.position().index;
+        if (error_.empty() && !digests_.take(index)) {
+            if (digests_.waits_to_begin()) storage_.wake_loop();
+            return RaftApplyStep::not_now;
+        }
+        on_verify_entry(entry.sequence, index);
+        return RaftApplyStep::done;
+    }
 
     void on_cluster_state() {
         if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
@@ -230,12 +275,14 @@ class BasicMachine {
     ClusterState& cluster_ = state_.cluster;
     ProposalQueue proposals_;
     ReadQueue reads_;
+    Watches<Env> watches_;
     bool proposed_identity_ = false;
     bool started_ = false;
     std::string error_;
     SnapshotFailures snapshot_failures_;
     Files files_{state_, storage_};
     Jobs jobs_{files_, storage_};
+    StateDigests<Disk> digests_{state_, jobs_};
     std::unique_ptr<typename Jobs::Job> save_job_;
     std::unique_ptr<typename Jobs::Job> given_up_;  // A leader's snapshot has overtaken it.
     SnapshotSender<Proposal, Disk> sender_{storage_, log_};

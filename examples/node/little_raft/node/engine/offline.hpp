@@ -39,7 +39,7 @@ class OfflineReplica {
     History apply_log() {
         std::set<CommandId> to_skip;
         for (const std::string& name : options_.skip) to_skip.insert(*CommandId::parse(name));
-        machine_.state().before_command = [&](const CommandId& command) {
+        machine_.state().runner().before_command = [&](const CommandId& command) {
             const bool applies = to_skip.erase(command) == 0;
             if (options_.replay || !applies)
                 Logger{options_.on_event}.info("{} command {}", applies ? "applying" : "skipping",
@@ -47,7 +47,7 @@ class OfflineReplica {
             return applies;
         };
         History history = replay(storage_, machine_);
-        machine_.state().before_command = nullptr;
+        machine_.state().runner().before_command = nullptr;
         // The machine reports its faults to the storage, which also knows of a foreign snapshot.
         if (const std::string error = storage_.error(); !error.empty()) throw DiskError(error);
         if (!to_skip.empty())

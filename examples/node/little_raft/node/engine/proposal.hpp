@@ -9,7 +9,7 @@
 namespace little_raft::node {
 
 struct Batch {
-    SharedBytes commands = {};  ///< Written one after the other by Writer::bytes.
+    SharedBytes commands = {};  ///< One BatchItem after the other.
     std::string identity = {};  ///< Of the cluster, in its first batch.
 };
 
@@ -17,8 +17,9 @@ namespace detail {
 
 /// The cluster versions after the first; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t version_of_ordered_batches = 2;
-inline constexpr std::uint64_t version_of_huge_structs = 3;
-inline constexpr std::uint64_t latest_cluster_version = 3;
+/// Time, timers, conditions, verify, and structs of 4 GiB in snapshots.
+inline constexpr std::uint64_t version_of_services = 3;
+inline constexpr std::uint64_t latest_cluster_version = version_of_services;
 
 struct RaiseClusterVersion {
     std::uint64_t to = 0;
@@ -27,6 +28,42 @@ struct RaiseClusterVersion {
 /// It applies only after its predecessor in the session was applied or given up.
 struct OrderedBatch {
     SharedBytes commands = {};
+};
+
+/// An OrderedBatch with the leader's time. Only its commands may have conditions.
+struct StampedBatch {
+    SharedBytes commands = {};
+    std::chrono::microseconds time = {};  ///< Since 1970.
+};
+
+/// The leader has found the machine's timer due.
+struct TimerTick {
+    std::chrono::microseconds time = {};
+};
+
+/// Each replica takes a digest of its state here. The sequence tells one request from another.
+struct VerifyState {};
+
+/// One command of a batch.
+struct BatchItem {
+    std::string_view bytes;
+    bool has_conditions = false;  ///< The bytes begin with Conditions.
+
+    void put(Writer& out) const {
+        if (has_conditions) out.number(conditions_mark);
+        out.bytes(bytes);
+    }
+    /// Precondition: `commands` is not empty.
+    static BatchItem take_first(std::string_view& commands) {
+        const bool is_marked = commands.front() == conditions_mark;
+        Reader in(commands.substr(is_marked ? 1 : 0));
+        const BatchItem item{in.bytes(), is_marked};
+        commands.remove_prefix(commands.size() - in.remaining());
+        return item;
+    }
+
+ private:
+    static constexpr char conditions_mark = 1;
 };
 
 }  // namespace detail
@@ -39,7 +76,7 @@ struct Proposal {
     /// Safety: a new kind is a new alternative, which older programs refuse. They would skip a new
     /// field.
     std::variant<CloseSession, OpenSession, Batch, detail::RaiseClusterVersion,
-                 detail::OrderedBatch>
+                 detail::OrderedBatch, detail::StampedBatch, detail::TimerTick, detail::VerifyState>
         command = {};
 
     struct Id {
@@ -55,12 +92,34 @@ struct Proposal {
     std::uint64_t get_cluster_version() const {
         if (const auto* raise = std::get_if<detail::RaiseClusterVersion>(&command))
             return raise->to;
+        if (holds<detail::StampedBatch, detail::TimerTick, detail::VerifyState>())
+            return detail::version_of_services;
         return is_ordered() ? detail::version_of_ordered_batches : detail::first_cluster_version;
     }
 
-    bool is_ordered() const { return std::holds_alternative<detail::OrderedBatch>(command); }
+    template <class... Kinds>
+    bool holds() const {
+        return (std::holds_alternative<Kinds>(command) || ...);
+    }
+    bool is_ordered() const { return holds<detail::StampedBatch, detail::OrderedBatch>(); }
+
+    /// For the leader, as it puts this into the log.
+    void stamp(std::chrono::system_clock::time_point now) {
+        const auto since_1970 =
+            std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch());
+        if (auto* batch = std::get_if<detail::StampedBatch>(&command)) batch->time = since_1970;
+        if (auto* tick = std::get_if<detail::TimerTick>(&command)) tick->time = since_1970;
+    }
+    /// Of a batch. 0 if it has none.
+    std::chrono::microseconds time() const {
+        const auto* batch = std::get_if<detail::StampedBatch>(&command);
+        return batch ? batch->time : std::chrono::microseconds{};
+    }
+
     /// Empty unless it is a batch.
     std::string_view commands() const {
+        if (const auto* stamped = std::get_if<detail::StampedBatch>(&command))
+            return stamped->commands;
         if (const auto* ordered = std::get_if<detail::OrderedBatch>(&command))
             return ordered->commands;
         const auto* batch = std::get_if<Batch>(&command);

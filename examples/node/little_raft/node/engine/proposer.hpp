@@ -40,6 +40,14 @@ class Commands {
     /// The one that this replica has applied.
     void set_cluster_version(std::uint64_t version) {
         pipelines_ = version >= detail::version_of_ordered_batches;
+        stamps_ = version >= detail::version_of_services;
+    }
+    /// All commands then wait for the cluster version that stamps them, as those with conditions
+    /// do.
+    void set_needs_time(bool needs_time) { needs_time_ = needs_time; }
+    /// Ends the commands that wait for it.
+    void refuse_gated(const std::string& why) {
+        if (!stamps_) needs_time_ ? waiting_.expire(never, why) : waiting_.refuse_conditions(why);
     }
 
     /// The bytes are in the command, or else beside it.
@@ -53,7 +61,8 @@ class Commands {
         waiting_.add(std::move(command), small_command);
     }
     void add(Call call) {
-        add({call.deadline, std::move(call.ended), call.bytes.size()}, call.bytes);
+        add({call.deadline, std::move(call.ended), call.bytes.size(), {}, call.has_conditions},
+            call.bytes);
     }
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
@@ -71,7 +80,9 @@ class Commands {
         // Safety: once this is applied, no batch before the first in flight can be, so one that
         // was given up never overtakes it.
         Proposal proposal{session_, flight.sequence, in_flight_.front().sequence};
-        if (pipelines_)
+        if (stamps_)
+            proposal.command = detail::StampedBatch{flight.commands};
+        else if (pipelines_)
             proposal.command = detail::OrderedBatch{flight.commands};
         else
             proposal.command = Batch{flight.commands};
@@ -181,6 +192,7 @@ class Commands {
         const bool has_room = pipelines_ && in_flight_.size() < tuning_.in_flight_max &&
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
+        if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
         detail::CommandGroup group = waiting_.take_first();
         SharedBytes commands = group.take_batch();
         in_flight_bytes_ += group.cost;
@@ -197,16 +209,21 @@ class Commands {
         flight.may_be_applied = true;
         auto& commands = flight.group.commands;
         if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
-        for (std::size_t i = 0; i < answers.size(); ++i) {
-            if (answers[i].is_gone)
-                detail::fail(commands[i].ended, NodeError::unknown,
-                             "it was applied, but its answer is gone");
-            else if (answers[i].threw)
-                detail::fail(commands[i].ended, NodeError::threw, answers[i].bytes);
-            else
-                detail::succeed(commands[i].ended, answers[i].bytes);
-        }
+        for (std::size_t i = 0; i < answers.size(); ++i) deliver(answers[i], commands[i].ended);
         forget_first_batch();
+    }
+
+    static void deliver(const Answer& answer, detail::CallEnd& ended) {
+        if (answer.threw) return detail::fail(ended, NodeError::threw, answer.bytes);
+        if (answer.is_gone)
+            return detail::fail(ended, NodeError::unknown,
+                                "it was applied, but its answer is gone");
+        if (answer.refusal == Answer::term_is_over)
+            return detail::fail(ended, NodeError::refused, "the term of that leader is over");
+        if (answer.refusal == Answer::too_many_keys)
+            return detail::fail(ended, NodeError::not_done,
+                                "not done: too many idempotency keys are in use");
+        detail::succeed(ended, answer.bytes);
     }
 
     void forget_first_batch() {
@@ -232,7 +249,7 @@ class Commands {
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
     detail::Tuning tuning_;
-    bool pipelines_ = false;
+    bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     detail::WaitingCommands waiting_{tuning_.batch_bytes};
     std::deque<Flight> in_flight_;  // With consecutive sequences, up to sequence_.

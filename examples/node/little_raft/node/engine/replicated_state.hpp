@@ -1,4 +1,4 @@
-// All that a Node replicates: the user's state, the sessions, and what is known of the cluster.
+// All that a Node replicates: the user's state, sessions, keys, and what is known of the cluster.
 #ifndef LITTLE_RAFT_NODE_REPLICATED_STATE_HPP
 #define LITTLE_RAFT_NODE_REPLICATED_STATE_HPP
 
@@ -6,9 +6,8 @@
 
 #include <set>
 
-#include "../api/command_id.hpp"
 #include "../api/erased_machine.hpp"
-#include "database.hpp"
+#include "command_runner.hpp"
 #include "session_table.hpp"
 
 namespace little_raft::node::detail {
@@ -24,48 +23,49 @@ class ReplicatedState {
  public:
     using OnReply = std::function<void(const SessionReply&)>;
 
-    ReplicatedState(Service service, OnReply on_reply)
-        : service_(std::move(service)), on_reply_(std::move(on_reply)) {}
+    ReplicatedState(Service service, OnReply on_reply, const Tuning& tuning = {}, Logger log = {})
+        : service_(std::move(service)),
+          on_reply_(std::move(on_reply)),
+          runner_(service_, tuning),
+          log_(std::move(log)) {}
 
     ClusterState cluster;
-    /// For recovery. Called before each command; false leaves the command out.
-    std::function<bool(const CommandId&)> before_command;
 
     const Service& service() const { return service_; }
-    /// In hex.
-    const std::string& identity_text() const { return identity_text_; }
+    CommandRunner& runner() { return runner_; }
     /// Earlier programs cannot read them. They have no part in a cluster that a recovery begins.
     bool allows_huge_structs() const {
-        return cluster.version >= version_of_huge_structs || is_recovered_;
+        return cluster.version >= version_of_services || is_recovered_;
     }
     bool is_inside_entry() const { return batch_.has_value(); }
 
     /// Of the entry that is applied next.
+    LogPosition position() const { return position_; }
     void set_position(LogPosition position) { position_ = position; }
-    /// The user's database has these commands already.
-    void skip_up_to(DatabasePosition position) { in_database_ = std::move(position); }
 
     /// Asks `should_pause()` between two commands. False: it has paused, and must be called with
     /// the same entry again.
     bool apply(const Proposal& entry, const auto& should_pause) {
         if (!batch_ && !begin(entry)) return true;
         const std::string_view commands = entry.commands();
-        for (Reader in(commands.substr(batch_->bytes_applied)); in.remaining() > 0;) {
+        for (std::string_view rest = commands.substr(batch_->bytes_applied); !rest.empty();) {
             const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
-            batch_->answers.push_back(apply_command(id, in.bytes()));
-            batch_->bytes_applied = commands.size() - in.remaining();
-            if (in.remaining() > 0 && should_pause()) return false;
+            batch_->answers.push_back(runner_.run(id, BatchItem::take_first(rest)));
+            batch_->bytes_applied = commands.size() - rest.size();
+            if (!rest.empty() && should_pause()) return false;
         }
         Answers answers = std::move(batch_->answers);
         batch_.reset();
+        if (!answers.empty()) runner_.end_entry();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
         return true;
     }
 
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
-        cluster = {identity, {id}};
-        identity_text_ = to_hex(identity);
+        cluster = {
+            identity, {id}, runner_.keys.empty() ? first_cluster_version : version_of_services};
+        runner_.set_cluster(to_hex(identity));
         is_recovered_ = true;
         sessions_.close_all();
     }
@@ -73,6 +73,7 @@ class ReplicatedState {
     /// All but the user's state. Precondition: no entry is applied in part.
     std::string save_own() const {
         std::string own = to_bytes(cluster);
+        runner_.keys.save(own);
         sessions_.save(own);
         return own;
     }
@@ -80,15 +81,17 @@ class ReplicatedState {
     void load_own(std::string_view own) {
         batch_.reset();
         if (!sessions_.load(own)) throw std::runtime_error("the snapshot is of another program");
-        cluster = decoded<ClusterState>(own, "the snapshot");
-        identity_text_ = to_hex(cluster.identity);
+        Reader in(own);
+        cluster = {};
+        codec::take(in, cluster, 0);
         require_known(cluster.version);
+        runner_.keys.load(in);
+        if (!in.complete()) throw_unreadable("the snapshot");
+        runner_.set_cluster(to_hex(cluster.identity));
+        runner_.history.clear();
     }
 
  private:
-    /// More than fit in a batch.
-    static constexpr std::uint64_t numbers_per_entry = 1'000'000;
-
     struct BatchUnderWay {
         std::size_t bytes_applied = 0;
         Answers answers = {};
@@ -110,6 +113,8 @@ class ReplicatedState {
         } else if (const auto* raise = std::get_if<RaiseClusterVersion>(&entry.command)) {
             require_known(raise->to);
             cluster.version = std::max(cluster.version, raise->to);
+        } else if (const auto* tick = std::get_if<TimerTick>(&entry.command)) {
+            run_timer(tick->time);
         } else if (entry.client == ClientId{}) {
             take_identity(entry);
             batch_.emplace(BatchUnderWay{});
@@ -118,7 +123,19 @@ class ReplicatedState {
         } else {
             batch_.emplace(BatchUnderWay{});
         }
+        if (batch_) runner_.begin_entry(position_, entry.time());
         return batch_.has_value();
+    }
+
+    void run_timer(std::chrono::microseconds time) {
+        runner_.begin_entry(position_, time);
+        if (const Answer answer = runner_.run_timer();
+            answer.threw && !std::exchange(timer_has_thrown_, true))
+            log_.error("on_timer threw, and is called again while next_timer() is due: {}",
+                       answer.bytes);
+        else
+            timer_has_thrown_ = answer.threw;
+        runner_.end_entry();
     }
 
     /// The first one counts. Two leaders may have proposed one each.
@@ -126,40 +143,18 @@ class ReplicatedState {
         const auto* batch = std::get_if<Batch>(&entry.command);
         if (!batch || batch->identity.size() != identity_size || !cluster.identity.empty()) return;
         cluster.identity = batch->identity;
-        identity_text_ = to_hex(cluster.identity);
-    }
-
-    bool is_in_database(std::uint64_t number) const {
-        if (in_database_.number == 0) return false;
-        if (in_database_.cluster != identity_text_)
-            throw std::runtime_error(
-                "the database in the directory `state` belongs to another cluster");
-        return number <= in_database_.number;
-    }
-
-    Answer apply_command(const CommandId& id, std::string_view bytes) {
-        if (before_command && !before_command(id)) return {"the command was skipped", true};
-        const std::uint64_t number = position_.index.value * numbers_per_entry + id.offset;
-        if (is_in_database(number)) return {.bytes = {}, .is_gone = true};
-        try {
-            if (!service_.apply_in_context) return service_.apply(bytes);
-            return service_.apply_in_context(bytes, {number, position_.term, identity_text_});
-        } catch (const std::exception& wrong) {
-            throw std::runtime_error(
-                fmt::format("command {0} failed (if it does on every replica, stop them all and "
-                            "run one with --alone --skip {0}): {1}",
-                            id.text(), wrong.what()));
-        }
+        runner_.set_cluster(to_hex(cluster.identity));
     }
 
     Service service_;
     OnReply on_reply_;
+    CommandRunner runner_;
+    Logger log_;
     SessionTable sessions_;
     std::optional<BatchUnderWay> batch_;
-    std::string identity_text_;
     LogPosition position_;
-    DatabasePosition in_database_;
     bool is_recovered_ = false;
+    bool timer_has_thrown_ = false;  // The last time, which was logged.
 };
 
 }  // namespace little_raft::node::detail

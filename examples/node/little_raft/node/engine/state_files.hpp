@@ -103,7 +103,7 @@ class StateFiles {
         StreamReader in = reader.stream(0);
         const CheckpointFront checkpoint = load_own(in.bytes());
         if (database_) {
-            database_->open(snapshot, checkpoint, state_.identity_text(), on_bytes);
+            database_->open(snapshot, checkpoint, state_.runner().cluster(), on_bytes);
             skip_up_to(database_->position(), checkpoint.position);
         } else if (service_.read_state) {
             read_state(snapshot, in.offset(), on_bytes);
@@ -170,8 +170,8 @@ class StateFiles {
 
     /// What the snapshot holds may be of the cluster before a recovery. Nothing else may.
     void skip_up_to(const DatabasePosition& has, const DatabasePosition& of_snapshot) {
-        const bool is_inherited = has == of_snapshot && has.cluster != state_.identity_text();
-        state_.skip_up_to(is_inherited ? DatabasePosition{} : has);
+        const bool is_inherited = has == of_snapshot && has.cluster != state_.runner().cluster();
+        state_.runner().skip_up_to(is_inherited ? DatabasePosition{} : has);
     }
 
     void read_state(const OpenSnapshot& snapshot, std::uint64_t begin,

@@ -55,6 +55,17 @@ class StateJobs {
         return job;
     }
 
+    /// For other work that has the machine to its end. Preconditions as for save().
+    std::unique_ptr<Job> borrow_machine(std::function<void()> work) {
+        const auto is_released = std::make_shared<std::atomic<bool>>(false);
+        auto job = std::make_unique<Job>(
+            "reads the state", 0, [work = std::move(work)](JobProgress&) { work(); },
+            [is_released] { *is_released = true; }, waker());
+        is_released_ = is_released;
+        is_busy_ = true;
+        return job;
+    }
+
     /// Precondition: it is not busy.
     void load(const typename Files::OpenSnapshot& snapshot, std::string_view front) {
         load_ = files_.begin_load(snapshot, front);
@@ -99,7 +110,7 @@ class StateJobs {
     Files& files_;
     typename Files::Storage& storage_;
     bool is_busy_ = false;
-    std::shared_ptr<const std::atomic<bool>> is_released_;  // By the last save.
+    std::shared_ptr<const std::atomic<bool>> is_released_;  // By the last job that had the machine.
     std::optional<typename Files::Load> load_;
     std::uint64_t load_size_ = 0;
     std::unique_ptr<Job> load_job_;

@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "../api/request.hpp"
-#include "../codec/msgpack_io.hpp"
+#include "proposal.hpp"
 
 namespace little_raft::node::detail {
 
@@ -15,6 +15,7 @@ struct PendingCommand {
     CallEnd ended;
     std::size_t size;
     std::unique_ptr<std::string> own_bytes = {};  ///< Null: they are in a shared buffer.
+    bool has_conditions = false;                  ///< See BatchItem.
 
     /// About what it takes in memory.
     std::size_t cost() const { return sizeof(Call) + size; }
@@ -25,16 +26,18 @@ struct CommandGroup {
     std::string small_commands = {};
     std::size_t cost = 0;
     Time first_deadline = never;
+    bool has_conditions = false;  ///< One of its commands has.
 
     /// As Batch::commands. Afterwards the group has no bytes.
     SharedBytes take_batch() {
         std::size_t size = 0;
-        for (const PendingCommand& command : commands) size += size_of_bytes(command.size);
+        for (const PendingCommand& command : commands)
+            size += size_of_bytes(command.size) + command.has_conditions;
         std::string batch;
         batch.reserve(size);
         Writer out(batch);
         visit([&](PendingCommand& command, std::string_view bytes) {
-            out.bytes(bytes);
+            BatchItem{bytes, command.has_conditions}.put(out);
             command.own_bytes.reset();
         });
         std::string().swap(small_commands);
@@ -44,6 +47,7 @@ struct CommandGroup {
     void add(PendingCommand&& command, std::string_view small_command) {
         cost += command.cost();
         first_deadline = std::min(first_deadline, command.deadline);
+        has_conditions |= command.has_conditions;
         small_commands += small_command;
         commands.push_back(std::move(command));
     }
@@ -70,13 +74,17 @@ class WaitingCommands {
     std::size_t cost() const { return cost_; }
 
     void add(PendingCommand&& command, std::string_view small_command) {
-        if (empty() || groups_.back().cost + command.cost() > group_cost_max_)
+        // A command with conditions may have to wait for the cluster version. Those before it need
+        // not.
+        if (empty() || groups_.back().cost + command.cost() > group_cost_max_ ||
+            (command.has_conditions && !groups_.back().has_conditions))
             groups_.emplace_back().commands.reserve(last_group_size_);
         cost_ += command.cost();
         groups_.back().add(std::move(command), small_command);
     }
 
-    /// Precondition: !empty().
+    /// Precondition of these two: !empty().
+    bool first_has_conditions() const { return groups_.front().has_conditions; }
     CommandGroup take_first() {
         CommandGroup group = std::move(groups_.front());
         groups_.pop_front();
@@ -85,13 +93,24 @@ class WaitingCommands {
         return group;
     }
 
-    /// Ends those whose deadline is `now` or earlier, as not done.
+    /// These two end commands as not done: those whose deadline is `now` or earlier,
     void expire(Time now, const std::string& why) {
+        end_if([now](const CommandGroup& group) { return group.first_deadline <= now; },
+               [now](const PendingCommand& command) { return command.deadline <= now; }, why);
+    }
+    /// ... and those with conditions.
+    void refuse_conditions(const std::string& why) {
+        end_if(std::mem_fn(&CommandGroup::has_conditions),
+               std::mem_fn(&PendingCommand::has_conditions), why);
+    }
+
+ private:
+    void end_if(const auto& has_any, const auto& ends, const std::string& why) {
         for (CommandGroup& group : groups_) {
-            if (group.first_deadline > now) continue;
+            if (!has_any(group)) continue;
             CommandGroup kept;
             group.visit([&](PendingCommand& command, std::string_view bytes) {
-                if (command.deadline <= now) return fail(command.ended, NodeError::not_done, why);
+                if (ends(command)) return fail(command.ended, NodeError::not_done, why);
                 const bool is_small = !command.own_bytes;
                 kept.add(std::move(command), is_small ? bytes : std::string_view());
             });
@@ -101,7 +120,6 @@ class WaitingCommands {
         std::erase_if(groups_, [](const CommandGroup& group) { return group.commands.empty(); });
     }
 
- private:
     std::size_t group_cost_max_;
     std::deque<CommandGroup> groups_;
     std::size_t cost_ = 0;

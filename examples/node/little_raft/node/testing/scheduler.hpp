@@ -136,6 +136,10 @@ struct SimulatedClock {
         Process::current->scheduler.spend(100ns);
         return Process::current->scheduler.now() + Process::current->clock_offset;
     }
+    static std::chrono::system_clock::time_point wall_time() {
+        return std::chrono::system_clock::time_point(
+            std::chrono::floor<std::chrono::microseconds>(now().time_since_epoch()));
+    }
     static std::uint64_t random_number() { return Process::current->random.next(); }
     static std::string random_bytes(std::size_t count) {
         std::string bytes(count, '\0');

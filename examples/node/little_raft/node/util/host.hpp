@@ -19,6 +19,7 @@ namespace little_raft::node::detail {
 template <class H>
 concept Host = requires(std::size_t count, std::function<void()> job, typename H::Worker worker) {
     { H::now() } -> std::same_as<Time>;
+    { H::wall_time() } -> std::same_as<std::chrono::system_clock::time_point>;
     { H::random_bytes(count) } -> std::same_as<std::string>;
     { H::random_number() } -> std::same_as<std::uint64_t>;
     { H::async(job) } -> std::same_as<std::future<void>>;
@@ -35,6 +36,9 @@ struct SystemHost {
     using Watchdog = detail::Watchdog;
 
     static Time now() { return Clock::now(); }
+    static std::chrono::system_clock::time_point wall_time() {
+        return std::chrono::system_clock::now();
+    }
     static std::string random_bytes(std::size_t count) { return node::random_bytes(count); }
     static std::uint64_t random_number() { return node::random_number(); }
     /// The result's destructor waits for the job.

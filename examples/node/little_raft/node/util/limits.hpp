@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_LIMITS_HPP
 #define LITTLE_RAFT_NODE_LIMITS_HPP
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -13,6 +14,8 @@ inline constexpr std::size_t identity_size = 16;
 inline constexpr std::size_t command_bytes_max = std::size_t{16} << 20;
 
 namespace detail {
+
+inline constexpr std::size_t key_bytes_max = 255;
 
 /// What version 0.1.0 understands; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
@@ -34,6 +37,9 @@ struct Tuning {
     std::size_t queue_bytes_max = std::size_t{64} << 20;
     /// Snapshots are written and read in blocks of this size, and sent in chunks.
     std::size_t block_bytes = std::size_t{1} << 20, chunk_bytes = std::size_t{256} << 10;
+    /// Idempotency keys. Safety: these decide what the log means, so they can never change.
+    std::size_t keys_max = 250'000;
+    std::chrono::microseconds key_age_min = std::chrono::minutes(1);
 };
 
 }  // namespace detail

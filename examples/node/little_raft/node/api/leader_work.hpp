@@ -1,0 +1,108 @@
+// The threads of Node::while_leading. A standard library without std::stop_token has none.
+#ifndef LITTLE_RAFT_NODE_LEADER_WORK_HPP
+#define LITTLE_RAFT_NODE_LEADER_WORK_HPP
+
+#include <condition_variable>
+#include <functional>
+#include <thread>
+#include <version>
+#ifdef __cpp_lib_jthread
+#include <stop_token>
+#endif
+
+#include "service_types.hpp"
+
+namespace little_raft::node::detail {
+
+#ifdef __cpp_lib_jthread
+
+/// What the loop and the threads share.
+class LeaderWork : public std::enable_shared_from_this<LeaderWork> {
+ public:
+    using Work = std::function<void(std::stop_token, NodeLeadership)>;
+    using Report = std::function<void(std::string error)>;
+
+    /// `report` is not called after close().
+    void add(Work work, Report report) {
+        const std::lock_guard lock(mutex_);
+        threads_.emplace_back([self = shared_from_this(), work = std::move(work),
+                               report = std::move(report)] { self->run(work, report); });
+    }
+
+    /// For the loop.
+    void set(const std::optional<NodeLeadership>& leadership) {
+        std::unique_lock lock(mutex_);
+        std::stop_source last = std::exchange(stop_, {});
+        leadership_ = leadership;
+        lock.unlock();
+        last.request_stop();
+        changed_.notify_all();
+    }
+
+    /// Asks all work to stop. If there is some, it calls `end_calls()`, which returns whether this
+    /// thread may wait for it.
+    void close(const auto& end_calls) {
+        std::unique_lock lock(mutex_);
+        is_closed_ = true;
+        std::vector<std::thread> threads = std::move(threads_);
+        lock.unlock();
+        set(std::nullopt);
+        const bool may_wait = !threads.empty() && end_calls();
+        for (std::thread& thread : threads)
+            may_wait&& thread.get_id() != std::this_thread::get_id() ? thread.join()
+                                                                     : thread.detach();
+    }
+
+ private:
+    static constexpr std::chrono::seconds pause_after_failure{1};
+
+    void run(const Work& work, const Report& report) {
+        std::optional<std::stop_token> finished;
+        for (std::unique_lock lock(mutex_);;) {
+            changed_.wait(
+                lock, [&] { return is_closed_ || (leadership_ && stop_.get_token() != finished); });
+            if (is_closed_) return;
+            const std::stop_token stop = stop_.get_token();
+            const NodeLeadership leadership = *leadership_;
+            lock.unlock();
+            const std::optional<std::string> failure = attempt(work, stop, leadership);
+            lock.lock();
+            if (!failure) finished = stop;
+            if (!failure || is_closed_ || stop != stop_.get_token()) continue;
+            report("leader work threw, and begins again in a second: " + *failure);
+            changed_.wait_for(lock, pause_after_failure, [&] { return stop != stop_.get_token(); });
+        }
+    }
+
+    static std::optional<std::string> attempt(const Work& work, const std::stop_token& stop,
+                                              const NodeLeadership& leadership) {
+        try {
+            work(stop, leadership);
+            return std::nullopt;
+        } catch (const std::exception& thrown) {
+            return thrown.what();
+        } catch (...) {
+            return "what is no std::exception";
+        }
+    }
+
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    std::optional<NodeLeadership> leadership_;
+    std::stop_source stop_;  // Of that leadership.
+    bool is_closed_ = false;
+    std::vector<std::thread> threads_;
+};
+
+#else
+
+struct LeaderWork {
+    void set(const std::optional<NodeLeadership>&) {}
+    void close(const auto&) {}
+};
+
+#endif
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_LEADER_WORK_HPP

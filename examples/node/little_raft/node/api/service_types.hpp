@@ -1,0 +1,57 @@
+// What a Node's calls for leader work, retries and comparisons take and return.
+#ifndef LITTLE_RAFT_NODE_SERVICE_TYPES_HPP
+#define LITTLE_RAFT_NODE_SERVICE_TYPES_HPP
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "little_raft.hpp"
+
+namespace little_raft {
+
+/// One replica's time as the leader, and a fencing token: within a cluster, a later leader has a
+/// higher term. A recovery begins another cluster, in which terms may repeat.
+struct NodeLeadership {
+    Term term = {};
+    std::string cluster = {};  ///< Its identity, in hex.
+
+    friend bool operator==(const NodeLeadership&, const NodeLeadership&) = default;
+};
+
+struct NodeSubmitOptions {
+    /// Of at most 255 bytes. A later command with the same key, on any replica, is not applied and
+    /// gets the first one's answer. Empty: there is none.
+    std::string key = {};
+    /// The command is refused unless that leader puts it into the log.
+    std::optional<NodeLeadership> in_term = {};
+    std::optional<Duration> timeout = {};  ///< Empty: as in NodeOptions.
+};
+
+/// This replica and another one have applied the same commands, and have come to different results.
+struct NodeDivergence {
+    ReplicaId other = {};
+    /// It arose by the last of these, and showed between the two; see NodeApplyContext::number.
+    std::uint64_t first_command = 0, last_command = 0;
+    bool of_state = false;  ///< Found by verify(), not in the answers.
+};
+
+/// How the members' states compare with that of the replica which was asked.
+struct NodeVerification {
+    struct Skipped {
+        ReplicaId id = {};
+        std::string reason = {};
+    };
+
+    Index index = {};                  ///< All were taken at this entry of the log.
+    std::vector<ReplicaId> same = {};  ///< With this replica.
+    std::vector<ReplicaId> different = {};
+    std::vector<Skipped> not_compared = {};
+    bool is_partial = false;  ///< Members that the user encodes were left out.
+
+    bool all_agree() const { return different.empty() && not_compared.empty(); }
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_TYPES_HPP

@@ -1,0 +1,111 @@
+// A number that stands for a value, so that replicas can compare theirs. It follows codec::put case
+// by case, but leaves out what may differ between equal values: the order of sets and maps, the
+// bits of a NaN, and all that a user encodes. It finds accidents, not attacks.
+#ifndef LITTLE_RAFT_NODE_DIGEST_HPP
+#define LITTLE_RAFT_NODE_DIGEST_HPP
+
+#include <cmath>
+#include <cstring>
+
+#include "codec.hpp"
+
+namespace little_raft::node::detail {
+
+/// The same on all processors. Replicas compare it, so a change needs another digest_format.
+class Digest {
+ public:
+    static constexpr std::uint64_t digest_format = 1;
+
+    /// Something was left out.
+    bool is_partial = false;
+
+    std::uint64_t value() const {
+        const std::uint64_t mixed = (state_ ^ state_ >> 32) * odd_factor;
+        return mixed ^ mixed >> 32;
+    }
+
+    Digest& add_number(std::uint64_t number) {
+        state_ = (std::rotl(state_, 29) ^ number) * odd_factor;
+        return *this;
+    }
+
+    Digest& add_bytes(std::string_view bytes) {
+        add_number(bytes.size());
+        for (; bytes.size() >= word_size; bytes.remove_prefix(word_size))
+            add_number(little_endian(bytes.data(), word_size));
+        return add_number(little_endian(bytes.data(), bytes.size()));
+    }
+
+    template <class T>
+    Digest& add(const T& value, [[maybe_unused]] int depth = 0) {
+        [[maybe_unused]] const auto add_all = [&](const auto&... part) {
+            (add(part, depth + 1), ...);
+        };
+        if constexpr (WrittenAsIs<T>) {
+            add_bytes(value);
+        } else if constexpr (codec::EncodesItself<T>) {
+            is_partial = true;
+        } else if constexpr (std::is_floating_point_v<T>) {
+            add_number(std::isnan(value) ? 1 : codec::to_number(value));
+        } else if constexpr (codec::Scalar<T>) {
+            add_number(codec::to_number(value));
+        } else if constexpr (codec::is_a<T, std::chrono::duration>) {
+            add(value.count());
+        } else if constexpr (codec::is_a<T, std::chrono::time_point>) {
+            add(value.time_since_epoch());
+        } else if constexpr (codec::is_a<T, std::optional>) {
+            add_number(value.has_value());
+            if (value) add(*value, depth);
+        } else if constexpr (codec::is_a<T, std::variant>) {
+            add_number(value.index());
+            std::visit(add_all, value);
+        } else if constexpr (codec::Container<T> ||
+                             (codec::Tuple<T> && requires { value.size(); })) {
+            add_items(value, depth);
+        } else if constexpr (codec::Tuple<T>) {
+            std::apply(add_all, value);
+        } else if (depth < depth_max) {
+            node::with_fields(value, add_all);
+        } else {
+            is_partial = true;
+        }
+        return *this;
+    }
+
+ private:
+    static constexpr std::uint64_t odd_factor = 0x9e3779b97f4a7c15;
+    static constexpr std::size_t word_size = 8;
+    static constexpr int depth_max = 4 * codec::depth_max;
+
+    static std::uint64_t little_endian(const char* bytes, std::size_t count) {
+        std::uint64_t word = 0;
+        if (std::endian::native == std::endian::little && count == word_size) {
+            std::memcpy(&word, bytes, word_size);
+            return word;
+        }
+        while (count-- > 0) word = word << 8 | static_cast<unsigned char>(bytes[count]);
+        return word;
+    }
+
+    template <class T>
+    void add_items(const T& all, int depth) {
+        add_number(all.size());
+        if constexpr (requires { typename T::key_type; }) {
+            std::uint64_t sum = 0;
+            for (const typename T::value_type& item : all) {
+                Digest of_item;
+                sum += of_item.add(item, depth).value();
+                is_partial |= of_item.is_partial;
+            }
+            add_number(sum);
+        } else {
+            for (const typename T::value_type& item : all) add(item, depth);
+        }
+    }
+
+    std::uint64_t state_ = 1;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DIGEST_HPP

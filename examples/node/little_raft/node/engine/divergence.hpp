@@ -1,0 +1,128 @@
+// Finds replicas that answer differently.
+//
+// A leader and each other member tell each other the digest of what they have answered since their
+// last report. The receiver compares it once it has applied that range, if it did so in this
+// process and with the same types. Reports are not in the log, and one that is lost is not
+// repeated.
+#ifndef LITTLE_RAFT_NODE_DIVERGENCE_HPP
+#define LITTLE_RAFT_NODE_DIVERGENCE_HPP
+
+#include <map>
+
+#include "command_runner.hpp"
+#include "peer_reports.hpp"
+
+namespace little_raft::node::detail {
+
+/// What was found, for each other replica the first.
+class Divergences {
+ public:
+    Divergences(ReplicaId own, Logger log) : own_(own), log_(std::move(log)) {}
+
+    const std::vector<NodeDivergence>& all() const { return found_; }
+
+    /// The entries after `after`, up to `last`. False: one with that replica is known already.
+    bool add(ReplicaId other, Index after, Index last, bool of_state) {
+        const auto is_known = [&](const NodeDivergence& one) {
+            return one.other == other && one.of_state == of_state;
+        };
+        if (std::any_of(found_.begin(), found_.end(), is_known)) return false;
+        const NodeDivergence& added =
+            found_.emplace_back(NodeDivergence{other, (after.value + 1) * numbers_per_entry + 1,
+                                               (last.value + 1) * numbers_per_entry - 1, of_state});
+        log_.error(
+            "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Is "
+            "apply "
+            "not deterministic, or is a member missing from save? Replace the one that is wrong",
+            own_.value, other.value, of_state ? "states differ after" : "answers differ within",
+            added.first_command, added.last_command, after.value + 1, last.value);
+        return true;
+    }
+
+    void forget_if(const auto& is_settled) {
+        std::erase_if(found_, [&](const NodeDivergence& one) { return is_settled(one.other); });
+    }
+
+ private:
+    ReplicaId own_;
+    Logger log_;
+    std::vector<NodeDivergence> found_;
+};
+
+class AnswerComparison {
+ public:
+    using Send = std::function<void(ReplicaId, const AnswerReport&)>;
+
+    /// History, status and divergences outlive this.
+    AnswerComparison(const AnswerHistory& history, std::uint64_t program, const Status& status,
+                     Divergences& divergences, Send send)
+        : history_(history),
+          program_(program),
+          status_(status),
+          divergences_(divergences),
+          send_(std::move(send)) {}
+
+    void on(ReplicaId from, const AnswerReport& report) {
+        if (report.program != program_) return;
+        std::deque<AnswerReport>& waiting = peers_[from].waiting;
+        if (waiting.size() < waiting_max) waiting.push_back(report);
+    }
+
+    /// Called now and then.
+    void advance(Time now, const auto& transport) {
+        std::erase_if(peers_,
+                      [&](const auto& peer) { return !transport.members().contains(peer.first); });
+        for (auto& [id, peer] : peers_)
+            for (; !peer.waiting.empty() && peer.waiting.front().last <= status_.last_applied;
+                 peer.waiting.pop_front())
+                compare(id, peer.waiting.front());
+        // The other one must still know the whole range.
+        const bool is_urgent = history_.end() > reported_up_to_ + AnswerHistory::entries_max / 8;
+        if (now < next_report_ && !is_urgent) return;
+        next_report_ = now + report_interval;
+        reported_up_to_ = history_.end();
+        for (const auto& [id, address] : transport.members()) {
+            const bool is_pair =
+                id != status_.id && (status_.leader == status_.id || status_.leader == id);
+            if (is_pair && transport.is_connected(id)) report_to(id);
+        }
+    }
+
+ private:
+    static constexpr std::chrono::milliseconds report_interval{500};
+    /// Of reports from one replica that is ahead of this one.
+    static constexpr std::size_t waiting_max = 1024;
+
+    struct Peer {
+        Index reported_up_to;
+        std::deque<AnswerReport> waiting;
+    };
+
+    void report_to(ReplicaId id) {
+        const Index after =
+            std::max(history_.begin(), std::exchange(peers_[id].reported_up_to, history_.end()));
+        if (const auto digest = history_.digest_of(after, history_.end()))
+            send_(id, {program_, after, history_.end(), *digest});
+    }
+
+    /// The other one learns of a difference from the reply.
+    void compare(ReplicaId other, const AnswerReport& report) {
+        const auto own = history_.digest_of(report.after, report.last);
+        if (own && *own != report.digest &&
+            divergences_.add(other, report.after, report.last, false))
+            send_(other, {program_, report.after, report.last, *own});
+    }
+
+    const AnswerHistory& history_;
+    std::uint64_t program_;
+    const Status& status_;
+    Divergences& divergences_;
+    Send send_;
+    std::map<ReplicaId, Peer> peers_;
+    Time next_report_ = {};
+    Index reported_up_to_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DIVERGENCE_HPP

@@ -1,0 +1,70 @@
+// What only a leader does for the user's machine: it lets leader work run, and proposes timers.
+#ifndef LITTLE_RAFT_NODE_LEADERSHIP_HPP
+#define LITTLE_RAFT_NODE_LEADERSHIP_HPP
+
+#include "machine.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class Leadership {
+ public:
+    /// Machine and status outlive this.
+    Leadership(BasicMachine<Env>& machine, const Status& status)
+        : machine_(machine), status_(status) {}
+
+    /// Called after each poll. True: there is a proposal for the next one.
+    bool advance(Time now, bool is_stopping) {
+        const bool leads = status_.role == Role::leader && !is_stopping;
+        if (!leads || status_.term != term_) end();
+        if (!leads) return false;
+        if (std::exchange(term_, status_.term) != status_.term) own_entry_ = status_.last_log_index;
+        if (!is_ready_) maybe_begin();
+        return is_ready_ && service_.on_timer && maybe_propose_timer(now);
+    }
+
+    void end() {
+        if (std::exchange(is_ready_, false) && service_.on_leadership)
+            service_.on_leadership(std::nullopt);
+    }
+
+ private:
+    static constexpr std::chrono::milliseconds timer_interval{10};
+
+    /// Safety: after an entry of its own term, the state has all that earlier leaders committed.
+    void maybe_begin() {
+        const std::string& cluster = machine_.state().runner().cluster();
+        is_ready_ = status_.last_applied >= own_entry_ && !cluster.empty();
+        if (is_ready_ && service_.on_leadership)
+            service_.on_leadership(NodeLeadership{term_, cluster});
+    }
+
+    /// ProposalQueue drops it while the last one is in the log and not yet applied.
+    bool maybe_propose_timer(Time now) {
+        if (now < next_look_ || !machine_.is_at_rest() ||
+            machine_.cluster_version() < version_of_services)
+            return false;
+        next_look_ = now + timer_interval;
+        if (std::exchange(looked_at_, status_.last_applied) != status_.last_applied)
+            due_ = machine_.next_timer();
+        if (!due_ || *due_ > std::chrono::floor<std::chrono::microseconds>(Env::wall_time()))
+            return false;
+        machine_.propose({}, {.command = TimerTick{}});
+        return true;
+    }
+
+    BasicMachine<Env>& machine_;
+    const Service& service_ = machine_.state().service();
+    const Status& status_;
+    Term term_;        // In which it led last,
+    Index own_entry_;  // ... and an entry of that term.
+    bool is_ready_ = false;
+
+    Time next_look_ = {};
+    Index looked_at_;
+    std::optional<WallTime> due_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_LEADERSHIP_HPP

@@ -1,0 +1,155 @@
+// Node::verify(). The replica that was asked proposes an entry, at which each replica takes a
+// digest of its state. It then sends its own to the others until they have replied with theirs.
+#ifndef LITTLE_RAFT_NODE_VERIFICATIONS_HPP
+#define LITTLE_RAFT_NODE_VERIFICATIONS_HPP
+
+#include "divergence.hpp"
+#include "machine.hpp"
+
+namespace little_raft::node::detail {
+
+/// One at a time on each replica.
+template <Environment Env>
+class Verifications {
+ public:
+    struct Ways {
+        std::function<void(Proposal)> propose;
+        std::function<void(ReplicaId, const StateReport&)> send;
+    };
+
+    /// Machine, status and divergences outlive this. A proposal is repeated after `timeout`.
+    Verifications(BasicMachine<Env>& machine, const Status& status, Divergences& divergences,
+                  Duration timeout, Ways ways)
+        : machine_(machine),
+          status_(status),
+          divergences_(divergences),
+          timeout_(timeout),
+          ways_(std::move(ways)) {
+        machine_.digests().begin_after(status_.last_log_index);
+        machine_.on_verify_entry = [this](std::uint64_t nonce, Index index) {
+            if (asked_ && asked_->nonce == nonce && asked_->result.index == Index{})
+                asked_->result.index = index;
+        };
+    }
+
+    void add(Call call) {
+        if (!service_.digest_state)
+            return call.fail(NodeError::refused,
+                             "the states cannot be compared: a machine that saves itself needs "
+                             "std::uint64_t node_digest() const");
+        if (asked_) return call.fail(NodeError::not_done, "not done: another verify is under way");
+        asked_.emplace(Asked{std::move(call), Env::random_number()});
+    }
+
+    void on(ReplicaId from, const StateReport& theirs) {
+        if (theirs.index > status_.last_applied) return;  // It is asked again.
+        const StateReport own = own_report(theirs.index);
+        if (theirs.wants_reply) ways_.send(from, own);
+        const std::string obstacle = theirs.program != own.program
+                                         ? "it runs a program with other types"
+                                     : !theirs.digest ? theirs.why_not
+                                                      : own.why_not;
+        const bool is_compared = theirs.program == own.program && theirs.digest && own.digest;
+        const bool is_same = is_compared && theirs.digest->value == own.digest->value;
+        if (is_compared) note(from, own, is_same);
+        if (!asked_ || asked_->result.index != theirs.index || !asked_->heard.insert(from).second)
+            return;
+        if (is_compared)
+            (is_same ? asked_->result.same : asked_->result.different).push_back(from);
+        else
+            asked_->result.not_compared.push_back({from, obstacle});
+    }
+
+    /// Called now and then.
+    void advance(Time now, const auto& transport) {
+        if (!asked_) return;
+        if (asked_->result.index == Index{}) return maybe_propose(now);
+        StateReport own = own_report(asked_->result.index);
+        if (!own.digest) return fail(NodeError::not_done, "not done: " + own.why_not);
+        own.wants_reply = true;
+        bool waits = false;
+        for (const auto& [id, address] : transport.members()) {
+            if (id == status_.id || asked_->heard.contains(id) || !transport.is_connected(id))
+                continue;
+            ways_.send(id, own);
+            waits = true;
+        }
+        if (!waits || now >= asked_->call.deadline) finish(*own.digest, transport);
+    }
+
+    /// Called after advance(), which ends it in time once its entry was applied.
+    void expire(Time now, const std::string& why) {
+        if (asked_ && now >= asked_->call.deadline) fail(NodeError::not_done, "not done: " + why);
+    }
+
+ private:
+    struct Asked {
+        Call call;
+        std::uint64_t nonce;
+        Time propose_at = {};
+        NodeVerification result = {};  // Its index is 0 until the entry was applied here.
+        std::set<ReplicaId> heard = {};
+    };
+
+    StateReport own_report(Index index) const {
+        auto [digest, why_not] = machine_.digests().result_at(index);
+        return {service_.program, index, digest, std::move(why_not)};
+    }
+
+    /// Each copy of the entry stops all replicas for a while, so a replica with a backlog sends
+    /// none.
+    void maybe_propose(Time now) {
+        const bool is_level = machine_.is_at_rest() && status_.last_applied == status_.commit_index;
+        const bool is_first = asked_->propose_at == Time{};
+        if (!status_.leader || machine_.cluster_version() < version_of_services ||
+            now < asked_->propose_at || (!is_first && !is_level))
+            return;
+        asked_->propose_at = now + timeout_;
+        ways_.propose({.sequence = asked_->nonce, .command = VerifyState{}});
+    }
+
+    void note(ReplicaId other, const StateReport& own, bool is_same) {
+        Index& agreed = agreed_at_[other];
+        if (own.index < agreed) return;
+        if (!is_same) {
+            divergences_.add(other, agreed, own.index, true);
+            return;
+        }
+        agreed = own.index;
+        if (!own.digest->is_partial)
+            divergences_.forget_if([other](ReplicaId id) { return id == other; });
+    }
+
+    void finish(const StateDigest& own, const auto& transport) {
+        NodeVerification& result = asked_->result;
+        result.is_partial = own.is_partial;
+        result.same.push_back(status_.id);
+        for (const auto& [id, address] : transport.members())
+            if (id != status_.id && !asked_->heard.contains(id))
+                result.not_compared.push_back({id, transport.is_connected(id)
+                                                       ? "it has not answered in time"
+                                                       : "it is not connected"});
+        std::sort(result.same.begin(), result.same.end());
+        std::sort(result.different.begin(), result.different.end());
+        asked_->call.succeed(to_bytes(result));
+        asked_.reset();
+    }
+
+    void fail(NodeError::Kind how, const std::string& why) {
+        asked_->call.fail(how, why);
+        asked_.reset();
+    }
+
+    BasicMachine<Env>& machine_;
+    const Service& service_ = machine_.state().service();
+    const Status& status_;
+    Divergences& divergences_;
+    Duration timeout_;
+    Ways ways_;
+    std::optional<Asked> asked_;
+    std::map<ReplicaId, Index> agreed_at_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_VERIFICATIONS_HPP

@@ -1,0 +1,120 @@
+// Replicas that come to different results, and those that only seem to.
+#include <unordered_set>
+
+#include "nodes.hpp"
+
+namespace {
+
+using namespace node_tests;
+using node::detail::Digest;
+
+/// A replica is made to differ by its initial state.
+struct Biased {
+    enum Command { quiet, answer, fail };
+    int apply(Command command) {
+        if (command == fail && bias != 0) throw std::runtime_error("only here");
+        return command == answer ? bias : 0;
+    }
+    int bias = 0;
+};
+
+struct Three {
+    explicit Three(int third_bias) : third(recording(3), {third_bias}) {}
+
+    NodeOptions recording(std::uint64_t id) {
+        NodeOptions made = options(scratch, id, 3);
+        made.snapshot_every = 0;
+        made.on_event = [this](const node::Event& event) {
+            errors += event.level >= node::Event::error;
+        };
+        return made;
+    }
+
+    Scratch scratch;
+    std::atomic<int> errors = 0;
+    Node<Biased> first{recording(1)}, second{recording(2)}, third;
+};
+
+}  // namespace
+
+TEST_CASE("divergence_of_answers_is_reported") {
+    for (const Biased::Command command : {Biased::answer, Biased::fail}) {
+        Three nodes(7);
+        nodes.first.submit(Biased::quiet).get();
+        nodes.third.submit(command).wait();
+        const Index last =
+            nodes.third
+                .read_local([&](const Biased&) { return nodes.third.status().raft.commit_index; })
+                .get();
+        REQUIRE(eventually([&] { return !nodes.third.status().divergences.empty(); }));
+        const NodeDivergence found = nodes.third.status().divergences.front();
+        CHECK((!found.of_state && found.first_command < found.last_command));
+        CHECK(found.last_command / 1'000'000 <= last.value + 1);
+        Node<Biased>& other = found.other.value == 1 ? nodes.first : nodes.second;
+        REQUIRE(eventually([&] { return !other.status().divergences.empty(); }));
+        CHECK(other.status().divergences.front().other == ReplicaId{3});
+        CHECK(nodes.errors >= 2);
+    }
+}
+
+TEST_CASE("divergence_of_states_is_found_by_verify") {
+    Three differing(7);
+    differing.first.submit(Biased::quiet).get();
+    const NodeVerification result = differing.second.verify().get();
+    CHECK(result.same == std::vector<ReplicaId>{{1}, {2}});
+    CHECK(result.different == std::vector<ReplicaId>{{3}});
+    for (Node<Biased>* node : {&differing.second, &differing.third})
+        CHECK(eventually([&] { return node->status().divergences.size() == 1; }));
+    differing.first.remove({3}).get();
+    CHECK(eventually([&] { return differing.second.status().divergences.empty(); }));
+}
+
+TEST_CASE("divergence_none_among_equal_replicas") {
+    Three equal(0);
+    for (int i = 0; i < 20; ++i) equal.second.submit(Biased::answer).get();
+    CHECK(equal.third.verify().get().all_agree());
+    equal.first.stop();
+    equal.first.wait();
+    const NodeVerification without_one = equal.third.verify().get();
+    REQUIRE(without_one.not_compared.size() == 1);
+    CHECK(without_one.not_compared[0].id == ReplicaId{1});
+    CHECK(equal.errors == 0);
+}
+
+TEST_CASE("divergence_other_types_are_not_compared") {
+    struct Wider {
+        using Command = std::string;
+        std::pair<std::size_t, int> apply(const Command& text) { return {sum += text.size(), 1}; }
+        std::size_t sum = 0;
+    };
+    Scratch scratch;
+    Node<Length> leader(sole_voter(scratch));
+    Node<Wider> upgraded(joining(scratch, 2));
+    leader.add({{2}, own_address(2), true}).get();
+    upgraded.submit("abc").get();
+    CHECK(leader.verify().get().not_compared.size() == 1);
+    CHECK((leader.status().divergences.empty() && upgraded.status().divergences.empty()));
+}
+
+TEST_CASE("divergence_digest_ignores_what_may_differ") {
+    struct Opaque {
+        int bytes = 0;
+        std::string encode() const { return std::to_string(bytes); }
+        static std::optional<Opaque> decode(std::string_view) { return Opaque(); }
+    };
+    const auto of = [](const auto& value) { return Digest().add(value).value(); };
+    std::unordered_set<int> rising, falling(1000);
+    for (int i = 0; i < 50; ++i) rising.insert(i), falling.insert(49 - i);
+    CHECK(of(rising) == of(falling));
+    falling.erase(3), falling.insert(-3);
+    CHECK(of(rising) != of(falling));
+    CHECK(of(std::nan("1")) == of(-std::nan("2")));
+    CHECK(of(std::pair(1, Opaque{1})) == of(std::pair(1, Opaque{2})));
+    CHECK(Digest().add(std::map<int, Opaque>{{1, {}}}).is_partial);
+    CHECK(of(std::vector{1, 2}) != of(std::vector{2, 1}));
+    CHECK(of(std::map<int, int>{{1, 2}, {3, 4}}) != of(std::map<int, int>{{1, 4}, {3, 2}}));
+    std::set<std::uint64_t> of_texts;
+    for (std::size_t at = 0; at < 20; ++at)
+        of_texts.insert(of(std::string(20, 'a').replace(at, 1, "b")));
+    CHECK(of_texts.size() == 20);
+}
