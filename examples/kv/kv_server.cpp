@@ -20,6 +20,7 @@ void prepare_process() {
     umask(077);  // What is written is for nobody else to read.
     kv::node::ignore_write_signals();
     kv::node::open_standard_streams();
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A thread may be reading certificates.
 }
 
 std::shared_ptr<kv::LogSink> start_log(const kv::Settings& s) {
@@ -52,9 +53,11 @@ int serve(kv::Settings& s) {
     asio::io_context io(1);
     auto forever = asio::make_work_guard(io);
     auto server = std::make_unique<kv::Server>(io, s.storage(), s.transport, s.server);
+    const kv::Address at = s.transport.bind_port > 0
+                               ? kv::Address{s.bind, s.server.port, s.transport.bind_port}
+                               : server->address();
     spdlog::info("replica {} of cluster '{}': clients at {}:{}, replicas at {}:{}, data in {}",
-                 s.id, s.cluster, s.bind, server->address().port, s.bind,
-                 server->address().peer_port, s.directory);
+                 s.id, s.cluster, s.bind, at.port, s.bind, at.peer_port, s.directory);
     if (s.start.members && !s.start.members->empty())
         kv::node::detail::warn_of_second_cluster({kv::log_event}, s.start.members->size(),
                                                  "--bootstrap");

@@ -8,6 +8,7 @@
 #include "../legacy/raft_db.hpp"
 #include "../net/options.hpp"
 #include "config_file.hpp"
+#include "little_raft/node/cluster/auto_join.hpp"
 #include "little_raft/node/operations/admin_client.hpp"
 
 namespace kv {
@@ -15,7 +16,8 @@ namespace kv {
 /// What the command line or the configuration file says; the one on the command line counts.
 struct Settings {
     std::uint64_t id = 0;
-    std::string directory = "kv_data", cluster = "kv", bind = "127.0.0.1", secret_file;
+    std::string directory = "kv_data", cluster = "kv", bind = "127.0.0.1";
+    std::string secret_file, also_secret_file;
     std::vector<std::string> bootstrap;
     bool join = false;
     std::string address;
@@ -97,6 +99,12 @@ inline std::string check_interface(const std::string& text) {
     return error ? "'" + text + "' is no address of an interface" : "";
 }
 
+inline std::string check_bind(const std::string& text) {
+    if (check_interface(text).empty()) return {};
+    const auto with_ports = Address::parse(text);
+    return check_interface(with_ports ? with_ports->host : text);
+}
+
 /// Almost 300 years: more has no place in the nanoseconds that clocks count.
 inline constexpr std::uint64_t milliseconds_max = 9'000'000'000'000;
 
@@ -111,6 +119,12 @@ inline void add_members(CLI::App& app, Settings& s) {
         ->type_name("ID=ADDRESS")
         ->check(check_members);
     app.add_flag("--join", s.join, "For the first start of a replica that RAFT ADD makes a member");
+    app.add_option(
+           "--auto-join", s.server.auto_join,
+           "Instead of --id, --bootstrap and --join: addresses of replicas. An empty replica "
+           "takes a new id, and asks there to replace the member that had its address")
+        ->type_name("ADDRESS")
+        ->delimiter(',');
     app.add_option("--address", s.address,
                    "Where others reach this replica, if --bootstrap does not say it")
         ->type_name("ADDRESS")
@@ -118,9 +132,11 @@ inline void add_members(CLI::App& app, Settings& s) {
     app.add_option("--dir", s.directory, "Where log and snapshots are")->capture_default_str();
     app.add_option("--cluster", s.cluster, "The cluster's name; replicas of others are refused")
         ->capture_default_str();
-    app.add_option("--bind", s.bind, "The interface to listen on, for clients and replicas")
+    app.add_option("--bind", s.bind,
+                   "The interface to listen on, for clients and replicas; as ip:port@peer_port if "
+                   "the ports are not those of the address")
         ->type_name("ADDRESS")
-        ->check(check_interface)
+        ->check(check_bind)
         ->capture_default_str();
 }
 
@@ -173,6 +189,8 @@ inline void add_admin(CLI::App& app, Settings& s) {
 inline void add_security(CLI::App& app, Settings& s) {
     app.add_option("--secret-file", s.secret_file,
                    "A file with what all replicas of the cluster know and nobody else");
+    app.add_option("--also-secret-file", s.also_secret_file,
+                   "A second secret that is accepted, while the secret is changed");
     app.add_option("--tls-ca", s.transport.tls_ca,
                    "The authority whose certificates other replicas must have (PEM)");
     app.add_option("--tls-cert", s.transport.tls_certificate, "This replica's certificate (PEM)");
@@ -378,6 +396,41 @@ inline std::string read_secret(const std::string& path) {
     return secret;
 }
 
+inline void take_bind(Settings& s) {
+    if (!check_interface(s.bind).empty()) {
+        const Address with_ports = Address::parse(s.bind).value();
+        s.bind = with_ports.host;
+        s.server.port = with_ports.port;
+        s.transport.bind_port = with_ports.peer_port;
+    }
+    s.transport.bind = s.server.bind = s.bind;
+}
+
+/// Also takes the id. A recovery ignores the option, so that it may stay in the configuration file.
+inline void take_auto_join(Settings& s) {
+    const std::vector<std::string> texts = std::exchange(s.server.auto_join, {});
+    if (texts.empty() || s.recovers()) return;
+    // Safety: after the loss of a disk, an id from the command line would be used again.
+    if (s.id != 0 || s.join || !s.bootstrap.empty())
+        refuse("--auto-join excludes --id, --bootstrap and --join");
+    if (s.address.empty()) refuse("--auto-join needs --address");
+    for (const std::string& text : texts)
+        for (const std::string& word : to_words(text)) {
+            const auto seed = Address::parse(word);
+            if (!seed) refuse("--auto-join takes host:port@peer_port");
+            s.server.auto_join.push_back(seed->text());
+        }
+    try {
+        s.id = node::detail::stored_or_random_id<node::detail::PosixDisk>(s.directory).value;
+    } catch (const DiskError& wrong) {
+        std::cerr << "kv_server: " << wrong.what() << "\n";
+        std::exit(1);
+    }
+    s.join = !has_data(s.directory);
+    if (!s.join && !node::has_data(s.directory))
+        refuse("the data is of version 0.1.0: start it once with --id");
+}
+
 inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (s.id == 0 && !s.inspect) refuse("--id is required");
     if (s.cluster.empty() || s.cluster.size() > 255) refuse("--cluster takes 1 to 255 bytes");
@@ -405,7 +458,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (s.init) return;
     s.transport.id = {s.id};
     s.transport.cluster = s.cluster;
-    s.transport.bind = s.server.bind = s.bind;
+    take_bind(s);
     s.server.directory = s.directory;
     bool some = !s.transport.tls_ca.empty() || !s.transport.tls_certificate.empty() ||
                 !s.transport.tls_key.empty();
@@ -419,6 +472,10 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
         refuse(wrong.what());
     }
     if (!s.secret_file.empty()) s.transport.secret = read_secret(s.secret_file);
+    if (!s.also_secret_file.empty()) {
+        if (s.secret_file.empty()) refuse("--also-secret-file needs --secret-file");
+        s.transport.also_secret = read_secret(s.also_secret_file);
+    }
     if (!all && s.secret_file.empty())
         refuse("the replicas have to know each other by --secret-file or by TLS");
     s.transport.frame_max = s.server.request_bytes_max + (16u << 20);
@@ -472,6 +529,7 @@ inline Settings read_settings(int argc, const char* const* argv) {
     if (!settings.admin.empty()) run_admin(settings);
     if (app.get_option("--requirepass")->count() > 0 && settings.server.password.empty())
         std::cerr << "kv_server: warning: --requirepass is empty, so clients need no password\n";
+    take_auto_join(settings);
     complete(settings, parse_members(settings.bootstrap));
     return settings;
 }

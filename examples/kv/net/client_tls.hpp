@@ -6,6 +6,8 @@
 #include <asio/ssl.hpp>
 #include <optional>
 
+#include "little_raft/node/transport/certificate_watcher.hpp"
+
 namespace kv {
 
 struct ClientTlsOptions {
@@ -18,21 +20,16 @@ struct ClientTlsOptions {
         if (certificate.empty() || key.empty())
             throw std::runtime_error(
                 "TLS for clients needs --client-tls-cert and --client-tls-key");
+        asio::ssl::context context = make_context_without_files();
+        files().load_into(context);
+        return context;
+    }
+
+    little_raft::node::detail::CertificateFiles files() const { return {ca, certificate, key}; }
+
+    static asio::ssl::context make_context_without_files() {
         asio::ssl::context context(asio::ssl::context::tls_server);
-        const std::string* file = nullptr;
-        try {
-            context.use_certificate_chain_file(*(file = &certificate));
-            context.use_private_key_file(*(file = &key), asio::ssl::context::pem);
-            if (!ca.empty()) context.load_verify_file(*(file = &ca));
-        } catch (const std::system_error& error) {
-            throw std::runtime_error(*file + ": " + error.code().message());
-        }
         SSL_CTX* native = context.native_handle();
-        if (SSL_CTX_check_private_key(native) != 1)
-            throw std::runtime_error(key + " is not the key of " + certificate);
-        if (!ca.empty())
-            context.set_verify_mode(asio::ssl::verify_peer |
-                                    asio::ssl::verify_fail_if_no_peer_cert);
         SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
         SSL_CTX_set_options(native, SSL_OP_NO_RENEGOTIATION);
         SSL_CTX_set_mode(native, SSL_MODE_RELEASE_BUFFERS);

@@ -31,6 +31,7 @@ class Connections {
 
     void listen() {
         node::listen_on(acceptor_, options_.bind, options_.port);
+        if (tls_) tls_watcher_.start(acceptor_.get_executor(), *tls_);
         accept();
     }
 
@@ -242,6 +243,8 @@ class Connections {
     ServerFigures& figures_;
     TakeRequest take_request_;
     std::function<void()> on_room_;
+    node::detail::CertificateWatcher tls_watcher_{
+        {options_.tls.files(), ClientTlsOptions::make_context_without_files, false, {log_event}}};
     std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
     tcp::acceptor acceptor_;
     asio::steady_timer accept_timer_;

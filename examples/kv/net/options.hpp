@@ -9,7 +9,7 @@ namespace kv {
 
 struct ServerOptions {
     std::string bind = "127.0.0.1", directory;
-    std::uint16_t port = 6379;
+    std::uint16_t port = 0;  ///< To listen on. 0: that of the address.
     std::string metrics_bind = "127.0.0.1";
     std::uint16_t metrics_port = 0;  ///< 0: there are none.
     std::string password;            ///< Empty: none is asked for.
@@ -23,6 +23,7 @@ struct ServerOptions {
     std::chrono::milliseconds write_timeout{5000};       ///< Then a write's outcome is unknown.
     std::chrono::milliseconds change_timeout{60'000};  ///< ... and one of the members is given up.
     little_raft::Options<Machine> raft;
+    std::vector<std::string> auto_join;  ///< Where this replica asks to be added.
 };
 
 }  // namespace kv

@@ -26,7 +26,7 @@ class Server {
           options_(std::move(options)),
           storage_options_(std::move(storage)),
           transport_options_(std::move(transport)) {
-        options_.port = address().port;
+        if (options_.port == 0) options_.port = address().port;
         if (!LuaHeap::fits_easily())
             spdlog::warn(
                 "the address space is too small for scripts (ulimit -v): this replica refuses "
@@ -223,7 +223,8 @@ class Server {
                     .change_timeout = options_.change_timeout,
                     .program = "kv_server",
                     .members_option = "--bootstrap",
-                    .leads_at_once = true}};
+                    .leads_at_once = true,
+                    .auto_join = options_.auto_join}};
     Storage& storage_ = driver_.storage();
     Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();

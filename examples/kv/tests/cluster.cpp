@@ -6,14 +6,16 @@ namespace kv_tests {
 
 std::vector<std::string> Cluster::command_of(std::size_t i, const std::filesystem::path& files,
                                              const std::vector<std::string>& arguments) const {
-    std::vector<std::string> command{options_.server, "--id",   std::to_string(i + 1), "--dir",
-                                     files.string(),  "--bind", client_address(i).host};
+    std::vector<std::string> command{options_.server, "--dir", files.string()};
     for (const auto* more : {&options_.arguments, &arguments})
         command.insert(command.end(), more->begin(), more->end());
     auto by_default = [&](const std::string& option, const std::string& value) {
         if (std::count(command.begin(), command.end(), option) == 0)
             command.insert(command.end(), {option, value});
     };
+    if (std::count(command.begin(), command.end(), "--auto-join") == 0)
+        by_default("--id", std::to_string(i + 1));
+    by_default("--bind", client_address(i).host);
     by_default("--election-timeout", std::to_string(election_timeout_max.count() / 2));
     by_default("--secret-file", secret_.string());
     return command;

@@ -9,6 +9,7 @@
 #include "../storage/storage.hpp"
 #include "../transport/transport.hpp"
 #include "administration.hpp"
+#include "auto_join.hpp"
 #include "bootstrap.hpp"
 #include "cluster_id.hpp"
 #include "environment.hpp"
@@ -25,6 +26,7 @@ struct DriverOptions {
     std::chrono::milliseconds change_timeout;  ///< Of one change of the members.
     std::string program, members_option;       ///< As on the command line, for advice in the log.
     bool leads_at_once = false;                ///< The only voter waits for no election timeout.
+    std::vector<std::string> auto_join = {};   ///< See JoinRequester.
 };
 
 /// Program has:
@@ -72,6 +74,10 @@ class Driver {
         };
         transport_.on_news = [this] { wake(); };
         transport_.on_leader = [this] { on_leader(); };
+        transport_.take_join_requests([this](ReplicaId id, const Address& address) {
+            wake();
+            return join_responder_.on_request(id, address, now());
+        });
         if (storage_.has_log()) log_recovery();
     }
     Driver(const Driver&) = delete;
@@ -119,6 +125,7 @@ class Driver {
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
+        join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
@@ -306,6 +313,10 @@ class Driver {
     Administration<Transport, Machine> administration_{transport_, machine_, status(),
                                                        options_.change_timeout,
                                                        options_.raft.election_timeout_range.min};
+    JoinRequester<Transport, Address> join_requester_{options_.id, options_.auto_join, transport_};
+    JoinResponder<Transport, Machine> join_responder_{transport_, machine_, status(),
+                                                      administration_.members,
+                                                      options_.raft.election_timeout_range.max};
 
     bool holds_back_ = false;  // The last turn has not flushed.
     Health health_;

@@ -27,6 +27,8 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
           on_welcome_(std::move(on_welcome)) {}
 
     bool lost = false;  ///< The other side has lost its disk, and is sent no messages.
+    /// If it is set, it hears of each refusal instead of the log.
+    std::function<void(const std::string&)> on_complaint;
 
     const Address& address() const { return address_; }
     /// The other side has refused this replica as one that was removed.
@@ -191,8 +193,9 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
 
     /// Logs it once, not each time it is tried again.
     void complain(const std::string& text) {
-        if (std::exchange(complaint_, text) != text)
-            home_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
+        const bool is_new = std::exchange(complaint_, text) != text;
+        if (on_complaint) return on_complaint(text);
+        if (is_new) home_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
     }
 
     void retry(const std::string& why) {

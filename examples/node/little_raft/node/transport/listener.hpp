@@ -37,6 +37,9 @@ class Listener {
     Listener(Endpoint<Address, Network>& home, const Roster<Address>& roster, Hooks hooks)
         : home_(home), roster_(roster), hooks_(std::move(hooks)) {}
 
+    /// Returns the reply to a dialer that names no replica to talk to; see cluster/auto_join.hpp.
+    std::function<std::string(ReplicaId, const Address&)> on_join_request;
+
     /// Throws what prevents it.
     void listen() {
         const auto& options = home_.options;
@@ -142,7 +145,8 @@ class Listener {
             return refuse(session, home_.counters.refused_cluster, "this is another cluster");
         const std::string* secret = find_secret(said, proof);
         if (!secret) return refuse(session, home_.counters.refused_secret, "the secret is wrong");
-        if (said.to != home_.options.id.value || said.from == said.to)
+        const bool asks_to_join = said.to == 0 && on_join_request;
+        if ((said.to != home_.options.id.value && !asks_to_join) || said.from == said.to)
             return refuse(session, home_.counters.refused_unknown, "that is another replica");
         auto introduction = Introduction::parse_nonce(said.dialer_nonce);
         if (std::string why = home_.refusal_of(introduction); !why.empty())
@@ -150,19 +154,25 @@ class Listener {
         if (roster_.is_removed({said.from}))
             return refuse(session, home_.counters.refused_unknown,
                           detail::refusal_of_removed(said.from));
-        session.channel->send([&](std::string& out) {
-            Writer(out).bytes(said.proof(*secret, "acceptor")).bytes({});
-        });
+        if (asks_to_join) return turn_away(session, on_join_request({said.from}, *address));
+        let_in(session, *secret, *address, std::move(introduction));
+        return true;
+    }
+
+    void let_in(Session& session, const std::string& secret, const Address& address,
+                std::optional<Introduction> introduction) {
+        const Handshake& said = session.handshake;
+        session.channel->send(
+            [&](std::string& out) { Writer(out).bytes(said.proof(secret, "acceptor")).bytes({}); });
         session.channel->flush();
-        home_.authenticate(*session.channel, said, *secret, introduction);
+        home_.authenticate(*session.channel, said, secret, introduction);
         notice_twin(session, introduction ? introduction->process : 0);
         hang_up_on({said.from});  // It has no use for what it dialled before.
         session.from = ReplicaId{said.from};
-        session.address = *address;
+        session.address = address;
         session.timer.cancel();
         session.said = std::move(introduction);
         hooks_.on_admitted(session);
-        return true;
     }
 
     /// Null: the proof is of neither.
@@ -185,11 +195,15 @@ class Listener {
         other->channel->flush();
     }
 
-    /// Says why, and closes once that has left.
     bool refuse(Session& session, std::uint64_t& counter, std::string_view why) {
         ++counter;
         warn(fmt::format("refused replica {} of cluster '{}' from {}: {}", session.handshake.from,
                          printable(session.handshake.cluster), session.remote, why));
+        return turn_away(session, why);
+    }
+
+    /// Says why, and closes once that has left.
+    static bool turn_away(Session& session, std::string_view why) {
         session.channel->send([&](std::string& out) { Writer(out).bytes({}).bytes(why); });
         session.channel->flush();
         return false;

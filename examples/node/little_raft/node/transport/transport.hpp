@@ -71,6 +71,7 @@ class Transport {
         tls_watcher_.stop();
         removal_timer_.cancel();
         for (auto& [id, link] : links_) link->stop();
+        ask_to_join({});
         listener_.stop();
     }
 
@@ -166,6 +167,30 @@ class Transport {
     std::function<void()> on_news = [] {};
     /// Says where the members are, if they never change. Otherwise the replica does that.
     void set_members(const std::vector<Member>& members) { enter({members}); }
+
+    /// From now on, asks whoever listens at these valid addresses to add this replica, again and
+    /// again; see cluster/auto_join.hpp.
+    void ask_to_join(const std::set<std::string>& addresses) {
+        std::erase_if(join_links_, [&](const auto& entry) {
+            if (!addresses.contains(entry.first)) entry.second->stop();
+            return !addresses.contains(entry.first);
+        });
+        for (const std::string& at : addresses) {
+            auto& link = join_links_[at];
+            if (link) continue;
+            link = std::make_shared<Link>(
+                home_, ReplicaId{}, Address::parse(at).value(), [this] { return introduction(); },
+                [] {});
+            link->on_complaint = [this, at](const std::string& reply) { on_join_reply(at, reply); };
+            link->dial();
+        }
+    }
+    std::function<void(const std::string& from, const std::string& reply)> on_join_reply =
+        [](const auto&, const auto&) {};
+    /// The handler returns the reply.
+    void take_join_requests(std::function<std::string(ReplicaId, const Address&)> handler) {
+        listener_.on_join_request = std::move(handler);
+    }
 
     /// A note is any bytes that you want to tell another replica. It arrives once or not at all,
     /// and never before an earlier one on the same connection.
@@ -421,6 +446,7 @@ class Transport {
     Listener<Address, Network> listener_{home_, roster_, hooks()};
     typename Network::Timer removal_timer_{home_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
+    std::map<std::string, std::shared_ptr<Link>> join_links_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;
     detail::Urgency<Append> urgency_;

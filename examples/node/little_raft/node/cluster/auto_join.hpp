@@ -1,0 +1,151 @@
+// One command line for all replicas: an empty one takes a new id, and asks the cluster to add it in
+// the place of the member that had its address.
+//
+// The id is a random number, and is durable in the directory before anybody hears of it. So two
+// replicas need not agree on the next one, and the entry that adds a replica is an ordinary change
+// of the members.
+//
+// The request is a handshake for whoever listens, and the reply its refusal. It is repeated about
+// once a second until the replica votes, and each time the leader takes the next step: it removes
+// the predecessor, adds a learner, or makes that a voter. Each step needs a majority.
+//
+// Safety: a follower names the leader, and passes nothing on. So a request is never older than a
+// handshake, and cannot remove the successor of the replica that sent it.
+#ifndef LITTLE_RAFT_NODE_AUTO_JOIN_HPP
+#define LITTLE_RAFT_NODE_AUTO_JOIN_HPP
+
+#include "../storage/origin.hpp"
+#include "../transport/endpoint.hpp"
+#include "membership_change.hpp"
+
+namespace little_raft::node::detail {
+
+inline constexpr std::string_view leader_hint = "the leader is at ";
+
+/// That of the directory, or else a new one of twelve digits.
+template <class Disk>
+ReplicaId stored_or_random_id(const std::string& directory) {
+    constexpr std::uint64_t lowest = 100'000'000'000;
+    if (const auto origin = Origin::read_from<Disk>(directory)) return origin->id;
+    return {lowest + Disk::random_number() % (9 * lowest)};
+}
+
+/// The side of the replica that joins.
+template <class Transport, class Address>
+class JoinRequester {
+ public:
+    /// Without seeds it does nothing. They are valid addresses, and the transport outlives this.
+    JoinRequester(ReplicaId id, const std::vector<std::string>& seeds, Transport& transport)
+        : id_(id), seeds_(seeds.begin(), seeds.end()), transport_(transport) {
+        seeds_.erase(transport_.address().text());
+        transport_.on_join_reply = [this](const std::string& from, const std::string& reply) {
+            on_reply(from, reply);
+        };
+    }
+
+    /// Called in each turn of the loop.
+    void advance() {
+        if (seeds_.empty()) return;
+        if (transport_.was_removed()) tell_of_removal();
+        std::set<std::string> addresses;
+        if (const Member* own = transport_.find_member(id_); !own || own->learner) {
+            addresses = seeds_;
+            for (const auto& [seed, leader] : hints_) addresses.insert(leader);
+        }
+        transport_.ask_to_join(addresses);
+    }
+
+ private:
+    void on_reply(const std::string& from, const std::string& reply) {
+        if (const std::size_t at = reply.find(leader_hint); at != reply.npos) {
+            const auto leader = Address::parse(reply.substr(at + leader_hint.size()));
+            if (leader && seeds_.contains(from)) hints_[from] = leader->text();
+        }
+        if (reply.ends_with(refusal_of_removed(id_.value))) return tell_of_removal();
+        if (logged_.insert(from + reply).second) log_.info("asked to join at {}: {}", from, reply);
+    }
+
+    void tell_of_removal() {
+        if (!std::exchange(has_told_of_removal_, true))
+            log_.error("this replica was removed. To join again, stop it and empty its directory");
+    }
+
+    ReplicaId id_;
+    std::set<std::string> seeds_;
+    Transport& transport_;
+    Logger log_ = transport_.logger();
+    std::map<std::string, std::string> hints_;  // Where each seed has last seen the leader.
+    std::set<std::string> logged_;
+    bool has_told_of_removal_ = false;
+};
+
+/// The side of the cluster.
+template <class Transport, class Machine>
+class JoinResponder {
+ public:
+    /// All that it refers to outlives this.
+    JoinResponder(Transport& transport, const Machine& machine, const Status& status,
+                  MemberChanges<Transport, Machine>& changes, Duration election_timeout_max)
+        : transport_(transport),
+          machine_(machine),
+          status_(status),
+          changes_(changes),
+          silence_min_(handshake_timeout + election_timeout_max) {}
+
+    /// Returns the reply, which has the outcome of a change only if that comes at once.
+    std::string on_request(ReplicaId id, const auto& address, Time now) {
+        if (status_.leader != status_.id) return describe_leader();
+        if (!transport_.find_member(id)) {
+            if (machine_.was_member(id)) return refusal_of_removed(id.value);
+            for (const auto& [other, its] : transport_.members())
+                if (other != id && its.overlaps(address)) return replace(other, id, now);
+        }
+        const auto reply = std::make_shared<std::string>("this replica is being added");
+        changes_.add(id, address, false, now,
+                     [reply](const Outcome& outcome) { *reply = outcome.why + outcome.obstacle; });
+        return *reply;
+    }
+
+ private:
+    std::string describe_leader() const {
+        const auto leader = transport_.members().find(status_.leader.value_or(ReplicaId{}));
+        if (leader == transport_.members().end())
+            return "no leader is known. A new cluster needs --init, and a running one a majority";
+        return std::string(leader_hint) + leader->second.text();
+    }
+
+    std::string replace(ReplicaId old, ReplicaId successor, Time now) {
+        if (!is_silent(old, now))
+            return fmt::format("replica {} has this address, and stays as long as it responds",
+                               old.value);
+        const auto reply = std::make_shared<std::string>(
+            fmt::format("replica {}, which had this address, is being removed", old.value));
+        changes_.remove(old, now, [=, log = transport_.logger()](const Outcome& outcome) {
+            *reply = outcome.why + outcome.obstacle;
+            if (outcome.kind == Outcome::done)
+                log.warn("replica {} was removed: it was silent, and replica {} has its address",
+                         old.value, successor.value);
+        });
+        return *reply;
+    }
+
+    /// A new leader has heard from nobody, so silence counts from the first request in this term.
+    bool is_silent(ReplicaId id, Time now) {
+        if (std::exchange(term_, status_.term) != status_.term) first_requests_.clear();
+        const Time since = first_requests_.try_emplace(id, now).first->second;
+        const Progress* peer = little_raft::detail::find_peer(status_.progress, id);
+        return id != status_.id && peer && now - std::max(since, peer->responded) > silence_min_;
+    }
+
+    Transport& transport_;
+    const Machine& machine_;
+    const Status& status_;
+    MemberChanges<Transport, Machine>& changes_;
+    Duration silence_min_;
+    Term term_;
+    std::map<ReplicaId, Time> first_requests_;  // For the address of each of these members.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_AUTO_JOIN_HPP
