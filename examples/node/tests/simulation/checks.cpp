@@ -162,6 +162,28 @@ struct HasOddMembers {
     WithReference logger;
 };
 
+/// It streams its state, and remembers the context of each number's last command.
+template <bool saves_all>
+struct Versions {
+    using NodeState = NodeStateOffLoop;
+    using Command = int;
+    std::uint64_t apply(int number, const NodeApplyContext& context) {
+        if (context.number <= std::exchange(latest, context.number)) throw ReplicaFault("it falls");
+        return std::exchange(versions[number], context.number + context.term.value);
+    }
+    void save(std::ostream& out) const {
+        out << (saves_all ? latest : 0) << '\n';
+        for (const auto& [number, version] : versions) out << number << ' ' << version << '\n';
+    }
+    void load(std::istream& in) {
+        versions.clear();
+        in >> latest;
+        for (int number = 0; in >> number;) in >> versions[number];
+    }
+    std::uint64_t latest = 0;
+    std::map<int, std::uint64_t> versions;
+};
+
 Subject locks() {
     return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
 }
@@ -200,6 +222,7 @@ TEST_CASE("finds_a_missing_member") {
         report_on<ForgetsCount>("because a member is missing from save() or load().");
     CHECK_MESSAGE(text.find("member 2 of the machine is 1 and 0") != text.npos, text);
     report_on<HidesCount>("because a member is missing from save() or load();");
+    report_on<Versions<false>>("because a member is missing from save() or load().");
     report_on<LoadsOnTop>("load() keeps a part of the earlier state");
 }
 
@@ -229,6 +252,7 @@ TEST_CASE("finds_hash_order") {
 TEST_CASE("passes_correct_machines") {
     require_passes<HasCache>();
     require_passes<HasOddMembers>();
+    require_passes<Versions<true>>();
     const NodeCheck check =
         check_node(draw_lock_command, {.schedules = 2, .rounds = 0}, Locks{{{1, 1}}});
     CHECK_MESSAGE(check.passed, check.text);

@@ -27,8 +27,11 @@ class ObservedMachine {
 
     /// An answer is the position of its command. This outlives the result.
     Service service() {
-        return {[this](std::string_view bytes) { return apply(bytes); }, [this] { return save(); },
-                [this](std::string_view bytes) { load(bytes); }, users_.service.shape};
+        return {{},
+                [this] { return save(); },
+                [this](std::string_view bytes) { load(bytes); },
+                users_.service.shape,
+                [this](std::string_view bytes, auto& context) { return apply(bytes, context); }};
     }
 
     std::size_t count() const { return applied_.size(); }
@@ -44,10 +47,10 @@ class ObservedMachine {
 
     bool is_watched() const { return ledger_ && Process::current->is_alive; }
 
-    Answer apply(std::string_view bytes) {
+    Answer apply(std::string_view bytes, const NodeApplyContext& context) {
         const auto command = decoded<ObservedCommand>(bytes, "a command");
         Process::current->scheduler.spend(command.cost);
-        const Answer answer = users_.service.apply(command.users);
+        const Answer answer = users_.apply(command.users, context);
         if (is_watched())
             ledger_->on_apply(count(), command.number, subject_.describe_answer(answer));
         applied_.push_back(command.number);

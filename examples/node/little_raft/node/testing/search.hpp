@@ -33,7 +33,7 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& s
                                                                 RunResult failure,
                                                                 Duration shrink_time);
 
-/// Tries the machine alone, and then in clusters.
+/// Tries the machine alone, and then in clusters unless it needs real files.
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(
     const Subject& subject, const testing::NodeCheckSettings& settings);
 

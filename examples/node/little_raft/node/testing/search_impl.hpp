@@ -5,8 +5,10 @@
 #include <cstdlib>
 #include <numeric>
 
+#include "database_check.hpp"
 #include "finale.hpp"
 #include "machine_check.hpp"
+#include "memory_check.hpp"
 #include "search.hpp"
 #include "shrink.hpp"
 #include "steps.hpp"
@@ -76,6 +78,20 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& s
         whole.steps.size(), failure.story, whole.seed);
 }
 
+inline testing::NodeCheck check_database(const Subject& subject,
+                                         const testing::NodeCheckSettings& settings) {
+    if (!subject.has_answers && !subject.are_equal)
+        return {false,
+                "Copies of this on-disk machine cannot be compared: let apply return what it "
+                "has found in the database, or write an operator==."};
+    testing::NodeCheck check = MachineCheck<DatabaseCheck>(subject, settings).run();
+    if (check)
+        check.text =
+            fmt::format("{} lists of commands from seed {}, with {} kills", settings.rounds,
+                        settings.seed, settings.rounds * DatabaseCheck::kills_per_list);
+    return check;
+}
+
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject,
                                                           const testing::NodeCheckSettings& given) {
     testing::NodeCheckSettings settings = given;
@@ -83,7 +99,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
                                 {"LITTLE_RAFT_SCHEDULES", &settings.schedules}})
         if (const char* text = std::getenv(name); text && !parse(text, *number))
             return {false, fmt::format("{} takes a number, not '{}'", name, text)};
-    if (testing::NodeCheck alone = MachineCheck(subject, settings).run(); !alone) return alone;
+    if (subject.is_on_disk) return check_database(subject, settings);
+    if (auto alone = MachineCheck<MemoryCheck>(subject, settings).run(); !alone) return alone;
     std::uint64_t answers = 0, recoveries = 0;
     for (std::uint64_t i = 0; i < settings.schedules; ++i) {
         const Schedule schedule = draw_schedule(settings.seed + i);

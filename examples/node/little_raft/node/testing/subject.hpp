@@ -40,7 +40,15 @@ struct Subject {
     struct Instance {
         std::shared_ptr<void> machine;
         Service service;
+
+        Answer apply(std::string_view command, const NodeApplyContext& context) const {
+            return service.apply_in_context ? service.apply_in_context(command, context)
+                                            : service.apply(command);
+        }
     };
+
+    bool is_on_disk = false;
+    bool has_answers = false;  ///< Its apply does not return void.
 
     std::function<Instance()> make_machine;
     std::function<std::string(std::uint64_t seed)> make_command;

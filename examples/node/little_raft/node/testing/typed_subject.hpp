@@ -38,13 +38,15 @@ Subject make_subject(Generator generator, auto make) {
     using Command = typename M::Command;
     using Instance = Subject::Instance;
     // A machine that saves itself may have a cache. Its operator== says what counts.
-    constexpr bool compares_itself =
-        (SavesItself<M> || codec::EncodesItself<M>)&&std::equality_comparable<M>;
+    constexpr bool saves_itself =
+        SavesItself<M> || SavesToStream<M> || IsOnDisk<M> || codec::EncodesItself<M>;
     static constexpr auto machine_of = [](const Instance& instance) -> const M& {
         return *static_cast<const M*>(instance.machine.get());
     };
 
     Subject subject;
+    subject.is_on_disk = IsOnDisk<M>;
+    subject.has_answers = !std::is_void_v<AnswerOf<M>>;
     subject.make_machine = [make] {
         const std::shared_ptr<M> machine = make();
         return Instance{machine, service_of(*machine)};
@@ -57,12 +59,12 @@ Subject make_subject(Generator generator, auto make) {
         return command ? Describer().describe(*command) : "<it cannot be decoded>";
     };
     subject.describe_answer = describe_answer<M>;
-    if constexpr (compares_itself) {
-        subject.view = [](const Instance&) { return StateView{}; };
+    subject.view = [](const Instance&) { return StateView{}; };
+    if constexpr (saves_itself && std::equality_comparable<M>) {
         subject.are_equal = [](const Instance& a, const Instance& b) {
             return machine_of(a) == machine_of(b);
         };
-    } else {
+    } else if constexpr (!IsOnDisk<M>) {
         subject.view = [](const Instance& instance) {
             Describer describer;
             std::vector<std::string> members = describer.describe_members(machine_of(instance));

@@ -1,0 +1,188 @@
+// Whether copies of an on-disk machine stay alike through restarts, checkpoints and kills. Each
+// goes on from its position, as a replica does, and is compared with one that was left alone.
+#ifndef LITTLE_RAFT_NODE_DATABASE_CHECK_HPP
+#define LITTLE_RAFT_NODE_DATABASE_CHECK_HPP
+
+#include <fstream>
+
+#include "../util/printable.hpp"
+#include "database_copy.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class DatabaseCheck {
+ public:
+    /// That may exist at once.
+    static constexpr std::size_t copies_max = 2;
+    static constexpr std::size_t kills_per_list = 3;
+
+    explicit DatabaseCheck(const Subject& subject) : subject_(subject) {}
+
+    DatabaseCopy apply_all(const CommandList& commands) const {
+        DatabaseCopy copy(subject_);
+        copy.apply(commands);
+        return copy;
+    }
+
+    std::optional<Finding> find_fault(const CommandList& commands) {
+        // First, because a child must not inherit an open database.
+        std::vector<TemporaryDirectory> killed;
+        while (killed.size() < kills_per_list)
+            killed.push_back(run_and_kill(subject_, commands, random_.next()));
+        try {
+            const DatabaseCopy original = apply_and_watch_position(commands);
+            const Trial trial{commands, original};
+            require_same(trial, apply_all(commands), outside_input, "on two machines");
+            const std::size_t count = random_.index(commands.size() + 1);
+            try_restart(trial, count);
+            try_checkpoint(trial, count);
+            for (TemporaryDirectory& directory : killed) try_killed(trial, std::move(directory));
+            return std::nullopt;
+        } catch (const Found& found) {
+            return found.finding;
+        } catch (const std::exception& thrown) {
+            return Finding{"the machine throws, which stops its replica", thrown.what()};
+        }
+    }
+
+ private:
+    struct Found {
+        Finding finding;
+    };
+    struct Trial {
+        const CommandList& commands;
+        const DatabaseCopy& original;  // It has applied them all.
+    };
+    using Files = std::map<std::string, std::string>;
+
+    static constexpr const char* position_not_stored = "the position is not stored";
+    static constexpr const char* only_in_memory =
+        "a part of the state is only in memory: it is not written, or open() does not read it";
+    static constexpr const char* stale_state =
+        "the machine keeps a part of its state in memory across close() and open()";
+    static constexpr const char* no_files = "checkpoint() does not make a directory of plain files";
+    static constexpr const char* checkpoint_lacks = "a checkpoint lacks writes";
+    static constexpr const char* checkpoint_changes = "a checkpoint changes afterwards";
+    static constexpr const char* not_atomic =
+        "the position is not stored atomically with the command's effect";
+    static constexpr const char* does_not_open = "the database does not open after a kill";
+
+    static std::string position_after(std::size_t count) {
+        return count == 0 ? "" : context_at(count - 1).position();
+    }
+
+    static void require_position(const DatabaseCopy& copy, std::size_t count, const char* cause,
+                                 const std::string& when) {
+        if (copy.position() != position_after(count))
+            throw Found{{cause, fmt::format("{}, position() is '{}' instead of '{}'", when,
+                                            printable(copy.position()), position_after(count))}};
+    }
+
+    static void require_same(const Trial& trial, const DatabaseCopy& copy, const char* cause,
+                             const std::string& when) {
+        if (const auto difference = find_difference(trial.original, copy))
+            throw Found{{cause, when + ", " + *difference}};
+    }
+
+    /// As its position says. 0 if that is none of theirs.
+    static std::size_t count_applied(const Trial& trial, const DatabaseCopy& copy) {
+        const std::string position = copy.position();
+        std::size_t count = trial.commands.size();
+        while (count > 0 && position_after(count) != position) --count;
+        return count;
+    }
+
+    /// Gives it the commands that follow its position. It may have lost the latest ones.
+    static void resume(const Trial& trial, DatabaseCopy& copy, const char* cause,
+                       const std::string& when) {
+        const std::size_t count = count_applied(trial, copy);
+        require_position(copy, count, cause, when);
+        copy.answers = trial.original.answers;
+        copy.answers.resize(count);
+        copy.apply(trial.commands);
+        require_same(trial, copy, cause,
+                     fmt::format("{}, with the position of command {}", when, count));
+    }
+
+    DatabaseCopy apply_and_watch_position(const CommandList& commands) const {
+        DatabaseCopy copy(subject_);
+        require_position(copy, 0, "the machine has data outside the directory that open() gets",
+                         "in an empty directory");
+        for (std::size_t count = 1; count <= commands.size(); ++count) {
+            copy.apply(commands, count);
+            require_position(copy, count, position_not_stored,
+                             fmt::format("after command {}", count));
+        }
+        return copy;
+    }
+
+    void try_restart(const Trial& trial, std::size_t count) const {
+        const std::string when = fmt::format("after command {} and a restart", count);
+        DatabaseCopy copy(subject_);
+        copy.apply(trial.commands, count);
+        copy.reopen();
+        const bool has_position = copy.position() == position_after(count);
+        resume(trial, copy, has_position ? only_in_memory : position_not_stored, when);
+    }
+
+    static Files read_files(const std::string& directory) {
+        if (!std::filesystem::is_directory(directory)) throw Found{{no_files, "there is none"}};
+        Files files;
+        for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+            const std::string name = entry.path().filename();
+            if (!std::filesystem::is_regular_file(entry.symlink_status()))
+                throw Found{{no_files, name + " is no plain file"}};
+            std::ifstream in(entry.path(), std::ios::binary);
+            files[name].assign(std::istreambuf_iterator<char>(in), {});
+        }
+        return files;
+    }
+
+    void try_checkpoint(const Trial& trial, std::size_t count) const {
+        const std::string when = fmt::format("in a checkpoint after command {}", count);
+        const TemporaryDirectory parent;
+        const std::string checkpoint = parent.path() + "/checkpoint";
+        DatabaseCopy source(subject_);
+        source.apply(trial.commands, count);
+        source.checkpoint(checkpoint);
+        const Files files = read_files(checkpoint);
+        source.apply(trial.commands);
+        require_same(trial, source, "checkpoint() changes the state",
+                     fmt::format("with and without a checkpoint after command {}", count));
+        source.reopen();
+        if (read_files(checkpoint) != files)
+            throw Found{{checkpoint_changes, when + ", the later commands change a file"}};
+
+        TemporaryDirectory directory;
+        std::filesystem::copy(checkpoint, directory.path());
+        DatabaseCopy restored(subject_, std::move(directory));
+        require_position(restored, count, checkpoint_lacks, when);
+        resume(trial, restored, checkpoint_lacks, when);
+        restored.replace_files(checkpoint);
+        require_position(restored, count, stale_state, when);
+        resume(trial, restored, stale_state, when);
+    }
+
+    void try_killed(const Trial& trial, TemporaryDirectory directory) const {
+        std::optional<DatabaseCopy> copy;
+        try {
+            copy.emplace(subject_, std::move(directory));
+        } catch (const std::exception& thrown) {
+            throw Found{{does_not_open, thrown.what()}};
+        }
+        const std::size_t count = count_applied(trial, *copy);
+        try {
+            resume(trial, *copy, not_atomic, "after a kill");
+        } catch (const Found&) {
+            try_restart(trial, count);  // The kill is to blame only if this passes.
+            throw;
+        }
+    }
+
+    const Subject& subject_;
+    Random random_{1};
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_DATABASE_CHECK_HPP

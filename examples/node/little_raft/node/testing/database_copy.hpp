@@ -1,0 +1,132 @@
+// A user's on-disk machine in a temporary directory, and a child process that dies while it writes
+// there.
+#ifndef LITTLE_RAFT_NODE_DATABASE_COPY_HPP
+#define LITTLE_RAFT_NODE_DATABASE_COPY_HPP
+
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+
+#include "machine_copy.hpp"
+#include "scheduler.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class TemporaryDirectory {
+ public:
+    TemporaryDirectory() : path_(std::filesystem::temp_directory_path() / "little_raft.XXXXXX") {
+        if (!::mkdtemp(path_.data()))
+            throw std::system_error(errno, std::generic_category(), "cannot make " + path_);
+    }
+    TemporaryDirectory(TemporaryDirectory&& other) noexcept
+        : path_(std::exchange(other.path_, {})) {}
+    ~TemporaryDirectory() {
+        std::error_code ignored;
+        std::filesystem::remove_all(path_, ignored);
+    }
+
+    const std::string& path() const { return path_; }
+
+ private:
+    std::string path_;
+};
+
+class DatabaseCopy : public MachineCopy {
+ public:
+    explicit DatabaseCopy(const Subject& its_subject, TemporaryDirectory directory = {})
+        : MachineCopy(its_subject), directory_(std::move(directory)) {
+        open();
+    }
+    DatabaseCopy(DatabaseCopy&& other) noexcept
+        : MachineCopy(std::move(other)),
+          directory_(std::move(other.directory_)),
+          is_open_(std::exchange(other.is_open_, false)) {}
+    ~DatabaseCopy() {
+        try {
+            close();
+        } catch (...) {
+            return;  // The check also calls close() where it can report this.
+        }
+    }
+
+    std::string position() const { return calls().position(); }
+    void checkpoint(const std::string& directory) const { calls().checkpoint(directory); }
+
+    /// With a new machine, as after a restart.
+    void reopen() {
+        close();
+        instance = subject->make_machine();
+        open();
+    }
+    /// With the same machine, as for a leader's snapshot.
+    void replace_files(const std::string& checkpoint) {
+        close();
+        std::filesystem::remove_all(directory_.path());
+        std::filesystem::copy(checkpoint, directory_.path());
+        open();
+    }
+
+ private:
+    const DatabaseCalls& calls() const { return *instance.service.database; }
+    void open() {
+        calls().open(directory_.path());
+        is_open_ = true;
+    }
+    void close() {
+        if (std::exchange(is_open_, false)) calls().close();
+    }
+
+    TemporaryDirectory directory_;
+    bool is_open_ = false;
+};
+
+/// The signal ends this process, whatever it does then.
+inline void die_after(Duration delay) {
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGALRM);
+    ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+    std::signal(SIGALRM, SIG_DFL);
+    itimerval timer{};
+    timer.it_value.tv_sec = static_cast<time_t>(delay / 1s);
+    timer.it_value.tv_usec = static_cast<suseconds_t>(1 + delay / 1us % 999'999);
+    ::setitimer(ITIMER_REAL, &timer, nullptr);
+}
+
+/// The child times its own death, so that it comes within a command on a busy computer, too.
+[[noreturn]] inline void apply_and_die(const Subject& subject, const CommandList& commands,
+                                       const std::string& directory, Random random) {
+    constexpr Duration lifetime_max = 10s;
+    try {
+        die_after(lifetime_max);
+        MachineCopy copy(subject);
+        copy.instance.service.database->open(directory);
+        const std::size_t first = std::min(commands.size(), 1 + random.index(commands.size() + 1));
+        const Time began = Clock::now();
+        copy.apply(commands, first);
+        const Duration each = (Clock::now() - began) / std::max<std::size_t>(first, 1);
+        die_after(draw_duration(random, 4 * each + 1us));
+        copy.apply(commands);
+        ::_exit(0);
+    } catch (...) {
+        ::_exit(1);  // The parent meets the same exception.
+    }
+}
+
+/// What a process leaves that is killed among these commands.
+inline TemporaryDirectory run_and_kill(const Subject& subject, const CommandList& commands,
+                                       std::uint64_t seed) {
+    TemporaryDirectory directory;
+    const pid_t child = ::fork();
+    if (child < 0) throw std::system_error(errno, std::generic_category(), "cannot fork");
+    if (child == 0) apply_and_die(subject, commands, directory.path(), Random(seed));
+    while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) continue;
+    return directory;
+}
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_DATABASE_COPY_HPP

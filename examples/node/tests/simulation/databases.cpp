@@ -1,0 +1,133 @@
+// What check_node says of on-disk machines with mistakes.
+#include <doctest/doctest.h>
+
+#include <fstream>
+
+#include "little_raft_node_testing.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace little_raft::testing;
+namespace fs = std::filesystem;
+
+enum class Mistake {
+    none,
+    ignores_position,
+    position_in_memory,
+    position_in_second_write,
+    count_in_memory,
+    open_adds_to_memory,
+    checkpoint_without_flush,
+    checkpoint_links_journal,
+    checkpoint_has_directory,
+    refuses_torn_line,
+    throws,
+};
+
+/// Its database is a journal of lines "+NUMBER" and "@POSITION". A write has one of each.
+struct Sum {
+    using NodeState = NodeStateOnDisk;
+    using Command = int;
+
+    void open(const fs::path& directory) {
+        path = directory / "journal";
+        if (mistake != Mistake::open_adds_to_memory) sum = 0;
+        last.clear();
+        count = 0;
+        std::ifstream in(path);
+        char kind = '@';
+        for (std::string line; in >> kind >> line;) read_line(kind, line);
+        if (kind != '@' && mistake == Mistake::refuses_torn_line) throw std::runtime_error("torn");
+        journal = std::make_shared<std::ofstream>(path, std::ios::app);
+    }
+    void read_line(char kind, const std::string& line) {
+        if (kind == '+') sum += std::stoi(line);
+        if (kind == '+' && mistake != Mistake::count_in_memory) ++count;
+        if (kind == '@' && mistake != Mistake::position_in_memory) last = line;
+    }
+    std::string position() const { return last; }
+
+    std::pair<int, int> apply(int more, const NodeApplyContext& context) {
+        if (mistake == Mistake::throws && more == 7) throw std::runtime_error("seven");
+        if (mistake != Mistake::ignores_position) last = context.position();
+        *journal << '+' << more << '\n';
+        if (mistake == Mistake::position_in_second_write || mistake == Mistake::refuses_torn_line)
+            journal->flush();
+        *journal << '@' << last << '\n';
+        if (more % 4 != 0) journal->flush();
+        return {sum += more, ++count};
+    }
+
+    void checkpoint(const fs::path& directory) const {
+        if (mistake != Mistake::checkpoint_without_flush) journal->flush();
+        fs::create_directory(directory);
+        if (mistake == Mistake::checkpoint_has_directory) fs::create_directory(directory / "more");
+        if (mistake == Mistake::checkpoint_links_journal)
+            fs::create_hard_link(path, directory / "journal");
+        else
+            fs::copy(path, directory);
+    }
+    void close() { journal.reset(); }
+
+    Mistake mistake = Mistake::none;
+    fs::path path = {};
+    std::shared_ptr<std::ofstream> journal = {};
+    std::string last = {};
+    int sum = 0, count = 0;
+};
+
+struct SilentSum : Sum {
+    void apply(int more, const NodeApplyContext& context) { Sum::apply(more, context); }
+};
+
+struct ComparedSum : SilentSum {
+    bool operator==(const ComparedSum& other) const { return sum == other.sum; }
+};
+
+int draw_number(Random& random) { return 1 + static_cast<int>(random.below(20)); }
+
+template <class M = Sum>
+void require_report(Mistake mistake, const std::string& cause) {
+    M machine;
+    machine.mistake = mistake;
+    const NodeCheck check =
+        check_node(draw_number, {.shrink_time = std::chrono::milliseconds(200)}, machine);
+    CHECK_FALSE(check.passed);
+    CHECK_MESSAGE(check.text.find(cause) != check.text.npos, check.text);
+}
+
+}  // namespace
+
+TEST_CASE("passes_a_correct_database") {
+    const NodeCheck check = check_node<Sum>(draw_number, {.rounds = 20});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+TEST_CASE("finds_a_position_that_is_not_stored") {
+    require_report(Mistake::ignores_position, "because the position is not stored.");
+    require_report(Mistake::position_in_memory, "because the position is not stored.");
+}
+
+TEST_CASE("finds_what_a_kill_breaks") {
+    require_report(Mistake::position_in_second_write, "is not stored atomically");
+    require_report(Mistake::refuses_torn_line, "does not open after a kill");
+}
+
+TEST_CASE("finds_state_outside_the_database") {
+    require_report(Mistake::count_in_memory, "a part of the state is only in memory");
+    require_report(Mistake::open_adds_to_memory, "in memory across close() and open()");
+}
+
+TEST_CASE("finds_wrong_checkpoints") {
+    require_report(Mistake::checkpoint_without_flush, "a checkpoint lacks writes");
+    require_report(Mistake::checkpoint_links_journal, "a checkpoint changes afterwards");
+    require_report(Mistake::checkpoint_has_directory, "more is no plain file");
+}
+
+TEST_CASE("finds_a_database_that_throws") { require_report(Mistake::throws, "seven"); }
+
+TEST_CASE("databases_without_answers") {
+    require_report<SilentSum>(Mistake::none, "cannot be compared");
+    require_report<ComparedSum>(Mistake::open_adds_to_memory, "operator== says");
+}
