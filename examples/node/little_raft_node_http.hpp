@@ -1,7 +1,9 @@
 // The read-only HTTP port of a Node: a status page, metrics, and probes of liveness and readiness.
 //
-//     using namespace little_raft;
-//     Node<Stock> node(with_node_http(node_options(argc, argv)));
+//     #include "little_raft_node_http.hpp"
+//
+//     auto options = little_raft::with_node_http(little_raft::node_options(argc, argv));
+//     little_raft::Node<Stock> node(options);
 //
 // The program then takes --http [HOST:]PORT. The guide is examples/guide/node_monitoring.md.
 // Besides what the node needs, this needs cpp-httplib, which makes the process ignore SIGPIPE.

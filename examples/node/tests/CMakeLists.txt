@@ -43,6 +43,8 @@ foreach(script IN LISTS scripts)
     set(group node)
     if(script MATCHES "/monitoring.py$")
         set(group monitoring)
+    elseif(script MATCHES "/maintenance.py$")
+        set(group docs) # It runs the commands of a page.
     endif()
     little_raft_find_cases(cases "${script}")
     foreach(name IN LISTS cases)

@@ -30,9 +30,9 @@ def check(history, final):
 class Workload:
     """Two writers and a reader on each replica, for the time of a `with`, which ends with the check."""
 
-    def __init__(self, cluster, ids=(1, 2, 3)):
+    def __init__(self, cluster, ids=(1, 2, 3), pause=0.01):
         self.cluster, self.ids, self.history, self.numbers = cluster, ids, [], itertools.count()
-        self.written = collections.Counter()
+        self.written, self.pause = collections.Counter(), pause
 
     def __enter__(self):
         self.running = True
@@ -48,7 +48,7 @@ class Workload:
                 answer = replica.ask(f"append {word}" if writes else "length")
                 self.history.append(Operation(word, began, time.monotonic_ns(), answer))
                 self.written[i] += writes and answer.isdigit()
-            time.sleep(0.01)
+            time.sleep(self.pause)
 
     def goes_on(self, without=()):
         goal = {i: self.written[i] + 25 for i in self.cluster if i not in without}

@@ -88,12 +88,18 @@ class Client {
     std::promise<void> ended_;
 };
 
+/// As in a program that reads its command line. Earlier versions of the node have no such socket.
+void turn_on_admin_socket([[maybe_unused]] auto& options) {
+    if constexpr (requires { options.admin_socket; }) options.admin_socket = true;
+}
+
 little_raft::NodeOptions options_of(const bench::Arguments& arguments) {
     little_raft::NodeOptions options{{arguments.id}, arguments.directory};
     for (unsigned id = 1; id <= bench::replica_count; ++id)
         options.members.push_back({{id}, bench::address_of(arguments.host, id)});
     options.bind = arguments.bind;
     options.secret = "only for measuring on loopback";
+    turn_on_admin_socket(options);
     if (arguments.more == "slow") {
         options.heartbeat *= 10;
         options.election_timeout *= 10;
