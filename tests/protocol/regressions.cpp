@@ -144,6 +144,7 @@ TEST_CASE("a transfer that ends behind the log's beginning is followed by anothe
     options.snapshot_trailing = 0;
     options.snapshot_chunk_bytes = 8;
     options.log_bytes_max = 1;
+    options.incremental_snapshots = true;  // Or the log would stay until it outgrows the snapshot.
     Node node(1, {2, 3}, options);
     node.elect();
     std::uint64_t term = node.status().term.value;
