@@ -19,4 +19,5 @@ else()
     message(STATUS "examples/replicated_sqlite.cpp is left out: it needs POSIX and SQLite (Debian, Ubuntu: libsqlite3-dev)")
 endif()
 
+add_subdirectory(rocks_store)
 add_subdirectory(kv) # A program of several files, which needs packages.

@@ -22,7 +22,8 @@ quietly() {
 
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
-        asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map spdlog deb:libfmt-dev deb:liblua5.1-0-dev)
+        asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
+        deb:liblua5.1-0-dev)
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.

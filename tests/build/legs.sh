@@ -14,7 +14,7 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads monitoring planted)
+nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads node-large monitoring planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -34,6 +34,7 @@ leg_budget() {
 leg_ratchet() { tests/bench/ratchet; }
 leg_node-ratchet() { tests/bench/node/ratchet; }
 leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5; }
+leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
 leg_tests() { test_product; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
@@ -50,8 +51,8 @@ leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@
 
 leg_extended() {
     configure
-    build clients upgrade packaging docs
-    run_tests clients upgrade
+    build clients upgrade rocks_store packaging docs
+    run_tests clients upgrade rocks_store
     leg_examples
     run_tests packaging
 }

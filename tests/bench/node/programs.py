@@ -30,8 +30,8 @@ def build(program: Path, sources: list[Path], flags: list[str], libraries: list[
     return program
 
 
-def node(checkout: Path) -> Path:
-    """This folder's node.cpp with the library of that checkout."""
+def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = ()) -> Path:
+    """This folder's NAME.cpp with the library of that checkout."""
     checkout = checkout.resolve()
     engine = checkout / "examples/node/little_raft_node/engine.cpp"
     if not engine.is_file():
@@ -39,7 +39,12 @@ def node(checkout: Path) -> Path:
     need(*NODE_PACKAGES)
     folder = OUT / hashlib.sha256(bytes(checkout)).hexdigest()[:8]
     flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
-    return build(folder / "node", [HERE / "node.cpp", engine], flags, ["-lssl", "-lcrypto", "-lfmt"])
+    return build(folder / name, [HERE / f"{name}.cpp", engine], flags, ["-lssl", "-lcrypto", "-lfmt", *libraries])
+
+
+def large() -> Path:
+    need("rocksdb")
+    return node(ROOT, "large", ("-lrocksdb",))
 
 
 def canonical() -> Path:

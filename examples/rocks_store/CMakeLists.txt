@@ -1,0 +1,16 @@
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+    pkg_check_modules(little_raft_rocksdb QUIET rocksdb)
+endif()
+if(NOT little_raft_rocksdb_FOUND OR NOT TARGET little_raft::node)
+    message(STATUS "examples/rocks_store is left out: it needs the node and RocksDB (Debian, Ubuntu: librocksdb-dev, pkgconf)")
+    return()
+endif()
+
+add_library(little_raft_rocksdb INTERFACE)
+target_include_directories(little_raft_rocksdb SYSTEM INTERFACE ${little_raft_rocksdb_INCLUDE_DIRS})
+target_link_libraries(little_raft_rocksdb INTERFACE ${little_raft_rocksdb_LINK_LIBRARIES})
+
+add_executable(little_raft_rocks_store EXCLUDE_FROM_ALL main.cpp)
+set_target_properties(little_raft_rocks_store PROPERTIES OUTPUT_NAME rocks_store)
+target_link_libraries(little_raft_rocks_store PRIVATE little_raft::node_compiled little_raft_rocksdb)

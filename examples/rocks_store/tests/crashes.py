@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""crashes.py PROGRAM NAME runs test_NAME: three replicas of rocks_store under writes, with kills or full disks."""
+import contextlib
+import fnmatch
+import itertools
+import os
+import pathlib
+import random
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+from harness import PORT, TIMEOUT, Process, beside, reserve_network, scratch_directory, wait_until
+
+PROGRAM = os.path.abspath(sys.argv[1])
+IDS = 1, 2, 3
+SKIPPED = 77
+# Debian builds RocksDB with assertions, and one of them ends the process after a failed write.
+FULL = re.compile(b"No space left|AssertFalseAndGetStatusForPrevError")
+
+
+class Cluster:
+    """A client on each replica appends words that are all different. So a lost or repeated command shows."""
+
+    def __init__(self):
+        network = reserve_network()
+        self.members = [f"{i}={network}.{i}:{PORT}" for i in IDS]
+        self.processes, self.locks = {}, {i: threading.Lock() for i in IDS}
+        self.answers, self.answered = {}, 0
+        for i in IDS:
+            self.start(i)
+        for number in range(16):  # So that checkpoints and transfers take a while.
+            self.insist(1, f"put ballast{number} {random.randbytes(1 << 16).hex()}")
+        self.writes = True
+        self.clients = [beside(self.write, i) for i in IDS]
+
+    def start(self, i):
+        with open(f"{i}.log", "a") as log, self.locks[i]:
+            self.processes[i] = Process([PROGRAM, f"--id={i}", f"--dir=data{i}", "--snapshot-every=40", "--timeout=1500",
+                                         "--election-timeout=300", "--members", *self.members], stderr=log, bufsize=-1)
+
+    def kill(self, i):
+        self.processes[i].kill_group()
+
+    def ask(self, i, line):
+        with self.locks[i], contextlib.suppress(BrokenPipeError):
+            self.processes[i].write_line(line)
+            if (answer := self.processes[i].stdout.readline().decode()).endswith("\n"):
+                return answer[:-1]
+        return "error: the process has ended"
+
+    def insist(self, i, line):
+        return wait_until(lambda: [a for a in [self.ask(i, line)] if not a.startswith("error")], f"replica {i} answers")[0]
+
+    def write(self, i):
+        for number in itertools.takewhile(lambda _: self.writes, itertools.count()):
+            word = f"{i}.{number},"
+            answer = self.answers[word] = self.ask(i, f"append words {word}")
+            self.answered += answer.isdigit()
+            time.sleep(0.01 if answer.isdigit() else 0.05)
+
+    def leave_behind(self, i):
+        """It is down until the others have cut their logs."""
+        self.kill(i)
+        for other in set(IDS) - {i}:  # A leader keeps its log for a follower to which it has sent a snapshot.
+            self.insist(other, f"transfer {other}")
+        enough = self.answered + 60
+        wait_until(lambda: self.answered >= enough, "the others go on")
+
+    def check(self):
+        self.writes = False
+        for client in self.clients:
+            client.join()
+        self.insist(1, "put end end")
+        values = [self.insist(i, "get words") for i in IDS]
+        assert len(set(values)) == 1, "the replicas differ"
+        words = [word + "," for word in values[0].split(",")[:-1]]
+        ends = dict(zip(words, itertools.accumulate(map(len, words))))
+        assert len(ends) == len(words), "a command was applied twice"
+        assert set(words) <= set(self.answers)
+        for word, answer in self.answers.items():
+            assert not answer.isdigit() or ends.get(word) == int(answer), f"{word} had the answer {answer}"
+            assert "not done" not in answer or word not in ends, f"{word} was applied after '{answer}'"
+        assert self.answered > 100
+        for number in range(16):
+            assert len({self.insist(i, f"get ballast{number}") for i in IDS} - {""}) == 1
+
+
+def stops_within(process, directory, pattern):
+    """Whether it could be stopped while it has such a file."""
+    def has_file():
+        return bool(fnmatch.filter(os.listdir(directory), pattern))
+
+    end = time.monotonic() + 2
+    while time.monotonic() < end:
+        if has_file():
+            process.send_signal(signal.SIGSTOP)
+            if has_file():
+                return True
+            process.send_signal(signal.SIGCONT)
+        time.sleep(random.uniform(0, 0.001))
+    return False
+
+
+def test_commands():
+    store = Process([PROGRAM, "--id=1", "--dir=data", f"--members=1={reserve_network()}.1:{PORT}"])
+    for line, answer in [("put position a b", "3"), ("append position c", "4"), ("get position", "a bc"),
+                         ("erase position", "0"), ("get position", ""), ("append new x", "1")]:
+        store.write_line(line)
+        assert store.read_line() == answer, line
+    for line in "put key", "erase", "get two keys", "sing":
+        store.write_line(line)
+        assert store.read_line().startswith("error: try"), line
+
+
+def test_kills():
+    c = Cluster()
+    # Within RocksDB's checkpoint, the node's snapshot, a transfer, and the replacement of the database.
+    for pattern in "checkpoint-*.tmp", "snapshot.new", "snapshot.received.*", "state.incomplete":
+        def is_caught(i=random.choice(IDS)):
+            c.leave_behind(i)
+            c.start(i)
+            caught = stops_within(c.processes[i], f"data{i}", pattern)
+            c.kill(i)
+            c.start(i)
+            c.insist(i, "get end")
+            return caught
+        wait_until(is_caught, f"a replica is killed while it has {pattern}")
+    for _ in range(8):
+        time.sleep(random.uniform(0, 0.7))
+        victims = random.sample(IDS, random.choice([1, 1, 2, 3]))
+        for i in victims:
+            assert c.processes[i].poll() is None, f"replica {i} has ended by itself"
+            c.kill(i)
+        for i in victims:
+            c.start(i)
+    c.check()
+
+
+@contextlib.contextmanager
+def filling_disk(directory, room):
+    """Leaves so much room, and yields a function that takes some more of it."""
+    with open(f"{directory}/filler", "ab", buffering=0) as filler:
+        def take_room():
+            with contextlib.suppress(OSError):
+                return filler.write(bytes(20_000))
+
+        while take_room():
+            pass
+        filler.truncate(max(0, filler.tell() - room))
+        yield take_room
+    os.remove(filler.name)
+
+
+def test_full_disks():
+    os.mkdir("data3")
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", "data3"], check=True)
+    try:
+        c = Cluster()
+        log = pathlib.Path("3.log")
+        # A snapshot takes 2 MiB. So it is a flush, a checkpoint, a transfer or a restore that fails.
+        for is_behind, room in (False, 0), (False, 200_000), (True, 0), (True, 1 << 20):
+            if is_behind:
+                c.leave_behind(3)
+            known = log.stat().st_size
+            with filling_disk("data3", random.randint(room, room + room // 4)) as take_room:
+                def has_failed():
+                    take_room()
+                    return FULL.search(log.read_bytes(), known)
+
+                if is_behind:
+                    c.start(3)
+                wait_until(has_failed, "it meets the full disk")
+            c.kill(3)
+            c.start(3)
+            c.insist(3, "append more x")
+        c.check()
+    finally:
+        subprocess.run(["umount", "--lazy", "data3"], check=True)
+
+
+if __name__ == "__main__":
+    if sys.argv[2] == "full_disks" and "OWN_MOUNTS" not in os.environ:
+        if subprocess.run(["unshare", "-rm", "true"], timeout=TIMEOUT).returncode != 0:
+            print("This test needs namespaces of users, to mount a small disk.")
+            sys.exit(SKIPPED)
+        os.execvpe("unshare", ["unshare", "-rm", sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+    random.seed(os.environ.get("LITTLE_RAFT_SEED", "1"))
+    with scratch_directory():
+        globals()["test_" + sys.argv[2]]()
