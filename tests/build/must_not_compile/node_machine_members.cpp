@@ -1,0 +1,69 @@
+// expect: little_raft: NodeCodec<T> needs static std::string encode
+// expect: little_raft: NodeCodec<T> needs static std::optional<T> decode
+// expect: little_raft: a NodeCodec must not match numbers
+// expect: little_raft: an on-disk machine needs apply
+// expect: little_raft: an on-disk machine needs void open
+// expect: little_raft: an on-disk machine needs std::string position
+// expect: little_raft: an on-disk machine needs void checkpoint
+// expect: little_raft: an on-disk machine needs void close
+// expect: little_raft: a machine has both void save\(std::ostream&\) const and void load
+// expect: little_raft: a machine with timers needs void on_timer
+// expect: little_raft: a machine with timers needs std::optional<.*> next_timer
+// expect: little_raft: the member is std::uint64_t node_digest
+// Each mistake has a message of its own, so one compilation shows them all.
+#include "examples/node/little_raft/node/api/erased_machine.hpp"
+
+#ifdef FIXED
+#define EITHER(right, wrong) right
+#else
+#define EITHER(right, wrong) wrong
+#endif
+
+using namespace little_raft;
+using Path = const std::filesystem::path&;
+
+struct Foreign {};
+template <>
+struct little_raft::NodeCodec<Foreign> {
+    static std::string EITHER(encode, to_string)(const Foreign&);
+    static EITHER(std::optional<Foreign>, Foreign) decode(std::string_view);
+};
+
+using Number = EITHER(Foreign*, char16_t);
+template <>
+struct little_raft::NodeCodec<Number> {
+    static std::string encode(const Number&);
+    static std::optional<Number> decode(std::string_view);
+};
+
+struct OnDisk {
+    using NodeState = NodeStateOnDisk;
+    using Command = std::pair<Foreign, Number>;
+    void apply(const Command&, EITHER(const NodeApplyContext&, int = 0));
+    EITHER(void, bool) open(Path);
+    std::string position() EITHER(const, );
+    EITHER(void, bool) checkpoint(Path);
+    EITHER(void, bool) close();
+};
+
+struct OffLoop {
+    using NodeState = NodeStateOffLoop;
+    using Command = int;
+    void apply(int);
+    void save(std::ostream&) const;
+    EITHER(void, bool) load(std::istream&);
+};
+
+struct Timed {
+    using Command = int;
+    void apply(int, const NodeApplyContext&);
+    std::optional<EITHER(std::chrono::system_clock::time_point, Time)> next_timer() const;
+    void EITHER(on_timer, on_time)(const NodeApplyContext&);
+    std::uint64_t node_digest() EITHER(const, );
+};
+
+void use(OnDisk& on_disk, OffLoop& off_loop, Timed& timed) {
+    node::service_of(timed);
+    node::service_of(on_disk);
+    node::service_of(off_loop);
+}
