@@ -38,6 +38,11 @@ if(LITTLE_RAFT_EXAMPLES)
     set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
     target_link_libraries(little_raft_task_queue PRIVATE little_raft::node_compiled)
 endif()
+if(LITTLE_RAFT_EXAMPLES AND little_raft_httplib)
+    add_executable(little_raft_registry EXCLUDE_FROM_ALL ../registry.cpp)
+    set_target_properties(little_raft_registry PROPERTIES OUTPUT_NAME registry)
+    target_link_libraries(little_raft_registry PRIVATE little_raft::node_compiled ${little_raft_httplib})
+endif()
 if(NOT LITTLE_RAFT_INSTALL)
     return()
 endif()
@@ -56,7 +61,8 @@ Version: @PROJECT_VERSION@
 Requires: little_raft_node = @PROJECT_VERSION@, cpp-httplib
 ]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
-install(FILES little_raft_node.hpp little_raft_node_http.hpp little_raft_node_testing.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(FILES little_raft_node.hpp little_raft_node_asio.hpp little_raft_node_http.hpp little_raft_node_testing.hpp
+        DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
 install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node_http.pc"

@@ -63,7 +63,7 @@ leg_examples() {
     echo +3 | timeout 120 examples/run | tail -n 3
     tests/addons/counter_files.py examples/run
     echo "examples: 2 of 2 checks pass"
-    build_and_test docs
+    build_and_test docs registry
 }
 
 leg_compat() {

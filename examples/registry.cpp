@@ -1,0 +1,66 @@
+// A service registry with leases, long polls and retries. guide/node_registry.md has its HTTP API.
+#include "registry.hpp"
+
+#include <httplib.h>
+
+using httplib::Request, httplib::Response, little_raft::Node, little_raft::NodeError;
+
+std::string field(const Request& request, const std::string& name, const char* pattern) {
+    std::string text = request.get_param_value(name);
+    if (std::regex_match(text, std::regex(pattern))) return text;
+    throw NodeError(NodeError::refused, name + " must match " + pattern);
+}
+
+void write(Node<Registry>& node, Registry::Command command, const Request& in, Response& out) {
+    command.ttl = std::chrono::seconds(std::stoi(field(in, "ttl", "\\d{1,5}")));
+    const auto lease = node.submit(command, {.key = in.get_header_value("Idempotency-Key")}).get();
+    out.status = lease != 0 ? 200 : 404;
+    out.body = lease != 0 ? "lease " + std::to_string(lease) + "\n" : "no such lease\n";
+}
+
+void list(Node<Registry>& node, const Request& in, Response& out) {
+    const auto look = [&](const Registry& now) -> auto& { return now.find(in.matches[1]); };
+    if (in.has_param("seen")) {
+        const std::uint64_t seen = std::stoull(field(in, "seen", "\\d{1,19}"));
+        const auto differs = [&](const Registry& now) { return look(now).version != seen; };
+        node.read_when(differs, look, std::chrono::seconds(30)).wait();  // A timeout is no error.
+    }
+    const auto service = (in.has_param("stale") ? node.read_local(look) : node.read(look)).get();
+    out.body = "version " + std::to_string(service.version) + "\n";
+    for (const auto& [lease, address] : service.addresses) out.body += address + "\n";
+}
+
+int main(int argc, char** argv) {
+    std::string host = "127.0.0.1";
+    std::uint16_t port = 8500;
+    Node<Registry> node(little_raft::node_options(
+        argc, argv, {.cluster = "registry"},
+        {{{"--host IP", &host, "for clients (127.0.0.1)"}, {"--port N", &port, "(8500)"}}}));
+    httplib::Server server;
+    server.new_task_queue = [] { return new httplib::ThreadPool(128); };  // A long poll holds one.
+    server.set_payload_max_length(4096);
+    server.Post("/services/([\\w.-]{1,99})", [&](const Request& in, Response& out) {
+        write(node, {0, in.matches[1], field(in, "address", "\\S{1,255}")}, in, out);
+    });
+    server.Post("/leases/([1-9]\\d{0,18})", [&](const Request& in, Response& out) {
+        write(node, {std::stoull(in.matches[1])}, in, out);
+    });
+    server.Get("/services/([\\w.-]{1,99})", [&](auto& in, auto& out) { list(node, in, out); });
+    server.set_exception_handler([](const Request&, Response& out, std::exception_ptr thrown) {
+        try {
+            std::rethrow_exception(thrown);
+        } catch (const NodeError& error) {
+            out.status = error.kind == NodeError::refused ? 400 : 503;
+            out.body = error.what() + std::string("\n");
+        }
+    });
+    if (!server.bind_to_port(host, port)) {
+        std::perror("cannot listen for clients");
+        return 1;
+    }
+    const std::jthread serving([&] { server.listen_after_bind(); });
+    while (!server.is_running()) std::this_thread::yield();  // Until then, stop() does nothing.
+    const int status = node.wait();
+    server.stop();
+    return status;
+}

@@ -1,0 +1,131 @@
+"""examples/registry.cpp as three processes: registry.py PROGRAM TEST."""
+import http.client
+import itertools
+import sys
+import time
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import TIMEOUT, Process, reserve_network, run, scratch_directory, wait_until
+
+CLIENT_PORT, PEER_PORT = 25000, 25001
+
+
+class Cluster(dict):
+    def __init__(self):
+        self.network = reserve_network()
+        members = [f"{i}={self.network}.{i}:{PEER_PORT}" for i in (1, 2, 3)]
+        for i in 1, 2, 3:
+            run([*self.command(i), "--init", "--members", *members])
+            self.start(i)
+        for i in self:
+            self.insist([i], "/services/any")
+
+    def command(self, i):
+        return [sys.argv[1], "--id", str(i), "--dir", f"data{i}"]
+
+    def start(self, i):
+        with open(f"{i}.log", "a") as log:
+            self[i] = Process([*self.command(i), "--host", f"{self.network}.{i}", "--port", str(CLIENT_PORT),
+                               "--timeout", "1500", "--election-timeout", "300", "--snapshot-every", "20"], stderr=log)
+
+    def kill_leader(self):
+        def leads(i):
+            with open(f"{i}.log") as log:
+                return [line for line in log if line.endswith(" leads\n")][-1].endswith(f"replica {i} leads\n")
+        leader = wait_until(lambda: list(filter(leads, self)), "one leads")[0]
+        self.pop(leader).kill_group()
+        return leader
+
+    def ask(self, i, path, key=None, **form):
+        """The status and the words of the body. Without an answer the status is 503."""
+        connection = http.client.HTTPConnection(f"{self.network}.{i}", CLIENT_PORT, timeout=TIMEOUT)
+        headers = {"Content-Type": "application/x-www-form-urlencoded"} | ({"Idempotency-Key": key} if key else {})
+        try:
+            connection.request("POST" if form else "GET", path, urllib.parse.urlencode(form), headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode().split()
+        except (ConnectionError, http.client.HTTPException):
+            return 503, []
+        finally:
+            connection.close()
+
+    def insist(self, ids, path, key=None, **form):
+        """As a client does: it asks one replica after the other."""
+        turns = itertools.cycle(list(ids))
+        (status, words), = wait_until(lambda: [a for a in [self.ask(next(turns), path, key, **form)] if a[0] != 503], path)
+        assert status == 200, words
+        return words[1:]
+
+
+def test_retries():
+    cluster, leases = Cluster(), {}
+
+    def register(number):
+        ids = [(number + i) % 3 + 1 for i in range(3)]
+        lease = cluster.insist(ids, "/services/web", f"request-{number}", address=f"a{number}", ttl=9999)
+        assert leases.setdefault(number, lease) == lease
+
+    with ThreadPoolExecutor(4) as clients:
+        requests = clients.map(register, range(120))
+        for done in 20, 70:
+            wait_until(lambda: len(leases) >= done, "clients are answered")
+            cluster.start(cluster.kill_leader())
+        list(requests)
+    for i in 1, 2, 3:
+        cluster[i].kill_group()
+    for i in 1, 2, 3:
+        cluster.start(i)
+    for number in range(120):
+        register(number)
+    for i in cluster:
+        assert sorted(cluster.insist([i], "/services/web")[1:]) == sorted(f"a{number}" for number in range(120))
+
+
+def test_leases():
+    cluster = Cluster()
+    renewed, = cluster.insist(cluster, "/services/web", "first", address="stays", ttl=4)
+    assert cluster.insist(cluster, f"/leases/{renewed}", ttl=9999) == [renewed]
+    began = time.time()
+    expiring, = cluster.insist(cluster, "/services/web", "second", address="goes", ttl=4)
+    killed = cluster.kill_leader()
+    with ThreadPoolExecutor() as clients:
+        one, other = clients.map(lambda i: cluster.insist([i], f"/services/web?seen={expiring}"), cluster)
+    assert time.time() - began > 3.99
+    assert one == other and one[1:] == ["stays"], (one, other)
+
+    # The version is the number of the timer's command, which neither a restart nor a new leader repeats.
+    cluster.start(killed)
+    assert cluster.insist([killed], "/services/web") == one
+    cluster.kill_leader()
+    assert cluster.insist(cluster, "/services/web") == one
+    assert wait_until(lambda: cluster.ask(min(cluster), f"/leases/{expiring}", ttl=9)[0] == 404, "it is gone")
+    assert cluster.insist(cluster, f"/leases/{renewed}", "end", ttl=0) == [renewed]
+    assert cluster.insist(cluster, "/services/web") == ["0"]
+
+
+def test_long_polls():
+    cluster = Cluster()
+    with ThreadPoolExecutor(20) as clients:
+        polls = [clients.submit(cluster.insist, [n % 3 + 1], "/services/web?seen=0") for n in range(18)]
+        forgotten = clients.submit(cluster.ask, 1, "/services/none?seen=0")
+        cluster.insist(cluster, "/services/other", address="b", ttl=9999)
+        assert not any(poll.done() for poll in polls)
+        version, = cluster.insist(cluster, "/services/web", "web", address="a", ttl=9999)
+        assert [poll.result() for poll in polls] == [[version, "a"]] * 18
+        cluster[1].terminate()
+        assert cluster[1].wait(20) == 0, "a long poll takes 30 s"
+        assert forgotten.result()[0] == 503
+
+    cluster[2].kill_group()
+    assert cluster.ask(3, "/services/web")[0] == 503
+    assert cluster.ask(3, "/services/web?stale=1") == (200, ["version", version, "a"])
+    for path, form in [("/services/web", {"ttl": 5}), ("/services/web", {"address": "a", "ttl": -1}),
+                       ("/leases/1", {"ttl": "9" * 30}), ("/services/web?seen=x", {})]:
+        assert cluster.ask(3, path, **form)[0] == 400
+    assert cluster.ask(3, "/services/web", "k" * 2000, address="a", ttl=1)[0] == 400
+
+
+if __name__ == "__main__":
+    with scratch_directory():
+        globals()["test_" + sys.argv[2]]()
