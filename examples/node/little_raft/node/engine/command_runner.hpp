@@ -57,7 +57,10 @@ class CommandRunner {
         const std::optional<WallTime> due = next_timer();
         const bool fires = due && *due <= context.time;
         digest_.add_number(fires);
-        return fires ? noted(service_.on_timer(context)) : Answer{};
+        if (!fires) return {};
+        Answer answer = service_.on_timer(context);
+        note(answer);
+        return answer;
     }
 
     /// What it throws on one replica it throws on all, so that counts as no timer.
@@ -103,9 +106,7 @@ class CommandRunner {
         if (service_.database && is_in_database(context_of(id.offset).number))
             return {.bytes = {}, .is_gone = true};
         try {
-            return noted(service_.apply_in_context
-                             ? service_.apply_in_context(bytes, context_of(id.offset))
-                             : service_.apply(bytes));
+            return call(bytes, id.offset);
         } catch (const std::exception& wrong) {
             throw std::runtime_error(
                 fmt::format("command {0} failed (if it does on every replica, stop them all and "
@@ -114,10 +115,17 @@ class CommandRunner {
         }
     }
 
+    Answer call(std::string_view bytes, std::uint64_t offset) {
+        Answer answer = service_.apply_in_context
+                            ? service_.apply_in_context(bytes, context_of(offset))
+                            : service_.apply(bytes);
+        note(answer);
+        return answer;
+    }
+
     /// The text of an exception may differ, so it counts only that there was one.
-    Answer noted(Answer&& answer) {
+    void note(const Answer& answer) {
         digest_.add_number(answer.threw ? UINT64_MAX : answer.digest);
-        return std::move(answer);
     }
 
     bool is_in_database(std::uint64_t number) {

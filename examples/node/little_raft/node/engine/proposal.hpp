@@ -56,7 +56,8 @@ struct BatchItem {
     /// Precondition: `commands` is not empty.
     static BatchItem take_first(std::string_view& commands) {
         const bool is_marked = commands.front() == conditions_mark;
-        Reader in(commands.substr(is_marked ? 1 : 0));
+        if (is_marked) commands.remove_prefix(1);
+        Reader in(commands);
         const BatchItem item{in.bytes(), is_marked};
         commands.remove_prefix(commands.size() - in.remaining());
         return item;

@@ -51,8 +51,10 @@ class ReplicatedState {
         for (std::string_view rest = commands.substr(batch_->bytes_applied); !rest.empty();) {
             const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
             batch_->answers.push_back(runner_.run(id, BatchItem::take_first(rest)));
-            batch_->bytes_applied = commands.size() - rest.size();
-            if (!rest.empty() && should_pause()) return false;
+            if (!rest.empty() && should_pause()) {
+                batch_->bytes_applied = commands.size() - rest.size();
+                return false;
+            }
         }
         Answers answers = std::move(batch_->answers);
         batch_.reset();
