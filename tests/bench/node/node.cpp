@@ -3,6 +3,7 @@
 // orders:
 //
 //     catch_up   waits until this replica has applied all that was committed
+//     watch N    begins so many watches whose condition never holds
 //     count      makes callgrind begin to count
 //     dump       makes it write its counts
 #include <valgrind/callgrind.h>
@@ -51,6 +52,22 @@ void read(auto& node, auto done) {
         node.read_then(sum_of, handler);
     else
         node.read(sum_of, [done](auto answer) { done(has_value(std::move(answer))); });
+}
+
+/// Each looks up a name of its own, as a long poll would. False: this version has no watches.
+bool watch([[maybe_unused]] auto& node, std::size_t count) {
+    static std::map<std::string, std::uint64_t> versions;
+    const auto has_changed = [](const std::string& name) {
+        return [name](const Counter& counter) { return versions.at(name) == counter.sum; };
+    };
+    if constexpr (requires { node.read_when(has_changed(""), sum_of); }) {
+        for (std::size_t i = 0; i < count; ++i)
+            versions["service " + std::to_string(i)] = UINT64_MAX;
+        for (const auto& [name, version] : versions)
+            node.read_when(has_changed(name), sum_of, std::chrono::hours(1));
+        return has_value(node.read(sum_of));
+    }
+    return false;
 }
 
 /// All requests begin on the node's loop, as they do in the other programs.
@@ -122,6 +139,8 @@ int main(int argc, char** argv) {
             load.print();
         } else if (order == "catch_up") {
             bench::respond(has_value(node.read(sum_of)));
+        } else if (std::size_t count = 0; order == "watch" && std::cin >> count) {
+            bench::respond(watch(node, count));
         } else if (order == "count") {
             CALLGRIND_START_INSTRUMENTATION;
             bench::respond(true);

@@ -57,6 +57,7 @@ class ReplicatedState {
             }
         }
         Answers answers = std::move(batch_->answers);
+        last_batch_size_ = answers.size();
         batch_.reset();
         if (!answers.empty()) runner_.end_entry();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
@@ -125,8 +126,10 @@ class ReplicatedState {
         } else {
             batch_.emplace(BatchUnderWay{});
         }
-        if (batch_) runner_.begin_entry(position_, entry.time());
-        return batch_.has_value();
+        if (!batch_) return false;
+        batch_->answers.reserve(std::min(last_batch_size_, entry.commands().size() / 2));
+        runner_.begin_entry(position_, entry.time());
+        return true;
     }
 
     void run_timer(std::chrono::microseconds time) {
@@ -154,6 +157,7 @@ class ReplicatedState {
     Logger log_;
     SessionTable sessions_;
     std::optional<BatchUnderWay> batch_;
+    std::size_t last_batch_size_ = 0;  // The next one is likely the same.
     LogPosition position_;
     bool is_recovered_ = false;
     bool timer_has_thrown_ = false;  // The last time, which was logged.
