@@ -34,7 +34,10 @@ if(TARGET little_raft::node_http)
     target_link_libraries(node_service PRIVATE little_raft::node_http)
     target_compile_definitions(node_service PRIVATE SERVICE_WITH_HTTP)
 else()
-    list(FILTER scripts EXCLUDE REGEX "/(http_port|monitoring).py$")
+    list(FILTER scripts EXCLUDE REGEX "/(deployment|http_port|monitoring).py$")
+endif()
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    list(FILTER scripts EXCLUDE REGEX "/(containers|deployment).py$") # They add many starts, and no thread.
 endif()
 if(NOT LITTLE_RAFT_EXTENDED_TESTS)
     list(FILTER scripts EXCLUDE REGEX "/monitoring.py$") # It needs Chromium and promtool.

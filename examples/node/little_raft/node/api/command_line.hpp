@@ -21,6 +21,8 @@ inline constexpr const char* usage = R"(
   --dir DIRECTORY             its data
   --members ID=HOST:PORT...   all replicas of a new cluster; counts only for the first start
   --join --address HOST:PORT  instead: a new replica, which waits to be added
+  --auto-join HOST:PORT... --address HOST:PORT   instead of these and --id: an empty replica takes
+                              a new id, and asks there to replace the member that had its address
   --bind IP[:PORT]            where to listen (at the address; on all interfaces if that is a name)
   --cluster NAME              the same on all replicas (node)
   --secret-file FILE          TLS by a shared key of 16 random bytes or more
@@ -137,23 +139,32 @@ class CommandLine {
         require(!option.mapped().empty(), name + " takes a value");
         words = std::move(option.mapped());
     }
-    /// They are separated by blanks or commas.
-    void take(const std::string& name, std::vector<Member>& members) {
+    /// They are separated by blanks or commas. False: the option is not given.
+    bool take_list(const std::string& name, std::vector<std::string>& items,
+                   const std::string& form = "HOST:PORT") {
         auto option = extract(name);
-        if (!option) return;
-        members.clear();
+        if (!option) return false;
+        items.clear();
         for (std::string_view rest : option.mapped())
             while (!rest.empty()) {
                 std::string_view word = rest.substr(0, rest.find_first_of(", "));
                 rest.remove_prefix(std::min(rest.size(), word.size() + 1));
-                if (word.empty()) continue;
-                std::size_t sign = word.find('=');
-                std::uint64_t id = to_positive(word.substr(0, sign)).value_or(0);
-                require(id > 0 && sign != word.npos,
-                        fmt::format("{} takes ID=HOST:PORT, not '{}'", name, word));
-                members.push_back({{id}, std::string(word.substr(sign + 1))});
+                if (!word.empty()) items.emplace_back(word);
             }
-        require(!members.empty(), name + " takes ID=HOST:PORT");
+        require(!items.empty(), name + " takes " + form);
+        return true;
+    }
+    void take(const std::string& name, std::vector<Member>& members) {
+        std::vector<std::string> words;
+        if (!take_list(name, words, "ID=HOST:PORT")) return;
+        members.clear();
+        for (const std::string& word : words) {
+            std::size_t sign = word.find('=');
+            std::uint64_t id = to_positive(word.substr(0, sign)).value_or(0);
+            require(id > 0 && sign != word.npos,
+                    fmt::format("{} takes ID=HOST:PORT, not '{}'", name, word));
+            members.push_back({{id}, word.substr(sign + 1)});
+        }
     }
 
     void refuse_the_rest() const {
@@ -206,6 +217,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--dir", options.directory);
     line.take("--members", options.members);
     line.take("--join", options.join);
+    line.take_list("--auto-join", options.auto_join);
     line.take("--address", options.address);
     line.take("--bind", options.bind);
     line.take("--cluster", options.cluster);

@@ -74,6 +74,9 @@ struct NodeOptions {
     std::function<std::string(std::string_view request, const node::detail::Report&)> on_http = {};
 
     std::string also_secret = {};  ///< Accepted besides `secret`, while the secret is changed.
+    /// Instead of `id`, `members` and `join`: addresses of replicas. The id is that of the
+    /// directory. An empty one gets a new id, and replaces the member that had its address.
+    std::vector<std::string> auto_join = {};
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -118,6 +121,17 @@ inline Address to_http_address(const std::string& text) {
     return *address;
 }
 
+/// A recovery ignores it, so that it may stay in the environment.
+inline void check_auto_join(NodeOptions& o) {
+    if (o.recovers()) o.auto_join.clear();
+    if (o.auto_join.empty()) return;
+    // Safety: after the loss of a disk, an id from the command line would be used again.
+    require(o.id.value == 0 && o.members.empty() && !o.join,
+            "--auto-join excludes --id, --members and --join");
+    require(!o.address.empty(), "--auto-join needs --address");
+    for (std::string& seed : o.auto_join) seed = to_address(seed).text();
+}
+
 inline void check_recovery(const NodeOptions& o) {
     const bool chosen[] = {o.init,  o.inspect,       o.replay, !o.restore.empty(),
                            o.alone, !o.moves.empty()};
@@ -136,7 +150,9 @@ inline void check_recovery(const NodeOptions& o) {
 
 /// The options with what follows from them. Throws std::invalid_argument.
 inline NodeOptions checked(NodeOptions o) {
-    require(o.id.value > 0 || o.inspect, "--id is needed, a number from 1 on");
+    detail::check_auto_join(o);
+    require(o.id.value > 0 || o.inspect || !o.auto_join.empty(),
+            "--id is needed, a number from 1 on");
     require(!o.directory.empty(), "--dir is needed");
     require(!o.join || o.members.empty(), "--members and --join exclude each other");
     require(!o.join || !o.address.empty(), "--join needs --address");

@@ -27,7 +27,7 @@ class BasicLoop {
               std::function<void()> on_end)
         : io_(io),
           executor_(std::move(executor)),
-          options_(std::move(options)),
+          options_(with_id<Disk>(std::move(options))),
           on_end_(std::move(on_end)),
           service_(std::move(service)) {
         commands_.close_first({storage_.session()});
@@ -342,7 +342,8 @@ class BasicLoop {
                    io_,
                    executor_,
                    {options_.id, raft_options<Env>(options_, service_.database.has_value()),
-                    AdminRequests<Env>::attempt_time, options_.program, "--members"}};
+                    AdminRequests<Env>::attempt_time, options_.program, "--members",
+                    /*leads_at_once=*/false, options_.auto_join}};
     Storage& storage_ = driver_.storage();
     Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SETUP_HPP
 
 #include "../api/options.hpp"
+#include "../cluster/auto_join.hpp"
 #include "../transport/transport.hpp"
 #include "machine.hpp"
 
@@ -12,6 +13,14 @@ namespace detail {
 
 inline std::uint64_t cluster_version_max(const NodeOptions& o) {
     return std::min(o.cluster_version_max, latest_cluster_version);
+}
+
+template <class Disk>
+NodeOptions with_id(NodeOptions o) {
+    if (o.auto_join.empty()) return o;
+    o.id = stored_or_random_id<Disk>(o.directory);
+    o.join = !has_data<Disk>(o.directory);
+    return o;
 }
 
 inline bool is_ip_address(const std::string& text) {

@@ -57,6 +57,7 @@ class Computer {
  public:
     static constexpr const char* directory = "/data";
     static constexpr Duration election_timeout = 500ms;
+    static constexpr std::uint64_t seed_count = 5;  ///< Of --auto-join: the first computers.
 
     /// `members` is empty for one that joins.
     Computer(World& world, ReplicaId its_id, std::vector<Member> members)
@@ -64,7 +65,8 @@ class Computer {
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
 
-    const ReplicaId id;
+    const ReplicaId id;  ///< Also that of its replica, unless --auto-join has drawn one.
+    std::string address = address_of(id);
     Volume volume;
     bool is_wiped = false, has_crashed = false;
     bool runs_old_program = false, has_run_new_program = false;
@@ -90,7 +92,11 @@ class Computer {
         if (is_first_command_line) {
             options.members = members_;
             options.join = members_.empty();
-            options.address = address_of(id);
+            options.address = address;
+        } else if (world_.setup.uses_auto_join) {
+            options = {.directory = directory, .address = address};
+            for (std::uint64_t seed = 1; seed <= seed_count; ++seed)
+                options.auto_join.push_back(address_of({seed}));
         }
         options.election_timeout = election_timeout;
         options.snapshot_every = world_.setup.snapshot_every;

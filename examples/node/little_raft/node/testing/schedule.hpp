@@ -107,6 +107,7 @@ struct Setup {
     std::uint64_t snapshot_every;
     std::size_t waiting_bytes_max;
     Tuning tuning;
+    bool uses_auto_join = false;  ///< See TemplateRun.
 };
 
 struct Schedule {
@@ -139,6 +140,10 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     Schedule schedule{seed, draw_setup(random), {}};
     // A full queue drops a batch, whose successor then arrives first.
     if (seed % 3 == 0) schedule.setup.tuning.queue_bytes_max = 500;
+    if (seed % 11 == 10) {
+        schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
+        schedule.setup.begins_with_old_program = false;
+    }
     std::vector<Step::Kind> kinds;
     const std::uint64_t used_of_eight = 1 + random.below(5);
     for (std::size_t kind = 0; kind < std::size(step_kinds); ++kind) {
@@ -160,8 +165,9 @@ inline Schedule draw_schedule(std::uint64_t seed) {
 
 inline std::string to_text(const Setup& setup) {
     return fmt::format(
-        "{} initial members{}{}{}, a snapshot every {} entries", setup.initial_members,
-        setup.uses_init ? ", --init" : "", setup.uses_leases ? ", leases" : "",
+        "{} initial members{}{}{}{}, a snapshot every {} entries", setup.initial_members,
+        setup.uses_init ? ", --init" : "", setup.uses_auto_join ? ", --auto-join" : "",
+        setup.uses_leases ? ", leases" : "",
         setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every);
 }
 

@@ -11,7 +11,7 @@
 #include "memory_check.hpp"
 #include "search.hpp"
 #include "shrink.hpp"
-#include "steps.hpp"
+#include "template_run.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -21,16 +21,20 @@ LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
     SimulatedCluster cluster(subject, schedule, is_verbose);
     World& world = cluster.world;
     Steps steps(cluster);
+    std::optional<TemplateRun> by_template;
+    if (schedule.setup.uses_auto_join) by_template.emplace(cluster, steps);
     bool has_recovered = false;
     try {
         // A quarter of the schedules disturb the first start.
         if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
         for (const Step& step : schedule.steps) {
             cluster.run_for(step.wait);
-            if (!world.verdict.has_failed()) steps.take(step);
+            if (!world.verdict.has_failed())
+                by_template ? by_template->take(step) : steps.take(step);
         }
         cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
-        if (!world.verdict.has_failed()) has_recovered = Finale(cluster).run();
+        if (!world.verdict.has_failed())
+            has_recovered = by_template ? by_template->finish() : Finale(cluster).run();
     } catch (const std::exception& thrown) {
         world.verdict.require(false, "no exception leaves the loop", [&] { return thrown.what(); });
     }
