@@ -6,6 +6,9 @@
 // posted to the associated executor, whose context has work until then and must outlive the call.
 // It cannot be cancelled, but ends by its timeout. The guide is examples/guide/node_coroutines.md.
 //
+// g++ 12.2 destroys the members of a temporary struct or lambda within a co_await expression twice,
+// so give commands, options and capturing lambdas a name first.
+//
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_ASIO_HPP
 #define LITTLE_RAFT_NODE_ASIO_HPP
