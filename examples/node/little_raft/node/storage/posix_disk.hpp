@@ -17,6 +17,11 @@
 
 namespace little_raft::node {
 
+namespace detail {
+/// Large files are synced and freed in steps of this size.
+inline constexpr std::uint64_t disk_step_bytes = std::uint64_t{8} << 20;
+}  // namespace detail
+
 /// A file descriptor that closes itself.
 class File {
  public:
@@ -88,6 +93,19 @@ class File {
     /// The system need not keep the first so many bytes in memory. Only a hint.
     void drop_from_cache(std::uint64_t size) {
         ::posix_fadvise(fd_, 0, static_cast<off_t>(size), POSIX_FADV_DONTNEED);
+    }
+    /// If the file is deleted, this empties it in steps: to free a large one at once holds up the
+    /// syncs of other files. Safety: nobody else may still read it. It never throws.
+    void free_if_deleted() const {
+        constexpr auto step = static_cast<off_t>(detail::disk_step_bytes);
+        struct stat status {};
+        if (::fstat(fd_, &status) != 0 || status.st_nlink > 0 || status.st_size <= step) return;
+        const int fd =
+            ::open(("/proc/self/fd/" + std::to_string(fd_)).c_str(), O_WRONLY | O_CLOEXEC);
+        if (fd < 0) return;
+        for (off_t size = status.st_size - step; size > 0; size -= step)
+            if (::ftruncate(fd, size) != 0 || ::fdatasync(fd) != 0) break;
+        ::close(fd);
     }
     /// False: another process holds the lock.
     bool lock(int kind = LOCK_EX) {

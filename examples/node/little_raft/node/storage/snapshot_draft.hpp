@@ -34,7 +34,9 @@ class SnapshotDraft {
         require_room<Disk>(path_, head_.data_size, size - head_.data_size);
         open().seek(data_at_ + offset);
         file_->write(bytes);
-        head_.data_size = size;
+        // A sync of the log may have to wait for all that the disk has been given.
+        if (std::exchange(head_.data_size, size) / disk_step_bytes < size / disk_step_bytes)
+            file_->sync_data();
     }
     /// This outlives the result.
     WriteAt writer(OnBytes on_bytes) {

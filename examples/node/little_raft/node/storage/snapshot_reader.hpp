@@ -25,6 +25,8 @@ class OpenSnapshot {
         for (const CheckpointFile& part : head_.checkpoint.files) size_ += part.size;
     }
     explicit OpenSnapshot(const std::string& path) : OpenSnapshot(path, path) {}
+    OpenSnapshot(const OpenSnapshot&) = delete;
+    ~OpenSnapshot() { file_.free_if_deleted(); }
 
     const std::string& path() const { return path_; }
     const SnapshotHead<Config>& head() const { return head_; }
