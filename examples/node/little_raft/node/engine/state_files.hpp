@@ -6,6 +6,7 @@
 #define LITTLE_RAFT_NODE_STATE_FILES_HPP
 
 #include "../storage/storage.hpp"
+#include "../util/allocator.hpp"
 #include "database.hpp"
 #include "replicated_state.hpp"
 
@@ -90,7 +91,9 @@ class StateFiles {
                     [this, at = checkpoint.position] { skip_up_to(at, at); }};
         const std::uint64_t begin = size_of_bytes(front.size());
         if (service_.read_state && service_.streams_off_loop)
-            return {[=, this](const OnBytes& on_bytes) { read_state(snapshot, begin, on_bytes); }};
+            return {[=, this](const OnBytes& on_bytes) {
+                read_state(snapshot, begin, returning_free_memory(on_bytes));
+            }};
         const auto bytes = std::make_shared<std::string>();
         return {[=](const OnBytes& on_bytes) { *bytes = read_rest(snapshot, begin, on_bytes); },
                 [this, bytes] { service_.load(*bytes); }};
