@@ -6,3 +6,7 @@ foreach(name IN LISTS cases)
                          "${CMAKE_CURRENT_SOURCE_DIR}/crashes.py" $<TARGET_FILE:little_raft_rocks_store> ${name})
     set_tests_properties(rocks_store.${name} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+
+add_executable(rocks_store_check check.cpp)
+target_link_libraries(rocks_store_check PRIVATE little_raft::node_testing little_raft_rocksdb little_raft_test_main)
+little_raft_add_test(rocks_store.check_node rocks_store rocks_store_check rocks_store_check)
