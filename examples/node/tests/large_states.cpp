@@ -149,6 +149,12 @@ TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     const std::string row(3 << 20, 'a');
     leader.submit(row).get();
     write_until_the_log_is_cut(leader, "b");
+    // The writes during the first snapshot may have made another one due.
+    REQUIRE(eventually([&] {
+        const NodeStatus status = leader.status();
+        return status.snapshot_work.empty() &&
+               status.raft.last_applied - status.raft.snapshot.index < first.snapshot_every;
+    }));
     std::fstream(first.directory + "/snapshot").seekp(1000).put('x');
 
     Node<Rows> follower(joining(scratch, 2));

@@ -194,6 +194,7 @@ class Program {
 
  private:
     static constexpr std::chrono::hours never_late{1};
+    static constexpr int tick_ms = 5;
 
     void fill() {
         std::mt19937_64 random;
@@ -227,7 +228,7 @@ class Program {
         double owed = 0;
         Time due = Clock::now();
         for (std::uint64_t tick = 0; !stop.stop_requested(); ++tick) {
-            std::this_thread::sleep_until(due += std::chrono::milliseconds(1));
+            std::this_thread::sleep_until(due += std::chrono::milliseconds(tick_ms));
             observer_.on_status(node_.status());
             const auto handler = [this, due] {
                 ++outstanding_;
@@ -236,12 +237,12 @@ class Program {
                     --outstanding_;
                 };
             };
-            for (owed += rate_ / 1000; owed >= 1; owed -= 1) {
+            for (owed += rate_ * tick_ms / 1000; owed >= 1; owed -= 1) {
                 const std::uint64_t key = random_() % entries_;
                 node_.submit_then(Subject::write(key, random_bytes(small_bytes, random_)),
                                   handler());
             }
-            if (rate_ > 0 && tick % 10 == 0)
+            if (rate_ > 0 && tick % 2 == 0)
                 node_.read_then([](const Machine&) { return 0; }, handler());
         }
     }

@@ -10,6 +10,7 @@
 #include "../transport/transport.hpp"
 #include "machine.hpp"
 #include "peer_reports.hpp"
+#include "snapshot_turns.hpp"
 
 namespace little_raft::node {
 
@@ -25,7 +26,8 @@ struct AdminReply {
     Outcome outcome;
 };
 /// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
-using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport>;
+using PeerMessage =
+    std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice>;
 template <Environment Env>
 using TransportOfNode =
     Transport<Proposal, StreamedSnapshot, Membership, Address, typename Env::Network>;

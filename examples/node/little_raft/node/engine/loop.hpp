@@ -127,6 +127,7 @@ class BasicLoop {
     void before_poll(Time now) {
         watchdog_.on_turn();
         machine_.advance();
+        take_turns(now);
         inbox_.take_each(
             [this](PendingCommand& command, std::string_view bytes) { take(command, bytes); },
             [this](Call& call) { take(std::move(call)); });
@@ -240,6 +241,15 @@ class BasicLoop {
         transport_.send_note(to, to_bytes(message));
     }
 
+    void take_turns(Time now) {
+        machine_.defer_snapshot(turns_.must_wait(now));
+        const auto notice = turns_.maybe_announce(machine_.is_held_by_snapshot(), now);
+        if (!notice) return;
+        commands_.drain_in_single_batches();
+        for (const auto& [id, address] : transport_.members())
+            if (id != options_.id) transport_.send_note(id, to_bytes(PeerMessage(*notice)));
+    }
+
     void on_note(ReplicaId from, std::string_view bytes) {
         auto note = from_bytes<PeerMessage>(bytes);
         if (!note) return;
@@ -247,6 +257,8 @@ class BasicLoop {
         if (!transport_.members().contains(from)) return;
         if (const auto* request = std::get_if<AdminRequest>(&*note))
             admin_requests_.on(from, *request, Env::now());
+        if (const auto* notice = std::get_if<SaveNotice>(&*note))
+            turns_.on(from, *notice, status_, driver_.now());
         if (auto* proposal = std::get_if<Proposal>(&*note))
             take_proposal(from, std::move(*proposal));
         if (const auto* report = std::get_if<AnswerReport>(&*note)) answers_.on(from, *report);
@@ -363,6 +375,7 @@ class BasicLoop {
         2 * options_.election_timeout,
         {[this](Proposal proposal) { propose(std::move(proposal)); },
          [this](ReplicaId to, const StateReport& report) { send(to, report); }}};
+    SnapshotTurns turns_{options_.heartbeat, options_.election_timeout};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {}, leader_known_at_ = {};

@@ -98,6 +98,13 @@ class BasicMachine {
         return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry();
     }
 
+    /// Whether commands wait for this replica's own snapshot, unless that hangs.
+    bool is_held_by_snapshot() const {
+        return save_job_ && jobs_.is_busy() &&
+               snapshot_failures_.age(Env::now()) < std::chrono::minutes(1);
+    }
+    void defer_snapshot(bool defers) { defers_snapshot_ = defers; }
+
     void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
         if (save_job_) work.push_back({NodeSnapshotWork::saving, save_job_->bytes_done()});
         if (const auto bytes = receiver_.bytes_written())
@@ -197,6 +204,7 @@ class BasicMachine {
         });
         return bytes;
     }
+    bool defers_raft_snapshot() const { return defers_snapshot_; }
     bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
 
     std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
@@ -278,6 +286,7 @@ class BasicMachine {
     Watches<Env> watches_;
     bool proposed_identity_ = false;
     bool started_ = false;
+    bool defers_snapshot_ = false;
     std::string error_;
     SnapshotFailures snapshot_failures_;
     Files files_{state_, storage_};

@@ -89,6 +89,10 @@ class Commands {
         return proposal;
     }
 
+    /// Until no command waits, one batch is in flight. So those that have piled up here do not hold
+    /// up the commands of other replicas.
+    void drain_in_single_batches() { drains_ = true; }
+
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
         proposed_ = 0;
@@ -189,7 +193,8 @@ class Commands {
     }
 
     bool maybe_make_batch() {
-        const bool has_room = pipelines_ && in_flight_.size() < tuning_.in_flight_max &&
+        drains_ &= !waiting_.empty();
+        const bool has_room = pipelines_ && !drains_ && in_flight_.size() < tuning_.in_flight_max &&
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
         if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
@@ -249,6 +254,7 @@ class Commands {
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
     detail::Tuning tuning_;
+    bool drains_ = false;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     detail::WaitingCommands waiting_{tuning_.batch_bytes};

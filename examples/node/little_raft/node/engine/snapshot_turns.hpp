@@ -1,0 +1,59 @@
+// A replica answers nothing while a thread saves its state. So if that takes long, it tells the
+// others, and they put off their own snapshots. This is only a hint: nothing but latency depends
+// on it.
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_TURNS_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_TURNS_HPP
+
+#include <map>
+
+#include "little_raft.hpp"
+
+namespace little_raft::node::detail {
+
+struct SaveNotice {
+    std::uint64_t number = 0;  ///< Tells the sender's saves apart.
+};
+
+class SnapshotTurns {
+ public:
+    SnapshotTurns(Duration heartbeat, Duration election_timeout)
+        : heartbeat_(heartbeat), election_timeout_(election_timeout) {}
+
+    /// Called in each turn of the loop. The result is for all other members.
+    std::optional<SaveNotice> maybe_announce(bool is_saving, Time now) {
+        if (!is_saving) {
+            announce_at_ = never;
+        } else if (announce_at_ == never) {
+            announce_at_ = now + heartbeat_;
+            ++own_.number;
+            waited_for_.clear();
+        }
+        if (now < announce_at_) return std::nullopt;
+        announce_at_ = now + heartbeat_;
+        return own_;
+    }
+
+    /// Liveness: a replica waits for one save of each member at most, however often they save.
+    void on(ReplicaId from, SaveNotice notice, const Status& status, Time now) {
+        if (!must_wait(now)) waited_for_.clear();
+        if (waited_for_.try_emplace(from, notice.number).first->second != notice.number) return;
+        // Of those that wait, the lowest id begins first, and is heard before the next one would.
+        const auto rank = std::count_if(status.progress.begin(), status.progress.end(),
+                                        [&](const Progress& peer) { return peer.id < status.id; });
+        wait_until_ = now + election_timeout_ + rank * heartbeats_per_rank * heartbeat_;
+    }
+
+    bool must_wait(Time now) const { return now < wait_until_; }
+
+ private:
+    static constexpr int heartbeats_per_rank = 4;
+
+    Duration heartbeat_, election_timeout_;
+    SaveNotice own_;
+    Time announce_at_ = never, wait_until_ = {};
+    std::map<ReplicaId, std::uint64_t> waited_for_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_TURNS_HPP

@@ -1,0 +1,112 @@
+// Replicas put off their snapshots while another one saves.
+#include "little_raft/node/engine/snapshot_turns.hpp"
+
+#include "little_raft/node/engine/proposer.hpp"
+#include "nodes.hpp"
+
+namespace {
+
+using namespace node_tests;
+using node::detail::SnapshotTurns;
+
+constexpr Time start = Time{} + 1h;
+
+Status status_of(std::uint64_t id) {
+    Status status;
+    status.id = {id};
+    status.progress.resize(3);
+    for (std::uint64_t i = 0; i < 3; ++i) status.progress[i].id = {i + 1};
+    return status;
+}
+
+struct Held {
+    struct Saves {
+        std::atomic<bool> are_held = false;
+        std::atomic<int> begun = 0;
+    };
+
+    using NodeState = NodeStateOffLoop;
+    using Command = int;
+    void apply(Command) {}
+    std::string save() const {
+        const bool is_held = saves->are_held;
+        saves->begun += is_held;
+        while (is_held && saves->are_held) std::this_thread::sleep_for(1ms);
+        return {};
+    }
+    void load(std::string_view) {}
+    Saves* saves = nullptr;
+};
+
+}  // namespace
+
+TEST_CASE("turns_only_long_saves_are_announced") {
+    SnapshotTurns turns(50ms, 500ms);
+    CHECK(!turns.maybe_announce(true, start));
+    CHECK(!turns.maybe_announce(false, start + 60ms));
+    CHECK(!turns.maybe_announce(true, start + 100ms));
+    CHECK(turns.maybe_announce(true, start + 150ms).value().number == 2);
+    CHECK(!turns.maybe_announce(true, start + 199ms));
+    CHECK(turns.maybe_announce(true, start + 200ms).value().number == 2);
+}
+
+TEST_CASE("turns_go_by_id") {
+    SnapshotTurns first(50ms, 500ms), second(50ms, 500ms);
+    first.on({3}, {1}, status_of(1), start);
+    second.on({3}, {1}, status_of(2), start);
+    CHECK(first.must_wait(start + 499ms));
+    CHECK(!first.must_wait(start + 500ms));
+    CHECK(second.must_wait(start + 699ms));
+    CHECK(!second.must_wait(start + 700ms));
+}
+
+TEST_CASE("turns_starve_nobody") {
+    SnapshotTurns turns(50ms, 500ms);
+    turns.on({2}, {1}, status_of(1), start);
+    turns.on({3}, {1}, status_of(1), start + 400ms);
+    turns.on({2}, {2}, status_of(1), start + 800ms);
+    CHECK(turns.must_wait(start + 899ms));
+    CHECK(!turns.must_wait(start + 900ms));
+}
+
+TEST_CASE("turns_piled_up_commands_leave_in_single_batches") {
+    node::Commands commands(1 << 20, 1s, [] { return 7; }, {.batch_bytes = 100});
+    commands.set_cluster_version(node::detail::version_of_ordered_batches);
+    const auto batches_after_adding = [&](int count) {
+        while (count-- > 0) commands.add({node::Call::submit, std::string(90, 'x'), {}, never});
+        while (commands.next(start)) ++count;
+        return count + 1;
+    };
+    const auto reply = [&](SessionOutcome outcome, std::uint64_t sequence) {
+        const node::Answers answers(1);
+        node::detail::SessionReply made{{1}, sequence, outcome};
+        made.answers = &answers;
+        commands.on_reply(made);
+    };
+    REQUIRE(batches_after_adding(2) == 1);  // It opens the session.
+    reply(SessionOutcome::opened, 7);
+    commands.drain_in_single_batches();
+    CHECK(batches_after_adding(0) == 1);
+    reply(SessionOutcome::applied, 1);
+    CHECK(batches_after_adding(0) == 1);
+    CHECK(batches_after_adding(3) == 3);
+}
+
+TEST_CASE("turns_between_nodes") {
+    Scratch scratch;
+    Held::Saves leaders, followers;
+    Node<Held> leader(sole_voter(scratch), {&leaders});
+    NodeOptions newcomer = joining(scratch, 2);
+    newcomer.snapshot_every = 100;
+    newcomer.election_timeout = 1h;
+    Node<Held> follower(newcomer, {&followers});
+    leader.add({{2}, own_address(2), true}).get();
+
+    leaders.are_held = true;
+    while (leaders.begun == 0) follower.submit(0).get();
+    std::this_thread::sleep_for(2 * sole_voter(scratch).heartbeat);
+    for (int i = 0; i < 150; ++i) follower.submit(0).get();
+    const Status status = follower.status().raft;
+    CHECK(status.last_applied - status.snapshot.index > newcomer.snapshot_every);
+    leaders.are_held = false;
+}
