@@ -1,5 +1,6 @@
 // A replicated key-value server that speaks Redis' protocol: one process for each replica. See
 // README.md, and kv_server --help.
+#include <malloc.h>
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <sys/resource.h>
@@ -20,6 +21,11 @@ void prepare_process() {
     umask(077);  // What is written is for nobody else to read.
     kv::node::ignore_write_signals();
     kv::node::open_standard_streams();
+#ifdef M_ARENA_MAX
+    // A thread loads keys and the loop replaces them. With a heap for each, neither could use the
+    // memory that the other has freed.
+    mallopt(M_ARENA_MAX, 1);
+#endif
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A thread may be reading certificates.
 }
 

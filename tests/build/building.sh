@@ -146,8 +146,8 @@ with_sanitizer_reports() { # COMMAND...
 # UndefinedBehaviorSanitizer probes memory through a pipe, so without a free descriptor it reports valid objects.
 unfit_for_sanitizer() {
     case $sanitize in
-        *thread*) echo '^kv.(control|.*_address_limit|limit_reads|limit_output|overwrites|traitor)$' ;;
-        ?*) echo '^kv.(control|.*_address_limit)$|^node.*_without_descriptors$' ;;
+        *thread*) echo '^kv.(control|.*_address_limit|limit_reads|limit_output|overwrites|streaming_memory|traitor)$' ;;
+        ?*) echo '^kv.(control|.*_address_limit|streaming_memory)$|^node.*_without_descriptors$' ;;
     esac
 }
 

@@ -6,16 +6,20 @@
 
 #include "address.hpp"
 #include "entry.hpp"
+#include "little_raft/node/cluster/snapshot_job.hpp"
+#include "little_raft/node/cluster/streamed_snapshot.hpp"
 #include "little_raft/node/storage/storage.hpp"
 #include "little_raft/node/transport/transport.hpp"
 
 namespace kv {
 
 using asio::ip::tcp;
-using node::DiskError;
+using node::DiskError, node::detail::StreamedSnapshot;
+using Disk = node::detail::PosixDisk;
 using Storage = node::DiskStorage<Command>;
-using Snapshot = Storage::Snapshot;
-using Transport = node::Transport<Command, SharedBytes, Membership, Address>;
+using Snapshot = little_raft::Snapshot<StreamedSnapshot, Membership>;
+using SnapshotJob = node::detail::SnapshotJob<Disk>;
+using Transport = node::Transport<Command, StreamedSnapshot, Membership, Address>;
 using TransportOptions = node::TransportOptions<Address>;
 
 inline void log_event(const node::Event& event) {

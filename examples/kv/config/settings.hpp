@@ -13,6 +13,8 @@
 
 namespace kv {
 
+inline constexpr std::uint64_t snapshot_every_default = 250'000;
+
 /// What the command line or the configuration file says; the one on the command line counts.
 struct Settings {
     std::uint64_t id = 0;
@@ -238,9 +240,11 @@ inline void add_raft(CLI::App& app, Settings& s) {
     add_number(app, "--lease-drift", s.lease_drift_ms,
                "Reads by lease: a leader answers without asking the others, as long as clocks "
                "drift apart by less than this many milliseconds in an election timeout");
-    add_number(app, "--snapshot-every", s.server.raft.snapshot_delta,
-               "Writes between two snapshots, at most; large ones make the next one due sooner. 0: "
-               "no snapshots")
+    add_number(
+        app, "--snapshot-every", s.server.raft.snapshot_delta,
+        "Writes between two snapshots, at most; large ones make the next one due sooner. With "
+        "the default, a large state also waits for writes of a quarter of its size. 0: no "
+        "snapshots")
         ->capture_default_str();
     add_number(app, "--write-timeout,--timeout", s.write_timeout_ms,
                "Milliseconds after which a write is answered with -UNKNOWN")
@@ -489,6 +493,8 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     raft.heartbeat_timeout = milliseconds(s.heartbeat_ms);
     raft.election_timeout_range = {milliseconds(s.election_ms), milliseconds(2 * s.election_ms)};
     if (s.lease_drift_ms) raft.lease_reads = milliseconds(*s.lease_drift_ms);
+    if (raft.snapshot_delta == snapshot_every_default)
+        raft.snapshot_growth_percent = node::detail::snapshot_growth_percent;
     // Not all replicas at the same place in the log, so that most go on while one saves its state.
     raft.snapshot_delta += raft.snapshot_delta / 10 * (s.id % 5);
     raft.snapshot_trailing = raft.snapshot_delta / 10;
@@ -511,7 +517,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
 /// Ends the process where the settings are wrong, and after --help and --admin.
 inline Settings read_settings(int argc, const char* const* argv) {
     Settings settings;
-    settings.server.raft.snapshot_delta = 250'000;
+    settings.server.raft.snapshot_delta = snapshot_every_default;
     CLI::App app(description, "kv_server");
     app.set_version_flag("--version", "kv_server " LITTLE_RAFT_VERSION);
     add_members(app, settings);

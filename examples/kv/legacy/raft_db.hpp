@@ -108,8 +108,9 @@ class RaftDb {
             origin.members = node::take_membership(reader).members;
         }
         // In format 4, --alone left its new identity in the snapshot alone.
-        auto snapshot = node::SnapshotFile<>(directory_ + "/snapshot").read();
-        if (snapshot && snapshot->last_included.term.value > replica.number(2))
+        const auto snapshot = node::detail::open_checked<Membership, node::detail::PosixDisk>(
+            directory_ + "/snapshot", node::detail::SnapshotCheck::own_file, {options_.on_event});
+        if (snapshot && snapshot->head().last_included.term.value > replica.number(2))
             origin.identity.clear();
         return origin;
     }

@@ -14,12 +14,12 @@ class Backup {
     using Ended = std::function<void(std::string_view error)>;
 
     explicit Backup(const std::string& directory)
-        : file_(std::filesystem::absolute(directory) / "backup") {}
+        : path_(std::filesystem::absolute(directory) / "backup") {}
 
-    /// Waits for the one that is being written.
+    /// Gives up the one that is being written.
     void stop() { saver_.stop(); }
 
-    const std::string& path() const { return file_.path(); }
+    const std::string& path() const { return path_; }
 
     static bool is_asked(const Words& words) { return equals_nocase(words[1], "snapshot"); }
 
@@ -29,8 +29,9 @@ class Backup {
                            Machine& machine, Ended ended) {
         if (ended_) return "TRYAGAIN another snapshot is being written";
         if (status.last_applied.value == 0) return "CLUSTERDOWN there is nothing to save yet";
+        if (machine.is_loading()) return "TRYAGAIN this replica is loading its leader's snapshot";
         ended_ = std::move(ended);
-        saver_.begin(machine.begin_copy(), {status.term, status.last_applied}, membership);
+        machine.begin_backup(saver_, path_, {status.term, status.last_applied}, membership);
         return {};
     }
 
@@ -38,7 +39,7 @@ class Backup {
     bool advance() {
         try {
             if (auto saved = saver_.take_result()) end(*saved);
-        } catch (const std::runtime_error& error) {
+        } catch (const std::exception& error) {
             spdlog::error("RAFT SNAPSHOT: {}", error.what());
             std::exchange(ended_, nullptr)(std::string("ERR ") + error.what());
         }
@@ -53,9 +54,9 @@ class Backup {
         std::exchange(ended_, nullptr)("");
     }
 
-    node::SnapshotFile<> file_;
+    std::string path_;
     Ended ended_;  // None: none is being written.
-    Saver saver_{[this](const Snapshot& snapshot) { file_.write(snapshot); }};
+    Saver saver_{"writes a backup"};
 };
 
 }  // namespace kv

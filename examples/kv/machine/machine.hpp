@@ -8,6 +8,9 @@
 
 #include "batches.hpp"
 #include "little_raft/node/cluster/health.hpp"
+#include "little_raft/node/cluster/snapshot_receiver.hpp"
+#include "little_raft/node/cluster/snapshot_sender.hpp"
+#include "loader.hpp"
 #include "saver.hpp"
 
 namespace kv {
@@ -15,11 +18,12 @@ namespace kv {
 /// How a write or a read ended. `unknown`: it may have had its effect, or have it still.
 enum class Outcome { done, not_leader, overloaded, unknown };
 
-/// Satisfies little_raft's StateMachine, BackgroundSnapshots and LinearizableReads.
+/// Satisfies little_raft's StateMachine, LinearizableReads, and all that it offers for large
+/// snapshots.
 class Machine {
  public:
     using Transition = Command;
-    using SnapshotData = SharedBytes;
+    using SnapshotData = StreamedSnapshot;
     struct Read {
         const CommandSpec* spec;  ///< That of EXEC for a Batch.
         std::uint64_t ticket;
@@ -44,10 +48,41 @@ class Machine {
     /// can send it, since find_command() does not know it.
     static constexpr std::string_view clock_word = "set the clock";
 
+    /// While it is_loading(), this has no keys.
     const Store& store() const { return store_; }
-    std::shared_ptr<Store::Copy> begin_copy() { return store_.begin_copy(); }
-    /// Of snapshots. The loop advances it, and stops it before the storage ends.
-    Saver& saver() { return saver_; }
+    /// For a recovery, which has no Replica.
+    Store& offline_store() { return store_; }
+    /// A leader's snapshot. Reads and entries wait meanwhile.
+    bool is_loading() const { return loader_.is_busy(); }
+
+    /// Called in each turn of the loop. True: the next turn should come at once.
+    bool advance() {
+        const bool copies = saver_.advance();
+        if (saver_.is_under_way()) snapshot_failures_.on_begin(saver_.progress_at());
+        try {
+            return loader_.advance() || copies;
+        } catch (const std::exception& error) {
+            storage_.fail(std::string("the leader's snapshot cannot be loaded: ") + error.what());
+            return true;
+        }
+    }
+
+    /// Ends its threads. Call it before the storage or the loop ends.
+    void stop() {
+        saver_.stop();
+        loader_.stop();
+        sender_.stop();
+        receiver_.stop();
+    }
+
+    /// `at` is the last applied entry. Precondition: it is not loading.
+    void begin_backup(Saver& saver, const std::string& file, little_raft::LogPosition at,
+                      const Membership& membership) {
+        const node::detail::SnapshotHead<Membership> head{at, membership};
+        saver.begin(store_.begin_copy(), std::make_shared<Saver::Draft>(file, head),
+                    &Saver::Draft::replace_target, wake_);
+    }
+
     const node::detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
 
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
@@ -97,9 +132,10 @@ class Machine {
     std::vector<Command> get_pending_transitions() { return take_all(writes_); }
 
     /// The reply stands in reply_ until the library says, right afterwards, whose it is.
-    void apply_transition(const Command& command) {
+    little_raft::RaftApplyStep apply_transition(const Command& command) {
         try {
             apply(command);
+            return little_raft::RaftApplyStep::done;
         } catch (const std::bad_alloc&) {
             throw std::runtime_error(fmt::format(
                 "there is no memory for write {0}. Give the replica more; or, if all replicas fail "
@@ -146,10 +182,14 @@ class Machine {
     }
     void abandon_read(const Read& read) { read_ended_(read.ticket, Outcome::not_leader, {}); }
 
+    bool is_raft_state_busy() const { return is_loading(); }
+
     void create_snapshot(little_raft::Index index, little_raft::Term term,
                          const Membership& membership) {
         snapshot_failures_.on_begin(little_raft::Clock::now());
-        saver_.begin(begin_copy(), {term, index}, membership);
+        saver_.begin(
+            store_.begin_copy(), storage_.snapshots().begin_own({{term, index}, membership}),
+            [this](Saver::Draft& draft) { storage_.install(draft); }, wake_);
     }
 
     std::optional<std::uint64_t> sync_snapshot() {
@@ -170,24 +210,32 @@ class Machine {
     }
     bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
 
-    /// The library asks again for one that cannot be read just now.
-    std::optional<Snapshot> get_snapshot() {
-        try {
-            return storage_.snapshot();
-        } catch (const DiskError& error) {
-            if (std::exchange(error_, error.what()) != error.what()) spdlog::error("{}", error_);
-            return std::nullopt;
-        }
+    std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
+    std::optional<StreamedSnapshot> read_raft_chunk(const StreamedSnapshot& snapshot,
+                                                    std::uint64_t offset, std::uint64_t bytes_max) {
+        return sender_.read_chunk(snapshot, offset, bytes_max);
+    }
+    bool append_raft_chunk(
+        StreamedSnapshot& received,
+        const little_raft::InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
+        return receiver_.append_chunk(received, chunk);
     }
 
     void set_snapshot(const Snapshot& snapshot) {
+        if (!started_) return load_stored(storage_.open_snapshot());
         saver_.give_up();
         snapshot_failures_ = {};
-        if (!store_.load(snapshot.data))
-            return storage_.fail("the snapshot holds what is no state");
+        const auto received = receiver_.take(snapshot.data);
+        loader_.begin(received.draft->finished(), received.front);
+        save_identity();  // Safety: the storage makes it durable before the snapshot.
+        storage_.save_received(received.draft);
+    }
+
+    /// At the start, in this thread. The snapshot may be null.
+    void load_stored(const Storage::OpenSnapshot& snapshot) {
+        if (!snapshot) return;
+        if (!load_file(store_, snapshot)) return storage_.fail(no_state_in_snapshot);
         save_identity();
-        // At the start it comes from the storage, which need not save it again.
-        if (std::exchange(started_, true)) storage_.save_snapshot(snapshot);
     }
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { started_ = true; }
@@ -254,13 +302,17 @@ class Machine {
     TakesBack takes_read_back_;
     Store store_;
     Batches batches_{store_};
-    Saver saver_{[this](const Snapshot& snapshot) { storage_.write_snapshot(snapshot); }};
+    std::function<void()> wake_ = [this] { storage_.wake_loop(); };
+    Saver saver_{"saves a snapshot"};
+    Loader loader_{store_, wake_};
+    node::detail::SnapshotSender<Command, Disk> sender_{storage_, {log_event}};
+    node::detail::SnapshotReceiver<Command, Disk> receiver_{
+        storage_, {log_event}, Loader::read_outline};
     node::detail::SnapshotFailures snapshot_failures_;
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
-    std::string error_;  // Why a snapshot could not be read.
     bool started_ = false;
     bool proposes_identity_ = false;
 };

@@ -130,7 +130,8 @@ class Info {
 
     Fields disk_fields() {
         auto figures = storage_.figures();
-        return {{"syncs", to_text(figures.syncs)},
+        return {{"loading", machine_.is_loading() ? "1" : "0"},
+                {"syncs", to_text(figures.syncs)},
                 {"last_sync_microseconds", std::to_string(figures.last.count())},
                 {"usual_sync_microseconds", std::to_string(figures.usual.count())}};
     }

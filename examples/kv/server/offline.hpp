@@ -70,12 +70,20 @@ inline std::string last_write_of(const Store& store) {
 
 /// `news` is what the operator must know of the new cluster's keys.
 inline void begin_cluster(Storage& storage, ReplicaId id, little_raft::LogPosition last,
-                          Store store, const std::string& news) {
-    node::begin_anew(storage, id, last, [&](const std::string& identity) {
-        store.begin_anew(identity);
-        store.use_id(id.value);
-        return store.save();
-    });
+                          Store& store, const std::string& news) {
+    node::detail::force_new_cluster(
+        storage, id, last, [&](const std::string& identity, auto& draft) {
+            store.begin_anew(identity);
+            store.use_id(id.value);
+            const auto write =
+                draft.writer(node::detail::log_progress<Disk>("saves the keys", 0, {log_event}));
+            std::uint64_t size = 0;
+            store.save([&](std::string_view block) {
+                write(size, block);
+                size += block.size();
+            });
+            draft.finish();
+        });
     fmt::print(
         "Replica {} is a new cluster, with the {} keys that {}"
         "Start it without --bootstrap and --join. Add others with empty directories, by --join and "
@@ -88,14 +96,14 @@ inline void restore(node::StorageOptions options, const std::string& file) {
     if (has_history(options))
         throw DiskError("there is data in " + options.directory +
                         ": a backup is restored to a directory without");
-    const Snapshot backup = node::read_backup(file, options.directory);
+    const auto backup = node::detail::open_backup(file, options.directory, {log_event});
     Store store;
-    if (!store.load(backup.data)) throw DiskError(file + " holds no state");
+    if (!load_file(store, backup)) throw DiskError(file + " holds no state");
     const std::string news = fmt::format(
         "{} holds.\nIts last write is of {}. All that was written later is not there.\n", file,
         last_write_of(store));
     Storage storage = open_storage(options);
-    begin_cluster(storage, options.id, backup.last_included, std::move(store), news);
+    begin_cluster(storage, options.id, backup->head().last_included, store, news);
 }
 
 /// Gives a machine the log without some writes.
@@ -103,9 +111,10 @@ struct Skipping {
     Machine& machine;
     std::set<std::string> names;  ///< Of those that have not come yet.
 
-    void set_snapshot(const Snapshot& snapshot) { machine.set_snapshot(snapshot); }
-    void apply_transition(const Command& command) {
-        if (names.erase(command.id.text()) == 0) machine.apply_transition(command);
+    void load_stored(const Storage::OpenSnapshot& snapshot) { machine.load_stored(snapshot); }
+    little_raft::RaftApplyStep apply_transition(const Command& command) {
+        if (names.erase(command.id.text()) > 0) return little_raft::RaftApplyStep::done;
+        return machine.apply_transition(command);
     }
 };
 
@@ -120,7 +129,7 @@ inline void go_on_alone(const node::StorageOptions& options, const std::vector<s
     if (!skipping.names.empty())
         throw DiskError("this replica's log has no write " + *skipping.names.begin() +
                         " after its snapshot; nothing was changed");
-    begin_cluster(storage, options.id, old.last, machine.store(),
+    begin_cluster(storage, options.id, old.last, machine.offline_store(),
                   fmt::format("it has.\nIts last write is of {} (entry {}). MAY BE LOST: whatever "
                               "was written later, though it was acknowledged.\n{}",
                               last_write_of(machine.store()), old.last.index.value,

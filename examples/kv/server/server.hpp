@@ -1,6 +1,6 @@
 // The server as a program on the node's Driver: its loop, its shutdown, and the parts that it owns.
 //
-// One thread does all but the syncs, so no lock is needed anywhere.
+// One thread does all but the work with files, so the server needs no lock.
 #ifndef KV_SERVER_HPP
 #define KV_SERVER_HPP
 
@@ -176,7 +176,7 @@ class Server {
     Time after_poll(Time now) {
         connections_.resume_waiting();
         writes_.expire(now);
-        needs_poll_ |= machine_.saver().advance();
+        needs_poll_ |= machine_.advance();
         needs_poll_ |= backup_.advance();
         needs_poll_ |= shell_.advance(now);
         connections_.flush_all();
@@ -203,7 +203,7 @@ class Server {
         fault.empty() ? exit_at_signals<0>() : exit_at_signals<1>();
         backup_.stop();
         shell_.stop();
-        machine_.saver().stop();
+        machine_.stop();
         if (fault.empty()) spdlog::info("stopped");
     }
 

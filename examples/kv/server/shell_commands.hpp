@@ -47,7 +47,7 @@ class ShellCommands {
 
     bool writes_backup() const { return backup_ended_ != nullptr; }
 
-    /// Waits for a backup that is being written.
+    /// Gives up a backup that is being written.
     void stop() { saver_.stop(); }
 
  private:
@@ -92,19 +92,21 @@ class ShellCommands {
             return ended({node::Outcome::try_again, "another backup is being written"});
         if (status_.last_applied.value == 0)
             return ended({node::Outcome::try_again, "there is nothing to save yet"});
+        if (machine_.is_loading())
+            return ended(
+                {node::Outcome::try_again, "this replica is loading its leader's snapshot"});
         if (node::detail::PosixDisk::is_in(file, options_.directory))
             return ended(
                 {node::Outcome::refused, "a backup belongs outside the replica's directory"});
-        backup_file_ = file;
         backup_ended_ = std::move(ended);
-        saver_.begin(machine_.begin_copy(), {status_.term, status_.last_applied},
-                     transport_.membership());
+        machine_.begin_backup(saver_, file, {status_.term, status_.last_applied},
+                              transport_.membership());
     }
 
     bool advance_backup() {
         try {
             if (saver_.take_result()) std::exchange(backup_ended_, nullptr)({});
-        } catch (const std::runtime_error& error) {
+        } catch (const std::exception& error) {
             std::exchange(backup_ended_, nullptr)({node::Outcome::refused, error.what()});
         }
         return saver_.advance();
@@ -116,10 +118,8 @@ class ShellCommands {
     const little_raft::Status& status_;
     Changes& changes_;
     std::vector<Transfer> transfers_;
-    std::string backup_file_;
     node::OnOutcome backup_ended_;  // None: no backup is being written.
-    Saver saver_{
-        [this](const Snapshot& state) { node::SnapshotFile<>(backup_file_).write(state); }};
+    Saver saver_{"writes a backup"};
 };
 
 }  // namespace kv

@@ -6,8 +6,11 @@
 #include <utility>
 
 #include "../base/entry.hpp"
+#include "little_raft/node/codec/streams.hpp"
 
 namespace kv {
+
+using node::detail::StreamReader;
 
 /// Names, each with a text. When they take too much room, the least recently used one is dropped.
 /// Uses are numbered from 1 on.
@@ -60,10 +63,10 @@ class Recent {
             out.bytes(name).bytes(item.text).number(item.first_use).number(item.last_use);
     }
 
-    void load(Reader& in) {
+    void load(StreamReader& in) {
         uses_ = in.number();
         for (std::uint64_t count = in.number(); count > 0 && !in.failed(); --count) {
-            std::string_view name = in.bytes();
+            const std::string name(in.bytes());
             add(name, {std::string(in.bytes()), in.number(), in.number()});
         }
     }

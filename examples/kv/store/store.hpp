@@ -183,12 +183,8 @@ class Store {
     void clear() {
         expiries_.clear();
         spend(4 * slots + 16 * watched_.erase_if([this](const auto& key) { return find(key); }));
-        auto old = std::make_shared<const Slots>(std::exchange(slots_, Slots(slots)));
+        auto old = take_slots();
         if (undo_ && !undo_->cleared) undo_->cleared = old;
-        for (const auto& copy : std::exchange(copies_, {}))
-            if (auto unfinished = copy.lock()) unfinished->cleared_ = old;
-        size_ = 0;
-        used_bytes_ = 0;
     }
 
     /// Shows the keys of whole slots, from slot `cursor` on, until at least `count` were seen.
@@ -249,6 +245,8 @@ class Store {
     /// key that is about to change before its turn is written at once.
     class Copy {
      public:
+        static constexpr std::size_t block_bytes = std::size_t{1} << 20;
+
         explicit Copy(const Store& store) : store_(store) {
             Writer tail(tail_);
             // Version 0.1.0 must be able to read the state as long as none of these is there.
@@ -258,7 +256,6 @@ class Store {
                 store.scripts_.save(tail);
                 store.watched_.save(tail);
             }
-            make_room(bytes_, store.used_bytes_ + tail_.size());
             Writer head(bytes_);
             head.number(store.time_).number(store.used_ids_.size());
             for (std::uint64_t replica : store.used_ids_) head.number(replica);
@@ -272,8 +269,26 @@ class Store {
             auto written = early_.extract(next_);
             for (const auto& [key, value] : (cleared_ ? *cleared_ : store_.slots_)[next_])
                 if (!written || !written.mapped().contains(view(key))) write(view(key), value);
+            if (written)
+                for (const std::string& key : written.mapped())
+                    early_bytes_ -= overhead + key.size();
             if (++next_ == slots) bytes_ += tail_;
         }
+
+        bool has_block() const { return bytes_.size() >= block_bytes; }
+        /// What was written since the last call.
+        std::string take_bytes() {
+            std::string taken = std::exchange(bytes_, {});
+            if (!is_whole()) bytes_.reserve(2 * block_bytes);
+            return taken;
+        }
+
+        /// An estimate of the memory that it keeps besides the store's.
+        std::uint64_t held_bytes() const { return bytes_.size() + early_bytes_ + cleared_bytes_; }
+
+        /// The keys that the store has dropped meanwhile, if any, so that another thread can free
+        /// them. Precondition: it is whole.
+        std::shared_ptr<const void> take_cleared() { return std::move(cleared_); }
 
         /// Writes what is left, and gives the bytes away.
         std::string finish() {
@@ -287,6 +302,7 @@ class Store {
         void before_change(std::string_view key) {
             std::size_t slot = crc16(key) % slots;
             if (slot < next_ || !early_[slot].emplace(key).second) return;
+            early_bytes_ += overhead + key.size();
             if (const Value* value = store_.find(key)) write(key, *value);
         }
         void write(std::string_view key, const Value& value) {
@@ -297,6 +313,7 @@ class Store {
         std::shared_ptr<const Slots> cleared_;  // The store's, if it was cleared meanwhile.
         std::size_t next_ = 0;                  // The slot whose turn it is.
         std::map<std::size_t, std::set<std::string, std::less<>>> early_;  // Changed keys, by slot.
+        std::uint64_t early_bytes_ = 0, cleared_bytes_ = 0;
         std::string bytes_, tail_;
     };
 
@@ -311,32 +328,43 @@ class Store {
     /// The whole state as bytes, at once.
     std::string save() const { return Copy(*this).finish(); }
 
+    /// The same in blocks, each of which is given to `write`.
+    void save(const auto& write) const {
+        Copy copy(*this);
+        for (; !copy.is_whole(); copy.advance())
+            if (copy.has_block()) write(copy.take_bytes());
+        write(copy.take_bytes());
+    }
+
     /// Replaces the state by one that was saved. False, and an empty store, if these bytes are
     /// none.
+    bool load(StreamReader& in) { return load(in, Keys::load); }
     bool load(std::string_view saved) {
-        clear();  // Copies that are under way keep the old keys.
-        *this = {};
-        Reader reader(saved);
-        time_ = reader.number();
-        std::uint64_t ids = reader.number();
-        for (; ids > 0 && !reader.failed(); --ids) use_id(reader.number());
-        std::uint64_t count = reader.number();
-        // Growing bit by bit would take half of the time. A key has five bytes at least.
-        for (Slot& slot : slots_) slot.reserve(std::min(count, reader.remaining() / 5) / slots);
-        for (; count > 0 && !reader.failed(); --count) {
-            std::string_view key = reader.bytes();
-            std::string_view text = reader.bytes();
-            std::uint64_t expires = reader.number();
-            if (!reader.failed()) set(key, text, expires);
-        }
-        if (reader.remaining() > 0) identity_ = reader.bytes(node::identity_size);
-        if (reader.remaining() > 0) {
-            scripts_.load(reader);
-            watched_.load(reader);
-        }
-        if (reader.complete()) return true;
-        *this = {};
-        return false;
+        StreamReader in(saved);
+        return load(in);
+    }
+
+    /// The outline of a saved state: itself a saved state, with only the clock, the used ids and
+    /// the identity. Nothing if these bytes are no state.
+    static std::optional<std::string> read_outline(StreamReader& in) {
+        Store outline;
+        if (!outline.load(in, Keys::skip)) return std::nullopt;
+        outline.scripts_ = outline.watched_ = {};
+        return outline.save();
+    }
+
+    /// Replaces an outline by the whole state. Ids that were used meanwhile stay so.
+    void fill_outline(Store&& whole) {
+        whole.used_ids_.merge(used_ids_);
+        *this = std::move(whole);
+    }
+
+    /// Makes it a new store in little time. Any thread may free what it held, by dropping the
+    /// result. Copies that are under way keep the old keys.
+    std::shared_ptr<const void> reset() {
+        auto keys = take_slots();
+        return std::make_shared<std::pair<Store, std::shared_ptr<const Slots>>>(
+            std::exchange(*this, {}), std::move(keys));
     }
 
  private:
@@ -368,6 +396,56 @@ class Store {
             values;                            // Before the first change.
         std::shared_ptr<const Slots> cleared;  // Before the first clear(); `values` ends there.
     };
+
+    enum class Keys { load, skip };
+
+    bool load(StreamReader& in, Keys keys) {
+        reset();
+        time_ = in.number();
+        std::uint64_t ids = in.number();
+        for (; ids > 0 && !in.failed(); --ids) use_id(in.number());
+        const std::uint64_t count = in.number();
+        keys == Keys::load ? load_keys(in, count) : skip_keys(in, count);
+        if (in.remaining() > 0) identity_ = in.bytes(node::identity_size);
+        if (in.remaining() > 0) {
+            scripts_.load(in);
+            watched_.load(in);
+        }
+        if (in.complete()) return true;
+        *this = {};
+        return false;
+    }
+
+    void load_keys(StreamReader& in, std::uint64_t count) {
+        // Growing bit by bit would take half of the time. A key has five bytes at least.
+        for (Slot& slot : slots_) slot.reserve(std::min(count, in.remaining() / 5) / slots);
+        for (std::string key; count > 0 && !in.failed(); --count) {
+            key = in.bytes();
+            set(key, in.bytes(), 0);
+            if (const std::uint64_t expires = in.number()) set_expiry(key, expires);
+        }
+    }
+
+    static void skip_keys(StreamReader& in, std::uint64_t count) {
+        for (; count > 0 && !in.failed(); --count) {
+            in.bytes();
+            in.bytes();
+            in.number();
+        }
+    }
+
+    /// Copies that are under way go on with the result.
+    std::shared_ptr<const Slots> take_slots() {
+        auto old = std::make_shared<const Slots>(std::exchange(slots_, Slots(slots)));
+        for (const auto& copy : std::exchange(copies_, {}))
+            if (auto unfinished = copy.lock()) {
+                unfinished->cleared_ = old;
+                unfinished->cleared_bytes_ = used_bytes_;
+            }
+        size_ = 0;
+        used_bytes_ = 0;
+        return old;
+    }
 
     void before_change(std::string_view key) {
         watched_.erase(key);

@@ -58,6 +58,9 @@ class SnapshotReceiver {
         return static_cast<const Incoming*>(incoming.get())->progress.bytes;
     }
 
+    /// See TransferWorker.
+    void stop() { worker_.stop(); }
+
  private:
     /// Twice what a leader sends without a response. A slower disk makes it repeat chunks.
     static constexpr std::uint64_t queue_bytes_max = std::uint64_t{32} << 20;
@@ -103,7 +106,7 @@ class SnapshotReceiver {
         draft->finish(incoming.progress.canceller());
         if (read_front_) {
             SnapshotReader<Membership, Disk> reader(draft->finished());
-            StreamReader in = reader.stream(0);
+            StreamReader in = reader.stream(0, incoming.progress.canceller());
             front = read_front_(in);
         }
         incoming.is_finished = true;

@@ -46,6 +46,9 @@ class SnapshotSender {
         }
     }
 
+    /// See TransferWorker.
+    void stop() { worker_.stop(); }
+
  private:
     /// For each follower, and for all together.
     static constexpr std::uint64_t blocks_ahead = 4, blocks_max = 32;

@@ -57,6 +57,13 @@ class TransferWorker {
         if (worker_) worker_->stop();
     }
 
+    /// For a program that ends without destroying its replica. No job runs afterwards.
+    void stop() {
+        for (const auto& transfer : transfers_)
+            if (const auto alive = transfer.lock()) alive->progress.is_cancelled = true;
+        if (worker_) worker_->stop();
+    }
+
     /// Throws if there is no thread.
     void post(std::function<void()> job) {
         if (!worker_) worker_.emplace();
@@ -67,6 +74,8 @@ class TransferWorker {
     /// jobs end, and its files are closed in the thread: to free a large one takes the system long.
     template <class Transfer>
     std::shared_ptr<void> handle_for(std::shared_ptr<Transfer> transfer) {
+        std::erase_if(transfers_, [](const auto& other) { return other.expired(); });
+        transfers_.push_back(transfer);
         auto drop = [this, transfer](const void*) mutable {
             transfer->progress.is_cancelled = true;
             if (worker_) worker_->post([last = std::move(transfer)] {});
@@ -76,6 +85,7 @@ class TransferWorker {
     }
 
  private:
+    std::vector<std::weak_ptr<TransferState>> transfers_;
     std::optional<typename Host::Worker> worker_;
 };
 
