@@ -75,6 +75,20 @@ def test_admin_says_why_it_waits(c):
     assert "waiting: no leader is known" in admin("data1", "remove", 4, status=3).stderr
 
 
+def test_admin_verify(c):
+    c.start_all()
+    c[1].insist("append word")
+    assert "the state is the same on replicas 1, 2, 3" in insist(1, "verify").stdout
+    assert status_of(1)["diverged_from"] == []
+    c[3].kill()
+    wait_until(lambda: "replica 3 was not compared" in admin("data1", "verify", status=3).stderr, "it names the dead")
+    c[1].insist("append process-id")
+    differs = "the same on replica 1, and differs on replica 2"
+    wait_until(lambda: differs in (ran := admin("data1", "verify", status=None)).stderr and ran.returncode == 1, "it fails")
+    assert "this replica has diverged from replica 2" in admin("data1", "status", status=None).stdout
+    assert status_of(1)["diverged_from"] == [2]
+
+
 def test_admin_shows_a_backup(c):
     c.broken_disks = True
     c.start(1, c.members([1])).insist("append word")

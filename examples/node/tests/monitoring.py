@@ -3,11 +3,11 @@
 import contextlib
 import subprocess
 
-from admin_socket import insist
+from admin_socket import admin, insist
 from browser import Browser
 from harness import TIMEOUT, wait_until
 from history import Workload
-from http_port import HTTP_PORT, get, start, start_all
+from http_port import HTTP_PORT, get, metrics, start, start_all
 from processes import main
 
 MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
@@ -46,6 +46,12 @@ def test_status_page(c):
             browser.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
             backgrounds.add(browser.evaluate("getComputedStyle(document.body).backgroundColor"))
         assert len(backgrounds) == 2
+
+        assert not browser.evaluate("document.querySelector('#divergence').offsetHeight")
+        c[1].insist("append process-id")
+        admin("data1", "verify", status=1)
+        shows("#divergence", "This replica and replica 2 have diverged.")
+        assert metrics(c, 1)["diverged_members"] == 2
 
         c[3].kill()
         shows("#members", f"3\t{c.address(3)}\tfollower\tnot connected")

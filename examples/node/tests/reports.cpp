@@ -109,6 +109,7 @@ TEST_CASE("report_events") {
     const node::Logger log{monitor.recording({})};
     for (int i = 0; i < 100; ++i) log.info("filler");
     log.warn("a snapshot failed, so the log grows: private");
+    log.error("leader work threw, and begins again in a second: private");
     log.info("\"\n\xff");
     const parts::Report report = monitor.report();
     CHECK(report.events.size() == 50);

@@ -1,7 +1,8 @@
 // The service of all tests with processes: a list of words. Each line of input begins with a tag,
 // which its answer repeats, so that many can be under way.
 //
-//     TAG append WORD   the length of the list then; apply fails for too-large and crash
+//     TAG append WORD   the length of the list then; apply fails for too-large and crash,
+//                       and differs between replicas for process-id
 //     TAG block         waits for the node on its loop
 //     TAG flags         the values of this program's own options
 //     TAG exit          returns from main while the node runs
@@ -26,7 +27,7 @@ struct Words {
     std::string apply(const Command& word) {
         if (word == "too-large") throw std::bad_alloc();
         if (word == "crash") std::raise(SIGKILL);
-        words.push_back(word);
+        words.push_back(word == "process-id" ? std::to_string(getpid()) : word);
         return length();
     }
     std::string length() const { return std::to_string(words.size()); }

@@ -95,10 +95,13 @@ class Monitor {
     static constexpr std::chrono::milliseconds wait_max{250}, read_every{250};
     static constexpr std::size_t samples_max = 300, events_max = 50, event_bytes_max = 400;
 
-    /// A fault or a failed snapshot quotes an exception, which may show the user's data.
+    /// Some events end with the text of a user's exception, which may show the user's data.
     static std::string without_exception(const Event& event) {
+        auto has = [&](std::string_view words) {
+            return event.text.find(words) != event.text.npos;
+        };
         const bool quotes =
-            event.level == Event::critical || event.text.find("snapshot failed") != event.text.npos;
+            event.level == Event::critical || has("snapshot failed") || has(" threw");
         const std::size_t colon = quotes ? event.text.find(':') : event.text.npos;
         return printable(event.text.substr(0, colon), event_bytes_max) +
                (colon == event.text.npos ? "" : " (the log says why)");

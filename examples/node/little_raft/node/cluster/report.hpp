@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_REPORT_HPP
 #define LITTLE_RAFT_NODE_REPORT_HPP
 
+#include <set>
+
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
 #include "timings.hpp"
@@ -55,6 +57,7 @@ struct Report {
     std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.
 
     // From the program.
+    std::set<ReplicaId> diverged_from = {};
     std::uint64_t commands = 0;    ///< Those that were submitted to this replica.
     std::string own_metrics = {};  ///< In Prometheus' format.
 

@@ -324,6 +324,7 @@ class BasicLoop {
     void complete(Report& report) const {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = commands_taken_;
+        for (const NodeDivergence& one : divergences_.all()) report.diverged_from.insert(one.other);
         for (const NodeSnapshotWork& work : published_.snapshot_work)
             report.snapshots.push_back({activities[work.kind], work.bytes_done, work.bytes_total});
     }

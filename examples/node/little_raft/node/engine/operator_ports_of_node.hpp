@@ -8,11 +8,28 @@
 
 namespace little_raft::node::detail {
 
-inline Outcome outcome_of(const NodeError* error) {
-    if (!error) return {};
+inline Outcome outcome_of(const NodeError& error) {
     constexpr Outcome::Kind kinds[] = {Outcome::try_again, Outcome::unknown, Outcome::refused,
                                        Outcome::refused};
-    return {kinds[error->kind], error->what()};
+    return {kinds[error.kind], error.what()};
+}
+
+inline Outcome outcome_of(const NodeVerification& result) {
+    std::string text = fmt::format("at entry {}, the state is the same on {}", result.index.value,
+                                   name_replicas(result.same));
+    if (!result.different.empty()) text += ", and differs on " + name_replicas(result.different);
+    for (const auto& [id, reason] : result.not_compared)
+        text += fmt::format("; replica {} was not compared: {}", id.value, reason);
+    if (result.is_partial) text += "; members that the program encodes itself were left out";
+    if (!result.different.empty()) return {Outcome::refused, text};
+    return {result.all_agree() ? Outcome::done : Outcome::try_again, text};
+}
+
+inline Call::Kind call_for(AdminCommand::Verb verb) {
+    if (verb == AdminCommand::add) return Call::add;
+    if (verb == AdminCommand::remove) return Call::remove;
+    if (verb == AdminCommand::transfer) return Call::transfer;
+    return verb == AdminCommand::backup ? Call::backup : Call::verify;
 }
 
 inline std::shared_future<Outcome> begin_call(const AdminCommand& command,
@@ -20,19 +37,15 @@ inline std::shared_future<Outcome> begin_call(const AdminCommand& command,
                                               const std::function<void(Call&&)>& ask) {
     std::promise<Outcome> promise;
     std::shared_future<Outcome> outcome = promise.get_future();
-    if (command.verb == AdminCommand::verify) {
-        promise.set_value({Outcome::refused, "this program cannot compare states"});
-        return outcome;
-    }
-    const Call::Kind kind = command.verb == AdminCommand::add        ? Call::add
-                            : command.verb == AdminCommand::remove   ? Call::remove
-                            : command.verb == AdminCommand::transfer ? Call::transfer
-                                                                     : Call::backup;
+    const Call::Kind kind = call_for(command.verb);
     const Duration timeout = kind == Call::transfer ? options.timeout : options.change_timeout;
     const Time now = Clock::now();
     ask({kind, command.file, command.member, now + std::min(timeout, never - now),
-         [promise = std::move(promise)](const NodeError* error, std::string_view) mutable {
-             promise.set_value(outcome_of(error));
+         [kind, promise = std::move(promise)](const NodeError* error,
+                                              std::string_view answer) mutable {
+             if (error) return promise.set_value(outcome_of(*error));
+             if (kind != Call::verify) return promise.set_value({});
+             promise.set_value(outcome_of(decoded<NodeVerification>(answer, "the result")));
          }});
     return outcome;
 }

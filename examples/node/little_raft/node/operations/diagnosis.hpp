@@ -9,6 +9,13 @@ namespace little_raft::node::detail {
 
 inline std::int64_t whole_seconds(Duration duration) { return duration / std::chrono::seconds(1); }
 
+/// "replica 1", or "replicas 1, 2".
+std::string name_replicas(const auto& ids) {
+    std::string list;
+    for (const ReplicaId id : ids) list += (list.empty() ? " " : ", ") + std::to_string(id.value);
+    return (ids.size() == 1 ? "replica" : "replicas") + list;
+}
+
 inline std::string blocked_loop(const Report& report) {
     return fmt::format("the loop has been blocked for {} s", whole_seconds(report.blocked_for));
 }

@@ -78,6 +78,8 @@ inline void write_member_metrics(MetricsText& out, const Report& report) {
     }
     for (const auto& [reason, count] : report.refusals)
         refusals.push_back({fmt::format("reason=\"{}\"", reason), static_cast<double>(count)});
+    out.gauge("diverged_members", "Members whose answers or state differ from this replica's.",
+              report.diverged_from.size());
     out.family("member_connected", "gauge", "Whether the member is connected.", connected);
     out.family("member_votes", "gauge", "Whether the member is a voter.", votes);
     out.family("member_match_index", "gauge", "How much of the leader's log the member has.",

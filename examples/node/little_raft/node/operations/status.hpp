@@ -32,6 +32,8 @@ inline std::vector<std::string> status_table(const Report& report) {
         fmt::format("log up to {}, committed {}, applied {}, snapshot {}",
                     raft.last_log_index.value, raft.commit_index.value, raft.last_applied.value,
                     raft.snapshot.index.value)};
+    if (!report.diverged_from.empty())
+        lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
     if (report.changes_members) lines.push_back("a change of the members is under way");
     for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
 
@@ -101,6 +103,7 @@ inline Json status_json(const Report& report) {
                          {"commit_index", raft.commit_index.value},
                          {"applied_index", raft.last_applied.value},
                          {"snapshot_index", raft.snapshot.index.value},
+                         {"diverged_from", Json::array(report.diverged_from, id_json)},
                          {"members_change", report.changes_members},
                          {"members", Json::array(report.members, member_of_report)},
                          {"snapshots", Json::array(report.snapshots, snapshot_json)},

@@ -22,6 +22,7 @@ inline constexpr std::string_view html = R"html(<!DOCTYPE html>
 <noscript>This page needs JavaScript. The same data is at <a href="status">status</a>.</noscript>
 <p id="problem" role="alert" hidden></p>
 <main id="report">
+<p id="divergence" role="alert" hidden></p>
 <dl id="figures"></dl>
 <section>
 <h2>Members</h2>
@@ -66,12 +67,12 @@ body {
 header { display: flex; flex-wrap: wrap; align-items: center; gap: .3rem 1rem; }
 h1 { margin: 0; font-size: 1.4rem; overflow-wrap: anywhere; }
 h2 { margin: 0 0 .4rem; font-size: 1rem; }
-section, dl, #problem {
+section, dl, p {
   margin: .8rem 0 0; padding: .8rem 1rem; background: var(--card); overflow-x: auto;
   border: 1px solid var(--rule); border-radius: 6px;
 }
 #readiness { padding: .1rem .7rem; border: 2px solid; border-radius: 1rem; font-weight: bold; }
-#problem { border-color: var(--bad); color: var(--bad); }
+p { border-color: var(--bad); color: var(--bad); }
 dl { display: grid; grid-template-columns: repeat(auto-fit, minmax(7rem, 1fr)); gap: .5rem; }
 dd { margin: 0; font-size: 1.25rem; }
 dt, th, footer, #notes, .faint { color: var(--faint); font-weight: normal; }
@@ -109,7 +110,8 @@ inline constexpr std::string_view script = R"js("use strict";
  *            version: string, ready: boolean, problem: string, term: number,
  *            leader: number | null, log_index: number, commit_index: number,
  *            applied_index: number, snapshot_index: number, members_change: boolean,
- *            members: Member[], snapshots: Snapshot[], events: LoggedEvent[]}} Status
+ *            diverged_from: number[], members: Member[], snapshots: Snapshot[],
+ *            events: LoggedEvent[]}} Status
  * @typedef {"commands" | "entries" | "sync" | "commit" | "apply"} Quantity
  * @typedef {{time: number} & Record<Quantity, number | null>} Sample
  */
@@ -256,6 +258,9 @@ function show(status, history) {
   fill("about", [`Identity ${status.identity || "unknown"}, cluster version ` +
                  `${status.cluster_version}, little_raft ${status.version}`]);
   showReadiness(status.ready ? "ready" : "not ready", status.problem);
+  fill("divergence", status.diverged_from.map(id =>
+    `This replica and replica ${id} have diverged. `));
+  byId("divergence").hidden = status.diverged_from.length === 0;
   showFigures(status);
   showMembers(status);
   showEvents(status.events);
