@@ -13,6 +13,9 @@ namespace {
 
 using namespace node_tests;
 
+// It has no text, whose release in another thread would look like a race to ThreadSanitizer.
+struct LookFailed {};
+
 std::size_t sum_of(const Length& length) { return length.sum; }
 
 #ifdef ASIO_HAS_CO_AWAIT  // Asio 1.22 has no coroutines for clang++ with libstdc++.
@@ -35,10 +38,10 @@ TEST_CASE("tokens_futures_and_coroutines") {
     CHECK(watch.get() == 3);
 
     const auto never_holds = [](const Length&) { return false; };
-    const auto look_fails = [](const Length&) { throw std::range_error("look"); };
+    const auto look_fails = [](const Length&) { throw LookFailed(); };
     CHECK(error_of(async_read_when(node, never_holds, look_fails, 1ms, asio::use_future)) ==
           NodeError::not_done);
-    CHECK_THROWS_AS(async_read(node, look_fails, asio::use_future).get(), std::range_error);
+    CHECK_THROWS_AS(async_read(node, look_fails, asio::use_future).get(), LookFailed);
 
 #ifdef ASIO_HAS_CO_AWAIT
     asio::io_context io;
