@@ -81,6 +81,28 @@ TEST_CASE("divergence_none_among_equal_replicas") {
     CHECK(equal.errors == 0);
 }
 
+TEST_CASE("divergence_verify_after_a_restarted_replica_lost_entries") {
+    Scratch scratch;
+    std::map<std::uint64_t, Node<Length>> nodes;
+    const auto start = [&](std::uint64_t id) {
+        NodeOptions made = options(scratch, id, 3);
+        made.snapshot_every = 0;
+        nodes.try_emplace(id, made);
+    };
+    for (const std::uint64_t id : {1u, 2u, 3u}) start(id);
+    nodes.at(1).verify().get();
+    const std::uint64_t first = nodes.at(1).status().raft.leader.value_or(ReplicaId{1}).value;
+    nodes.at(first).submit("a").get();
+    std::erase_if(nodes, [&](const auto& node) { return node.first != first; });
+    for (int i = 0; i < 20; ++i) nodes.at(first).submit("never committed", 1ms).wait();
+    nodes.clear();
+    for (const std::uint64_t id : {first % 3 + 1, (first + 1) % 3 + 1}) start(id);
+    nodes.begin()->second.read(&Length::sum).get();
+    start(first);
+    CHECK(nodes.at(first).read(&Length::sum).get() == 1);
+    CHECK(nodes.at(first).verify().get().different.empty());
+}
+
 TEST_CASE("divergence_other_types_are_not_compared") {
     struct Wider {
         using Command = std::string;

@@ -20,12 +20,15 @@ class StateDigests {
     /// State and jobs outlive this.
     StateDigests(ReplicatedState& state, StateJobs<Disk>& jobs) : state_(state), jobs_(jobs) {}
 
-    /// Entries up to there are replayed after a start. Nobody waits for those any more.
-    void begin_after(Index index) { first_index_ = index + 1; }
+    /// Entries up to there are replayed after a start. Nobody waits for those any more. One of a
+    /// later term has replaced what was never committed, and is new.
+    void begin_after(Term term, Index index) { at_start_ = {term, index}; }
 
     /// Called for the entry until it returns true. In between, advance() must be called.
     bool take(Index index) {
-        if (results_.contains(index) || index < first_index_) return true;
+        const bool is_replayed =
+            index <= at_start_.index && state_.position().term <= at_start_.term;
+        if (is_replayed || results_.contains(index)) return true;
         const Service& service = state_.service();
         if (!service.digest_state) return keep(index, {{}, "its machine has no node_digest()"});
         if (state_.runner().is_behind_database(index))
@@ -50,8 +53,12 @@ class StateDigests {
         }
     }
 
-    /// The state will not be at that entry any more.
-    void on_snapshot() { wanted_.reset(); }
+    /// The state will not be at that entry any more. Safety: the result of a job that is just
+    /// ending must not be taken for that of a later entry.
+    void on_snapshot() {
+        wanted_.reset();
+        job_.reset();
+    }
 
     /// Precondition: the entry was applied, or passed over.
     Result result_at(Index index) const {
@@ -81,7 +88,7 @@ class StateDigests {
 
     ReplicatedState& state_;
     StateJobs<Disk>& jobs_;
-    Index first_index_ = {UINT64_MAX};
+    LogPosition at_start_ = {{UINT64_MAX}, {UINT64_MAX}};
     std::map<Index, Result> results_;
     std::optional<Index> wanted_;
     Result of_job_;

@@ -25,7 +25,7 @@ class Verifications {
           divergences_(divergences),
           timeout_(timeout),
           ways_(std::move(ways)) {
-        machine_.digests().begin_after(status_.last_log_index);
+        machine_.digests().begin_after(status_.term, status_.last_log_index);
         machine_.on_verify_entry = [this](std::uint64_t nonce, Index index) {
             if (asked_ && asked_->nonce == nonce && asked_->result.index == Index{})
                 asked_->result.index = index;
