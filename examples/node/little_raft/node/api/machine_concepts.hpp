@@ -32,9 +32,9 @@ decltype(auto) call_apply(M& machine, const typename M::Command& command,
 }
 
 /// A machine may have had members of these names before they meant anything. It opts in by naming
-/// the context, in apply or on_timer.
+/// the context, in apply or on_timer. That counts even if it forgets the `const`.
 template <class M>
-concept NamesContextInTimer = requires(M& m, const NodeApplyContext& context) {
+concept NamesContextInTimer = requires(M& m, NodeApplyContext& context) {
     m.on_timer({context});
 }
 &&!requires(M & m) { m.on_timer({NoContext{}}); };
