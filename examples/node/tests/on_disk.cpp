@@ -1,6 +1,7 @@
 // Nodes whose machines keep their state in a database.
 #include <fstream>
 
+#include "little_raft/node/engine/command_runner.hpp"
 #include "nodes.hpp"
 
 namespace {
@@ -62,6 +63,19 @@ struct Written {
         Node<Journal> node(first, machine);
         CHECK(node.read(&Journal::words).get() == words);
         return *machine.applied;
+    }
+
+    /// The names of the commands after the snapshot, as --skip takes them.
+    std::vector<std::string> logged_commands() const {
+        std::vector<std::string> names;
+        NodeOptions replay = first;
+        replay.replay = true;
+        replay.on_event = [&](const node::Event& event) {
+            if (event.text.starts_with("applying"))
+                names.emplace_back(event.text.substr(event.text.rfind(' ') + 1));
+        };
+        Node<Journal>::recover(replay);
+        return names;
     }
 
     void drop_last_lines(std::size_t count) const {
@@ -140,18 +154,37 @@ TEST_CASE("on_disk_backup_and_recovery") {
 
     // The database has the skipped command, and is left alone until the new cluster starts.
     NodeOptions alone = written.first;
-    alone.replay = true;
-    alone.on_event = [&](const node::Event& event) {
-        if (event.text.starts_with("applying"))
-            alone.skip = {std::string(event.text.substr(event.text.rfind(' ') + 1))};
-    };
-    Node<Journal>::recover(NodeOptions(alone));
+    alone.alone = true;
+    alone.skip = {written.logged_commands().back()};
     CHECK(written.restart() == 0);
-    std::swap(alone.replay, alone.alone);
     Node<Journal>::recover(alone);
     written.words.pop_back();
     CHECK(written.restart() == 0);
     CHECK(written.checkpoints() == 1);
+}
+
+TEST_CASE("on_disk_skip_of_a_command_that_the_database_has") {
+    Written written;
+    NodeOptions alone = written.first;
+    alone.alone = true;
+    // The last command stays, so the new snapshot has the position of the old database.
+    alone.skip = {written.logged_commands().end()[-2]};
+    Node<Journal>::recover(alone);
+    written.words.erase(written.words.size() - 2, 1);
+    CHECK(written.restart() == 0);
+}
+
+// A checkpoint that is made while the log is replayed has commands after its snapshot's entry.
+TEST_CASE("on_disk_skip_of_a_command_that_the_checkpoint_has") {
+    Journal journal;
+    const node::Service service = node::service_of(journal);
+    node::detail::CommandRunner runner(service, {});
+    runner.set_cluster("ab");
+    runner.skip_up_to({"ab", 7 * node::detail::numbers_per_entry + 1});
+    runner.before_command = [](const auto&) { return false; };
+    runner.begin_entry({{1}, {7}}, {});
+    CHECK_THROWS_WITH(runner.run({3, 5, 1}, {}), doctest::Contains("3.5.1 cannot be skipped"));
+    CHECK(runner.run({3, 5, 2}, {}).bytes == "the command was skipped");
 }
 
 TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {

@@ -102,9 +102,13 @@ class CommandRunner {
     }
 
     Answer apply(const CommandId& id, std::string_view bytes) {
-        if (before_command && !before_command(id)) return {"the command was skipped", true};
-        if (service_.database && is_in_database(context_of(id.offset).number))
-            return {.bytes = {}, .is_gone = true};
+        const bool is_skipped = before_command && !before_command(id);
+        if (service_.database && is_in_database(context_of(id.offset).number)) {
+            if (!is_skipped) return {.bytes = {}, .is_gone = true};
+            throw std::runtime_error(fmt::format(
+                "command {} cannot be skipped: this replica's snapshot has it", id.text()));
+        }
+        if (is_skipped) return {"the command was skipped", true};
         try {
             return call(bytes, id.offset);
         } catch (const std::exception& wrong) {

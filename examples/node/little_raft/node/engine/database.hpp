@@ -79,10 +79,11 @@ class Database {
               const OnBytes& on_bytes) {
         open();
         const DatabasePosition has = position(), needs = front.position;
-        // After a recovery, the snapshot's position is still one of the old cluster.
-        const bool is_later =
-            has.cluster == cluster && (needs.cluster != cluster || has.number > needs.number);
-        if (has.number == 0 || (has != needs && !is_later)) restore(snapshot, front, on_bytes);
+        // After a recovery, the snapshot's position is still one of the old cluster. Safety: a
+        // database with that same position may have commands that the recovery has skipped.
+        const bool is_own = has.number > 0 && has.cluster == cluster;
+        const bool is_behind = needs.cluster == cluster && has.number < needs.number;
+        if (!is_own || is_behind) restore(snapshot, front, on_bytes);
     }
 
     void restore(const Snapshot& snapshot, const CheckpointFront& front, const OnBytes& on_bytes) {
