@@ -147,3 +147,28 @@ TEST_CASE("streams_report_a_failure_that_was_ignored") {
     };
     CHECK_THROWS_AS(detail::read_as_istream(in, read_carelessly), std::range_error);
 }
+
+TEST_CASE("streams_report_a_load_that_stopped_halfway") {
+    std::vector<double> loaded;
+    const auto load = [&](std::string_view text) {
+        StreamReader in(text);
+        detail::read_as_istream(in, [&](std::istream& stream) {
+            loaded.clear();
+            for (double number = 0; stream >> number;) loaded.push_back(number);
+        });
+    };
+    load("1 2 3\n");
+    CHECK(loaded.size() == 3);
+    CHECK_THROWS_WITH(load("1 ? 3\n"), doctest::Contains("failed state"));
+}
+
+TEST_CASE("streams_take_characters_back_across_blocks") {
+    std::string text, read;
+    while (text.size() < 100'000) text += std::to_string(text.size());
+    StreamReader in(text);
+    detail::read_as_istream(in, [&](std::istream& stream) {
+        for (char next = 0; stream.get(next); read += next)
+            if (stream.peek() != EOF) stream.unget().get(next);
+    });
+    CHECK(read == text);
+}

@@ -67,11 +67,17 @@ class InputBuffer : public CheckedStreamBuffer {
     explicit InputBuffer(StreamReader& in) : in_(in) {}
 
  private:
+    /// So many characters can be put back, wherever a block ends.
+    static constexpr std::ptrdiff_t putback_max = 64;
+
     int_type underflow() override {
+        const std::string kept(gptr() - std::min(gptr() - eback(), putback_max), gptr());
+        char* const next = std::copy(kept.begin(), kept.end(), block_.data());
+        const std::size_t room = block_.size() - kept.size();
         std::size_t count = 0;
-        attempt([&] { count = in_.raw(block_.size()).copy(block_.data(), block_.size()); });
-        setg(block_.data(), block_.data(), block_.data() + count);
-        return count == 0 ? traits_type::eof() : traits_type::to_int_type(block_[0]);
+        attempt([&] { count = in_.raw(room).copy(next, room); });
+        setg(block_.data(), next, next + count);
+        return count == 0 ? traits_type::eof() : traits_type::to_int_type(*next);
     }
 
     StreamReader& in_;
@@ -87,9 +93,14 @@ void write_as_ostream(StreamWriter& out, const auto& write) {
     buffer.flush();
 }
 
-/// Calls `read(std::istream&)`.
+/// Calls `read(std::istream&)`. Safety: a loop such as `while (in >> x)` also ends at what it
+/// cannot parse, and would leave a part of the state.
 void read_as_istream(StreamReader& in, const auto& read) {
-    InputBuffer(in).use_as<std::istream>(read);
+    InputBuffer(in).use_as<std::istream>([&](std::istream& stream) {
+        read(stream);
+        if (stream.fail() && !stream.eof())
+            throw std::runtime_error("load() has left its stream in a failed state before the end");
+    });
 }
 
 }  // namespace little_raft::node::detail
