@@ -136,6 +136,29 @@ TEST_CASE("large_state_waits_for_the_log_to_grow") {
     CHECK(snapshots_with(9'999) == 1);
 }
 
+TEST_CASE("large_state_leader_with_a_damaged_snapshot_hands_over") {
+    Scratch scratch;
+    {
+        Node<Rows> first(options(scratch, 1, 2)), second(options(scratch, 2, 2));
+        first.submit(std::string(5000, 'a')).get();
+        write_until_the_log_is_cut(first, "b");
+        write_until_the_log_is_cut(second, "b");
+    }
+    const auto without_snapshots = [&](std::uint64_t id) {
+        NodeOptions made = options(scratch, id, 2);
+        made.snapshot_every = 0;
+        return made;
+    };
+    Node<Rows> first(without_snapshots(1)), second(without_snapshots(2));
+    first.submit("c").get();
+    const ReplicaId leader = first.status().raft.leader.value_or(ReplicaId{1});
+    std::fstream(options(scratch, leader.value, 2).directory + "/snapshot").seekp(2500).put('x');
+
+    Node<Rows> third(joining(scratch, 3));
+    first.add({{3}, own_address(3), true});
+    CHECK(eventually([&] { return third.status().raft.last_applied > Index{}; }));
+}
+
 TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     Scratch scratch;
     std::atomic<bool> is_told = false;

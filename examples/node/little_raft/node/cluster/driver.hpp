@@ -120,6 +120,7 @@ class Driver {
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
         if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
+        if (health_.watch_sending(storage_.snapshots().take_unreadable(), began)) hand_over();
         if (monitor_) monitor_->before_poll(status());
         Time due = polls ? poll() : stand_aside();
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();

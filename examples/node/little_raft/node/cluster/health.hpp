@@ -59,12 +59,22 @@ class Health {
         return hangs || (failed && failures_ > tolerated);
     }
 
+    /// Liveness: a follower that needs this leader's snapshot would wait until the next one is due,
+    /// which may be never. True: it should hand over now. The others may be no better, so that does
+    /// not come often.
+    bool watch_sending(bool is_unreadable, Time now) {
+        if (!is_unreadable || now < hands_over_from_) return false;
+        hands_over_from_ = now + std::chrono::seconds(10);
+        return true;
+    }
+
  private:
     static constexpr Duration first_warning = std::chrono::seconds(5);
 
     Duration warn_after_ = first_warning;
     std::uint64_t failures_ = 0;
     std::int64_t minutes_ = 0;
+    Time hands_over_from_ = {};
 };
 
 }  // namespace little_raft::node::detail

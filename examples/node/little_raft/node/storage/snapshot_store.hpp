@@ -70,10 +70,21 @@ class SnapshotStore {
         if (is_older(draft, old)) return;
         lock_.require_in_place();
         std::shared_ptr<const Open> next = with_reservation(draft.finished());
-        draft.replace_target();
+        try {
+            draft.replace_target();
+        } catch (const DiskError& error) {
+            // Safety: the next start may find either of the two, and needs its checkpoint.
+            if (!error.is_shortage()) in_doubt_.push_back(std::move(next));
+            throw;
+        }
         const std::lock_guard lock(mutex_);
         latest_ = std::move(next);
     }
+
+    /// A follower needs the snapshot, and a fault of its files keeps it from being sent.
+    void note_unreadable() { is_unreadable_ = true; }
+    /// True once after that.
+    bool take_unreadable() { return is_unreadable_ && is_unreadable_.exchange(false); }
 
     /// For a directory that does not exist yet.
     Reservation reserve_checkpoint() {
@@ -85,7 +96,7 @@ class SnapshotStore {
         const std::lock_guard removing(remove_mutex_);
         try {
             for (const std::string& name : Disk::list_directories(directory_))
-                if (name.starts_with(checkpoint_prefix) && !is_reserved(name))
+                if (is_checkpoint_name(name) && !is_reserved(name))
                     Disk::remove_tree(directory_ + "/" + name);
         } catch (const std::exception&) {
             return;
@@ -94,6 +105,15 @@ class SnapshotStore {
 
  private:
     static constexpr std::string_view checkpoint_prefix = "checkpoint-";
+
+    /// Safety: an operator may have directories of similar names here.
+    static bool is_checkpoint_name(std::string_view name) {
+        constexpr std::size_t digits = 16;
+        if (!name.starts_with(checkpoint_prefix)) return false;
+        const std::string_view number = name.substr(checkpoint_prefix.size(), digits);
+        return number.size() == digits &&
+               number.find_first_not_of("0123456789abcdef") == number.npos;
+    }
 
     Reservation reserve(std::string name) {
         auto reservation = std::make_shared<const std::string>(std::move(name));
@@ -124,7 +144,9 @@ class SnapshotStore {
     std::string directory_, path_ = directory_ + "/snapshot";
     const BasicDirectoryLock<Disk>& lock_;
     std::atomic<std::uint64_t> received_ = 0;
+    std::atomic<bool> is_unreadable_ = false;
     std::mutex install_mutex_, remove_mutex_;
+    std::vector<std::shared_ptr<const Open>> in_doubt_;  // Their renames may not be durable.
 
     mutable std::mutex mutex_;  // Of the next two. It is never held while the disk works.
     std::shared_ptr<const Open> latest_;

@@ -1,0 +1,80 @@
+// Which directories of checkpoints a replica removes.
+#include <fstream>
+
+#include "little_raft/node/storage/checkpoint_files.hpp"
+#include "little_raft/node/storage/snapshot_store.hpp"
+#include "support.hpp"
+
+namespace {
+
+struct FailingDisk : little_raft::node::detail::PosixDisk {
+    static inline bool fails_after_rename = false, has_renamed = false;
+
+    struct File : little_raft::node::File {
+        using little_raft::node::File::File;
+        void sync() {
+            if (fails_after_rename && has_renamed)
+                throw little_raft::node::DiskError::of_code("cannot sync", ENOSPC);
+            little_raft::node::File::sync();
+        }
+    };
+    static void rename(const std::string& from, const std::string& to) {
+        PosixDisk::rename(from, to);
+        has_renamed = true;
+    }
+};
+
+struct CheckpointStore {
+    explicit CheckpointStore(const std::string& path) : directory(path) { snapshots.open({}); }
+
+    /// Returns the checkpoint's directory.
+    std::string save(std::uint64_t index) {
+        FailingDisk::has_renamed = false;
+        const auto name = snapshots.reserve_checkpoint();
+        std::string path = directory + "/" + *name;
+        std::filesystem::create_directory(path);
+        std::ofstream(path + "/table") << index;
+        const auto draft = snapshots.begin_own({{{1}, {index}}});
+        draft->set_checkpoint(name, little_raft::node::detail::seal_checkpoint<FailingDisk>(
+                                        path, nullptr, little_raft::node::detail::ignore_bytes));
+        draft->finish();
+        snapshots.install(*draft);
+        return path;
+    }
+
+    std::string directory;
+    little_raft::node::detail::BasicDirectoryLock<FailingDisk> lock{directory};
+    little_raft::node::detail::SnapshotStore<little_raft::Membership, FailingDisk> snapshots{
+        directory, lock};
+};
+
+}  // namespace
+
+TEST_CASE("checkpoints_both_stay_if_the_rename_may_be_lost") {
+    Scratch scratch;
+    {
+        CheckpointStore store(scratch.path);
+        const std::string old = store.save(1);
+        FailingDisk::fails_after_rename = true;
+        CHECK_THROWS_WITH(store.save(2), doctest::Contains("cannot sync"));
+        FailingDisk::fails_after_rename = false;
+        store.snapshots.remove_unused_checkpoints();
+        CHECK(std::filesystem::exists(old));
+    }
+    CHECK(CheckpointStore(scratch.path).snapshots.latest()->head().last_included.index.value == 2);
+}
+
+TEST_CASE("checkpoints_of_an_operator_stay") {
+    Scratch scratch;
+    const auto make = [&](const char* name) {
+        std::filesystem::create_directory(scratch.path + name);
+        return scratch.path + name;
+    };
+    const std::string copy = make("/checkpoint-before-upgrade"),
+                      dated = make("/checkpoint-20240101"),
+                      unfinished = make("/checkpoint-0123456789abcdef.tmp");
+    CheckpointStore(scratch.path).snapshots.remove_leftovers();
+    CHECK(std::filesystem::exists(copy));
+    CHECK(std::filesystem::exists(dated));
+    CHECK(!std::filesystem::exists(unfinished));
+}
