@@ -46,6 +46,21 @@ TEST_CASE("services_timer_fires_once_at_one_command") {
     CHECK(pair.leader.read(&Alarm::rang).get() == rang);
 }
 
+TEST_CASE("services_timer_stops_a_program_without_timers") {
+    struct Earlier {
+        using Command = Alarm::Command;
+        std::uint64_t apply(Command) { return 0; }
+        std::optional<WallTime> due;
+    };
+    Scratch scratch;
+    Node<Alarm> upgraded(sole_voter(scratch));
+    Node<Earlier> earlier(joining(scratch, 2));
+    upgraded.add({{2}, own_address(2), true}).get();
+    earlier.submit(0ms).wait();
+    REQUIRE(eventually([&] { return earlier.status().stopped; }));
+    CHECK(earlier.status().fault.find("on_timer") != std::string::npos);
+}
+
 TEST_CASE("services_watches") {
     Scratch scratch;
     Node<Length> node(sole_voter(scratch));

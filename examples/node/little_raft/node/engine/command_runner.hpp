@@ -53,7 +53,11 @@ class CommandRunner {
     /// The leader found the timer due, but commands before this entry may have moved it.
     Answer run_timer() {
         const NodeApplyContext context = context_of(1);
-        if (!service_.on_timer || is_in_database(context.number)) return {};
+        // Safety: if it skipped the entry, its state would differ from the others' for ever.
+        if (!service_.on_timer)
+            throw std::runtime_error(
+                "the log has a timer, and this program has no on_timer; is it of another version?");
+        if (is_in_database(context.number)) return {};
         const std::optional<WallTime> due = next_timer();
         const bool fires = due && *due <= context.time;
         digest_.add_number(fires);
