@@ -74,7 +74,7 @@ class StateJobs {
         begin_load();
     }
 
-    /// Called before each poll. Throws what a load has thrown.
+    /// Called before each poll. Throws what a load has thrown, unless that was a shortage.
     void advance(const Logger& log) {
         if (!is_busy_) return;
         if (load_) advance_load(log);
@@ -82,6 +82,8 @@ class StateJobs {
     }
 
  private:
+    static constexpr std::chrono::seconds retry_interval{5};
+
     std::function<void()> waker() const {
         return [this] { storage_.wake_loop(); };
     }
@@ -98,12 +100,19 @@ class StateJobs {
     }
 
     void advance_load(const Logger& log) {
-        if (!load_job_) return begin_load();
+        if (!load_job_) return Disk::now() < retry_at_ ? void() : begin_load();
         load_job_->report(Disk::now(), log);
         if (!load_job_->has_ended()) return;
-        load_job_->rethrow_failure();
+        try {
+            std::exchange(load_job_, nullptr)->rethrow_failure();
+        } catch (const DiskError& failure) {
+            if (!failure.is_shortage()) throw;
+            log.warn("the leader's snapshot cannot be loaded, and is tried again in {} s: {}",
+                     retry_interval.count(), failure.what());
+            retry_at_ = Disk::now() + retry_interval;
+            return;
+        }
         load_->finish();
-        load_job_.reset();
         load_.reset();
     }
 
@@ -113,6 +122,7 @@ class StateJobs {
     std::shared_ptr<const std::atomic<bool>> is_released_;  // By the last job that had the machine.
     std::optional<typename Files::Load> load_;
     std::uint64_t load_size_ = 0;
+    Time retry_at_ = {};
     std::unique_ptr<Job> load_job_;
 };
 

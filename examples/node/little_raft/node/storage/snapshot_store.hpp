@@ -36,7 +36,8 @@ class SnapshotStore {
     /// What a crash has left may fill the disk.
     void remove_leftovers() {
         for (const std::string& name : Disk::list(directory_))
-            if (name == "snapshot.new" || name.starts_with("snapshot.received."))
+            if (name == "snapshot.new" || name.starts_with("snapshot.received.") ||
+                name.starts_with(checkpoint_prefix))
                 Disk::discard(directory_ + "/" + name);
         remove_unused_checkpoints();
     }
