@@ -184,6 +184,36 @@ struct Versions {
     std::map<int, std::uint64_t> versions;
 };
 
+/// Its keys expire, so it goes by the time of the log, unless it has the mistake of a clock.
+template <bool loads_all, bool reads_clock = false>
+struct Leases {
+    using Command = int;
+    using WallClock = std::chrono::system_clock;
+    bool apply(int key, const NodeApplyContext& context) {
+        return deadlines.insert_or_assign(key % 8, context.time + 20ms * key).second;
+    }
+    std::optional<WallClock::time_point> next_timer() const {
+        std::optional<WallClock::time_point> first;
+        for (const auto& [key, deadline] : deadlines)
+            first = std::min(first.value_or(deadline), deadline);
+        return first;
+    }
+    void on_timer(const NodeApplyContext& context) {
+        std::erase_if(deadlines, [&](const auto& lease) { return lease.second <= context.time; });
+        last_expiry = reads_clock ? WallClock::now() : context.time;
+        ++fired;
+    }
+    std::string save() const { return node::to_bytes(std::pair(deadlines, last_expiry)); }
+    void load(std::string_view bytes) {
+        std::tie(deadlines, last_expiry) =
+            node::from_bytes<std::pair<decltype(deadlines), WallClock::time_point>>(bytes).value();
+        if (!loads_all) last_expiry = {};
+    }
+    static inline int fired = 0;
+    std::map<int, WallClock::time_point> deadlines;
+    WallClock::time_point last_expiry;
+};
+
 Subject locks() {
     return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
 }
@@ -193,6 +223,15 @@ Subject locks() {
 TEST_CASE("schedules") {
     const NodeCheck check = check_node<Locks>(draw_lock_command, {.schedules = 200});
     CHECK_MESSAGE(check.passed, check.text);
+}
+
+TEST_CASE("schedules_reach_rare_things") {
+    std::set<std::string> missing{"a database ahead of its log", "a divergence", "a load in a job",
+                                  "a timer"};
+    for (std::uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed)
+        for (const auto& [what, times] : run_schedule(locks(), draw_schedule(seed)).reached)
+            missing.erase(what);
+    CHECK(missing.empty());
 }
 
 TEST_CASE("same_seed_same_trace") {
@@ -238,6 +277,14 @@ TEST_CASE("finds_a_save_that_reads_the_machine_later") {
     require_passes<SavesCopyLater>();
 }
 
+TEST_CASE("drives_timers") {
+    report_on<Leases<true, true>>("a clock");
+    report_on<Leases<false>>("because a member is missing from save() or load().");
+    const NodeCheck check = check_node<Leases<true>>(draw_number, {.schedules = 10, .rounds = 0});
+    CHECK_MESSAGE(check.passed, check.text);
+    CHECK(Leases<true>::fired > 0);
+}
+
 TEST_CASE("passes_large_commands") {
     auto draw = [](Random& random) { return std::string(random.one_in(4) ? 2'000'000 : 1, 'x'); };
     const NodeCheck check = check_node<CountsBytes>(draw, {.schedules = 1, .rounds = 0});
@@ -253,6 +300,7 @@ TEST_CASE("passes_correct_machines") {
     require_passes<HasCache>();
     require_passes<HasOddMembers>();
     require_passes<Versions<true>>();
+    require_passes<Leases<true>>();
     const NodeCheck check =
         check_node(draw_lock_command, {.schedules = 2, .rounds = 0}, Locks{{{1, 1}}});
     CHECK_MESSAGE(check.passed, check.text);

@@ -77,6 +77,19 @@ struct Sum {
     int sum = 0, count = 0;
 };
 
+/// It halves itself when it is large.
+template <bool stores_position>
+struct TimedSum : Sum {
+    std::optional<std::chrono::system_clock::time_point> next_timer() const {
+        return sum > 30 ? std::optional(std::chrono::system_clock::time_point()) : std::nullopt;
+    }
+    void on_timer(const NodeApplyContext& context) {
+        if (!stores_position) mistake = Mistake::ignores_position;
+        apply(-sum / 2, context);
+        mistake = Mistake::none;
+    }
+};
+
 struct SilentSum : Sum {
     void apply(int more, const NodeApplyContext& context) { Sum::apply(more, context); }
 };
@@ -100,12 +113,13 @@ void require_report(Mistake mistake, const std::string& cause) {
 }  // namespace
 
 TEST_CASE("passes_a_correct_database") {
-    const NodeCheck check = check_node<Sum>(draw_number, {.rounds = 20});
+    const NodeCheck check = check_node<TimedSum<true>>(draw_number, {.rounds = 20});
     CHECK_MESSAGE(check.passed, check.text);
 }
 
 TEST_CASE("finds_a_position_that_is_not_stored") {
     require_report(Mistake::ignores_position, "because the position is not stored.");
+    require_report<TimedSum<false>>(Mistake::none, "the next timer");
     require_report(Mistake::position_in_memory, "because the position is not stored.");
 }
 

@@ -23,6 +23,7 @@ int main(int argc, char** argv) {
     const Time began = Clock::now();
     auto seconds = [&] { return static_cast<std::uint64_t>((Clock::now() - began) / 1s); };
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
+    std::map<std::string, std::uint64_t> reached;
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
         const Schedule schedule = draw_schedule(*argument(1) + count++);
         const RunResult result = run_schedule(subject, schedule);
@@ -32,6 +33,7 @@ int main(int argc, char** argv) {
                       << '|' << count << "|\n";
             return 1;
         }
+        for (const auto& [what, times] : result.reached) ++reached[what];
         answers += result.answers;
         recoveries += result.has_recovered;
         if (std::exchange(minutes, seconds() / 60) < seconds() / 60)
@@ -40,4 +42,5 @@ int main(int argc, char** argv) {
     std::cout << count << " schedules in " << seconds() << " s broke no law: " << answers
               << " commands were answered, and " << recoveries
               << " clusters had the disks to recover\n";
+    for (const auto& [what, schedules] : reached) std::cout << schedules << " had " << what << '\n';
 }

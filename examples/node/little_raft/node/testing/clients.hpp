@@ -25,10 +25,14 @@ class Clients {
     std::uint64_t answers = 0;
 
     /// Some answers are followed at once by a read on any replica.
-    void submit(Computer& at, ObservedCommand command, Duration timeout, const OnEnd& on_end = {}) {
+    void submit(Computer& at, ObservedCommand command, Duration timeout, const OnEnd& on_end = {},
+                const Conditions& conditions = {}) {
         if (!takes_calls(at)) return;
-        command.number = world_.ledger.on_submit(at.run()->number);
-        call(at, {Call::submit, to_bytes(command)}, timeout,
+        command.number = world_.ledger.on_submit(at.run()->number, conditions);
+        Call submit{Call::submit, to_bytes(command)};
+        submit.has_conditions = !conditions.key.empty() || conditions.in_term;
+        if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
+        call(at, std::move(submit), timeout,
              [=, this, number = command.number](const NodeError* error, std::string_view answer) {
                  if (on_end) on_end(!error);
                  if (error) return world_.ledger.on_error(number, *error);
@@ -44,7 +48,51 @@ class Clients {
         call(at, {Call::read}, timeout,
              [=, this, run = at.run(), seen = world_.ledger.seen()](const NodeError* error, auto) {
                  if (on_end) on_end(!error);
-                 if (!error) world_.ledger.on_read(seen, run->machine.count());
+                 if (!error) world_.ledger.on_read(seen, run->machine.read());
+             });
+    }
+
+    void read_local(Computer& at, Duration timeout, const OnEnd& on_end = {}) {
+        if (!takes_calls(at)) return;
+        call(at, {Call::read_local}, timeout,
+             [on_end, run = at.run()](const NodeError* error, auto) {
+                 if (on_end) on_end(!error);
+                 if (!error) run->machine.read();
+             });
+    }
+
+    /// Until the replica has applied so many commands.
+    void watch(Computer& at, std::size_t count, Duration timeout, const OnEnd& on_end = {}) {
+        if (!takes_calls(at)) return;
+        const ObservedMachine* machine = &at.run()->machine;
+        Call watch{Call::read};
+        watch.condition =
+            std::make_unique<std::function<bool()>>([=] { return machine->read() >= count; });
+        call(at, std::move(watch), timeout,
+             [=, this, seen = world_.ledger.seen()](const NodeError* error, auto) {
+                 if (on_end) on_end(!error);
+                 if (error) return;
+                 world_.verdict.require(machine->read() >= count, "a watch waits for its condition",
+                                        [=] { return fmt::format("not for {} commands", count); });
+                 world_.ledger.on_read(seen, machine->read());
+             });
+    }
+
+    /// `on_end` gets null after an error.
+    void verify(
+        Computer& at, Duration timeout,
+        const std::function<void(const NodeVerification*)>& on_end = [](auto) {}) {
+        if (!takes_calls(at)) return;
+        call(at, {Call::verify}, timeout,
+             [=, this](const NodeError* error, std::string_view answer) {
+                 if (error) return on_end(nullptr);
+                 const auto result = decoded<NodeVerification>(answer, "the answer");
+                 world_.verdict.require(result.different.empty() || world_.diverged,
+                                        "a correct machine raises no alarm", [&] {
+                                            return fmt::format("verify names replica {}",
+                                                               result.different.front().value);
+                                        });
+                 on_end(&result);
              });
     }
 
@@ -53,7 +101,7 @@ class Clients {
         const Backup backup{&at, fmt::format("/backups/{}", calls_), world_.ledger.seen()};
         if (!at.volume.find("/backups")) {
             at.volume.create("/backups", true);
-            at.volume.sync_names("");
+            at.volume.sync_root();
         }
         call(at, {Call::backup, backup.file}, timeout,
              [this, backup](const NodeError* error, auto) {

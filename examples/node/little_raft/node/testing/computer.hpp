@@ -6,42 +6,16 @@
 #include "../engine/loop.hpp"
 #include "../engine/offline.hpp"
 #include "observed_machine.hpp"
-#include "schedule.hpp"
 #include "simulated_network.hpp"
 
 namespace little_raft::node::detail::simulation {
 
-/// What all computers of a run share.
-struct World {
-    World(const Subject& its_subject, const Schedule& schedule, bool narrates)
-        : subject(its_subject),
-          setup(schedule.setup),
-          random(mix(schedule.seed, 1)),
-          is_verbose(narrates) {}
-
-    void tell(std::string_view line) {
-        story += fmt::format("{:9.3f} s  {}\n",
-                             std::chrono::duration<double>(scheduler.now() - Time{}).count(), line);
-    }
-
-    const Subject& subject;
-    Setup setup;
-    Random random;
-    bool is_verbose;  ///< The story has the replicas' events, too.
-    std::string story;
-    Scheduler scheduler;
-    Wires wires{scheduler, random.next()};
-    Verdict verdict;
-    Ledger ledger{verdict};
-    std::uint64_t processes = 0;  ///< That were ever started.
-};
-
 /// A replica from its start to its end.
 struct Run {
-    Run(World& world, std::shared_ptr<Process> its_process)
+    Run(World& world, std::shared_ptr<Process> its_process, std::uint64_t program)
         : process(std::move(its_process)),
           number(++world.processes),
-          machine(world.subject, &world.ledger) {}
+          machine(world, true, program) {}
 
     std::shared_ptr<Process> process;
     std::uint64_t number;
@@ -61,7 +35,9 @@ class Computer {
 
     /// `members` is empty for one that joins.
     Computer(World& world, ReplicaId its_id, std::vector<Member> members)
-        : id(its_id), world_(world), members_(std::move(members)) {}
+        : id(its_id), world_(world), members_(std::move(members)) {
+        if (world.setup.clocks_differ) wall_offset_ = draw_duration(world.random, 4s) - 2s;
+    }
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
 
@@ -86,6 +62,12 @@ class Computer {
     }
     /// The last that a replica here has published.
     NodeStatus status() const { return run() ? run_->loop->status() : last_status_; }
+
+    WallTime wall_time() const { return wall_time_at(world_.scheduler.now() + wall_offset_); }
+    void step_wall_clock(Duration by) {
+        wall_offset_ += by;
+        if (run_) run_->process->wall_offset = wall_offset_;
+    }
 
     NodeOptions options(bool is_first_command_line) {
         NodeOptions options{id, directory};
@@ -116,7 +98,7 @@ class Computer {
         const InProcess in_process(offline_.get());
         std::pair<bool, std::string> result;
         try {
-            ObservedMachine machine(world_.subject, nullptr);
+            ObservedMachine machine(world_, false, program());
             const OfflineResult said =
                 detail::run_offline<SimulatedEnvironment>(options, machine.service());
             result = {!said.found_damage && offline_->is_alive, said.text};
@@ -132,14 +114,15 @@ class Computer {
         reap();
         if (run_ || is_retired_) return {};
         errors_at_start_ = volume.errors_injected;
-        denials_at_start_ = volume.descriptors_denied;
+        shortages_at_start_ = volume.shortages;
         has_run_new_program |= !runs_old_program;
-        run_ = std::make_unique<Run>(world_, make_process());
+        run_ = std::make_unique<Run>(world_, make_process(), program());
         const InProcess in_process(run_->process.get());
         try {
             run_->loop.emplace(run_->context, checked(options(repeats_first_command_line)),
                                run_->machine.service(),
                                [run = run_.get()] { run->has_ended = true; });
+            on_started();
             return {};
         } catch (const std::exception& failure) {
             run_->has_ended = true;
@@ -191,10 +174,24 @@ class Computer {
     }
 
  private:
+    void on_started() {
+        run_->machine.on_started();
+        if (run_->machine.stored_number() / numbers_per_entry > status().raft.last_log_index.value)
+            ++world_.reached["a database ahead of its log"];
+        for (const std::string& name : volume.list(directory))
+            world_.verdict.require(
+                !run() || !(name.starts_with("snapshot.") || name.starts_with("checkpoint-")),
+                "a start removes what a crash has left",
+                [&] { return fmt::format("replica {} has {}", id.value, name); });
+    }
+
+    std::uint64_t program() const { return runs_old_program ? 1 : 2; }
+
     std::shared_ptr<Process> make_process() {
         auto process = std::make_shared<Process>(world_.scheduler, volume, world_.wires, id.value,
                                                  world_.random.next());
         process->tuning = world_.setup.tuning;
+        process->wall_offset = wall_offset_;
         return process;
     }
 
@@ -205,7 +202,7 @@ class Computer {
         const bool is_too_old =
             runs_old_program && fault.find("needs cluster version") != fault.npos;
         const bool disk_has_failed = volume.errors_injected > errors_at_start_;
-        const bool could_not_open = !run_->loop && volume.descriptors_denied > denials_at_start_;
+        const bool could_not_open = !run_->loop && volume.shortages > shortages_at_start_;
         world_.verdict.require(
             is_excused || is_wiped || is_too_old || disk_has_failed || could_not_open,
             "a replica on a working disk starts and runs",
@@ -218,8 +215,9 @@ class Computer {
     std::shared_ptr<Process> offline_;
     NodeStatus last_status_;
     std::string start_failure_;
-    std::uint64_t errors_at_start_ = 0, denials_at_start_ = 0;
+    std::uint64_t errors_at_start_ = 0, shortages_at_start_ = 0;
     Time down_until_ = {};
+    Duration wall_offset_ = {};
     bool is_retired_ = false, is_excused_ = false;
 };
 

@@ -71,8 +71,10 @@ class DatabaseCheck {
         return count == 0 ? "" : context_at(count - 1).position();
     }
 
-    static void require_position(const DatabaseCopy& copy, std::size_t count, const char* cause,
-                                 const std::string& when) {
+    /// A timer that was not there has stored nothing.
+    static void require_position(const DatabaseCopy& copy, const DatabaseCopy& original,
+                                 std::size_t count, const char* cause, const std::string& when) {
+        while (count > 0 && original.answers[count - 1] == MachineCopy::no_timer) --count;
         if (copy.position() != position_after(count))
             throw Found{{cause, fmt::format("{}, position() is '{}' instead of '{}'", when,
                                             printable(copy.position()), position_after(count))}};
@@ -96,7 +98,7 @@ class DatabaseCheck {
     static void resume(const Trial& trial, DatabaseCopy& copy, const char* cause,
                        const std::string& when) {
         const std::size_t count = count_applied(trial, copy);
-        require_position(copy, count, cause, when);
+        require_position(copy, trial.original, count, cause, when);
         copy.answers = trial.original.answers;
         copy.answers.resize(count);
         copy.apply(trial.commands);
@@ -106,11 +108,12 @@ class DatabaseCheck {
 
     DatabaseCopy apply_and_watch_position(const CommandList& commands) const {
         DatabaseCopy copy(subject_);
-        require_position(copy, 0, "the machine has data outside the directory that open() gets",
+        require_position(copy, copy, 0,
+                         "the machine has data outside the directory that open() gets",
                          "in an empty directory");
         for (std::size_t count = 1; count <= commands.size(); ++count) {
             copy.apply(commands, count);
-            require_position(copy, count, position_not_stored,
+            require_position(copy, copy, count, position_not_stored,
                              fmt::format("after command {}", count));
         }
         return copy;
@@ -120,9 +123,10 @@ class DatabaseCheck {
         const std::string when = fmt::format("after command {} and a restart", count);
         DatabaseCopy copy(subject_);
         copy.apply(trial.commands, count);
+        const std::string position = copy.position();
         copy.reopen();
-        const bool has_position = copy.position() == position_after(count);
-        resume(trial, copy, has_position ? only_in_memory : position_not_stored, when);
+        resume(trial, copy, copy.position() == position ? only_in_memory : position_not_stored,
+               when);
     }
 
     static Files read_files(const std::string& directory) {
@@ -156,10 +160,10 @@ class DatabaseCheck {
         TemporaryDirectory directory;
         std::filesystem::copy(checkpoint, directory.path());
         DatabaseCopy restored(subject_, std::move(directory));
-        require_position(restored, count, checkpoint_lacks, when);
+        require_position(restored, trial.original, count, checkpoint_lacks, when);
         resume(trial, restored, checkpoint_lacks, when);
         restored.replace_files(checkpoint);
-        require_position(restored, count, stale_state, when);
+        require_position(restored, trial.original, count, stale_state, when);
         resume(trial, restored, stale_state, when);
     }
 

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_FINALE_HPP
 #define LITTLE_RAFT_NODE_FINALE_HPP
 
-#include "simulated_cluster.hpp"
+#include "last_calls.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -38,7 +38,7 @@ class Finale {
             const Membership membership = computer->status().membership;
             knows_members |= is_healthy(*computer) && !membership.members.empty();
             if (!is_healthy_majority(membership.members) ||
-                !is_healthy_majority(membership.outgoing))
+                !is_healthy_majority(membership.outgoing) || waits_for_version(*computer))
                 return false;
         }
         // A new cluster begins only when all its members are there.
@@ -51,6 +51,17 @@ class Finale {
         };
         return knows_members && (std::any_of(all.begin(), all.end(), has_begun) ||
                                  std::all_of(all.begin(), all.end(), is_there));
+    }
+    /// Commands need the time, and so a cluster version that comes only when all members are up.
+    bool waits_for_version(const Computer& computer) const {
+        const NodeStatus status = computer.status();
+        if (!world_.setup.uses_time || status.cluster_version >= version_of_services ||
+            !is_healthy(computer))
+            return false;
+        for (const auto* half : {&status.membership.members, &status.membership.outgoing})
+            for (const Member& member : *half)
+                if (!is_healthy(cluster_.computers[member.id.value - 1])) return true;
+        return false;
     }
     bool is_healthy_majority(const std::vector<Member>& members) const {
         std::ptrdiff_t surplus = 0;
@@ -97,13 +108,9 @@ class Finale {
         return has_ended && is_possible;
     }
 
-    ObservedCommand draw_command() {
-        return {0, world_.subject.make_command(world_.random.next())};
-    }
-
     void call(Computer& at, const std::shared_ptr<std::set<ReplicaId>>& served) {
         Clients& clients = cluster_.clients;
-        clients.submit(at, draw_command(), 10s, [&clients, &at, served](bool is_applied) {
+        clients.submit(at, world_.draw_command(), 10s, [&clients, &at, served](bool is_applied) {
             if (is_applied)
                 clients.read(at, 10s, [&at, served](bool is_read) {
                     is_read ? void(served->insert(at.id)) : void();
@@ -148,11 +155,10 @@ class Finale {
     std::string find_unfinished() {
         const std::vector<Computer*> all = members();
         if (all.empty()) return "no replica leads";
-        if (cluster_.clients.has_open_calls()) return "a call has not ended";
         for (const Computer* member : all)
             if (const char* what = find_unfinished(*member, all.size()))
                 return fmt::format("replica {} {}", member->id.value, what);
-        return {};
+        return cluster_.clients.has_open_calls() ? "a call has not ended" : "";
     }
     const char* find_unfinished(const Computer& member, std::size_t healthy_members) const {
         const NodeStatus status = member.status();
@@ -168,7 +174,18 @@ class Finale {
             return "has not cut its log";
         if (member.volume.list(Computer::directory).size() > entries_max + 10)
             return "keeps old segments";
-        return nullptr;
+        const std::optional<WallTime> timer = member.run()->machine.own_timer();
+        if (raft.role == Role::leader && timer && *timer < member.wall_time())
+            return "leads, and its timer is due";
+        return find_leftover(member.volume);
+    }
+    /// The checkpoint before a leader's snapshot stays until the next one.
+    static const char* find_leftover(const Volume& volume) {
+        for (const std::string& name : volume.list(Computer::directory))
+            if (name.starts_with("snapshot.") || name.ends_with(".incomplete"))
+                return "keeps a draft";
+        const std::size_t state_and_checkpoints = volume.list(Computer::directory, true).size();
+        return state_and_checkpoints > 3 ? "keeps old checkpoints" : nullptr;
     }
 
     /// A log that was kept for a follower is cut at the next snapshot, so commands go on.
@@ -176,7 +193,7 @@ class Finale {
         auto is_over = [&] {
             if (find_unfinished().empty() || !has_healthy_majority()) return true;
             if (const auto all = members(); !all.empty() && !cluster_.clients.has_open_calls())
-                cluster_.clients.submit(*all.front(), draw_command(), 10s);
+                cluster_.clients.submit(*all.front(), world_.draw_command(), 10s);
             return false;
         };
         const bool has_ended = cluster_.run_until(is_over, recovery_time);
@@ -191,6 +208,10 @@ class Finale {
                                        return fmt::format("replicas {} and {} differ",
                                                           all.front()->id.value, member->id.value);
                                    });
+        if (std::all_of(all.begin(), all.end(), [](const Computer* member) {
+                return member->status().cluster_version == latest_cluster_version;
+            }))
+            LastCalls(cluster_, all).run();
     }
 
     SimulatedCluster& cluster_;

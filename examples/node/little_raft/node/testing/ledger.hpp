@@ -6,8 +6,10 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 
 #include "../api/request.hpp"
+#include "schedule.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -32,22 +34,35 @@ class Verdict {
 
 class Ledger {
  public:
-    explicit Ledger(Verdict& verdict) : verdict_(verdict) {}
+    /// A timer counts as a command. Its number is this and that of its context.
+    static constexpr std::uint64_t timer_mark = std::uint64_t{1} << 63;
 
+    /// Both outlive this.
+    Ledger(Verdict& verdict, const Setup& setup) : verdict_(verdict), setup_(setup) {}
+
+    /// All under which leader work has begun, also in earlier clusters.
+    const std::vector<NodeLeadership>& leaderships() const { return leaderships_; }
     /// Commands that any replica has applied.
     std::size_t applied() const { return order_.size(); }
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
 
-    std::uint64_t on_submit(std::uint64_t process) {
-        commands_.push_back({process});
+    std::uint64_t on_submit(std::uint64_t process, Conditions conditions) {
+        commands_.push_back({process, std::move(conditions)});
         return commands_.size() - 1;
     }
 
-    /// A replica that had applied `position` commands applies the next.
-    void on_apply(std::size_t position, std::uint64_t number, const std::string& answer) {
-        if (position == order_.size()) append(number);
+    /// A replica that had applied `position` commands applies the next. The context is empty if the
+    /// machine takes none.
+    void on_apply(std::size_t position, std::uint64_t number, const NodeApplyContext& context,
+                  const std::string& answer) {
+        if (position == order_.size()) append(number, context);
         if (!require_same(position, number)) return;
+        const Applied& applied = order_[position];
+        verdict_.require(applied.position == context.position() && applied.term == context.term &&
+                             applied.time == context.time,
+                         "replicas give the same context",
+                         [&] { return fmt::format("not at position {}", position); });
         std::optional<std::string>& first = order_[position].answer;
         verdict_.require(first.value_or(answer) == answer, "replicas give the same answers", [&] {
             return fmt::format("command {} gets {:.200} and {:.200}", number, *first, answer);
@@ -62,6 +77,18 @@ class Ledger {
             if (!require_same(position, numbers[position])) return;
     }
 
+    /// Leader work begins on a replica that has applied `count` commands.
+    void on_leadership(const NodeLeadership& leadership, std::size_t count) {
+        auto detail = [&] { return fmt::format("not in term {}", leadership.term.value); };
+        verdict_.require(std::count(leaderships_.begin(), leaderships_.end(), leadership) == 0,
+                         "leader work begins once in a term", detail);
+        leaderships_.push_back(leadership);
+        const bool lacks_earlier = count < order_.size() &&
+                                   order_[count].position.starts_with(leadership.cluster) &&
+                                   order_[count].term < leadership.term;
+        verdict_.require(!lacks_earlier, "leader work sees what earlier leaders committed", detail);
+    }
+
     /// The next state that is loaded begins a new cluster, and has at least so many commands.
     void on_recovery(std::size_t kept) { kept_by_recovery_ = kept; }
     bool awaits_recovery() const { return kept_by_recovery_.has_value(); }
@@ -69,9 +96,13 @@ class Ledger {
     /// `position` is what the answer says.
     void on_answer(std::uint64_t number, std::size_t position) {
         const Command& command = commands_[number];
-        verdict_.require(command.position == position, "a call gets its own answer", [&] {
-            return fmt::format("command {} got the answer of position {}", number, position);
-        });
+        const auto first = keys_.find(command.conditions.key);
+        const bool is_retry =
+            !command.position && first != keys_.end() && first->second.positions.contains(position);
+        verdict_.require(
+            command.position == position || is_retry, "a call gets its own answer", [&] {
+                return fmt::format("command {} got the answer of position {}", number, position);
+            });
         std::uint64_t& next = next_answered_[command.process];
         verdict_.require(
             std::exchange(next, number + 1) <= number, "answers come in the order of submission",
@@ -95,16 +126,61 @@ class Ledger {
  private:
     struct Command {
         std::uint64_t process;
+        Conditions conditions;
         std::optional<std::size_t> position = {};
         bool is_denied = false;  // As not_done or refused.
     };
     struct Applied {
         std::uint64_t number;
+        // Of its context.
+        std::string position;
+        Term term;
+        WallTime time;
         std::optional<std::string> answer = {};
     };
+    struct Key {
+        std::set<std::size_t> positions;
+        std::size_t keyed_before = 0;  // Commands with any key, before its last one.
+    };
 
-    void append(std::uint64_t number) {
+    void append(std::uint64_t number, const NodeApplyContext& context = {}) {
+        if (context.number != 0) check_context(context);
+        if (number < timer_mark) take_command(number, context);
+        order_.push_back({number, context.position(), context.term, context.time});
+    }
+
+    void check_context(const NodeApplyContext& context) {
+        auto detail = [&] { return fmt::format("not that of number {}", context.number); };
+        verdict_.require(std::exchange(last_number_, context.number) < context.number,
+                         "the numbers of commands rise", detail);
+        const WallTime began = wall_time_at({});
+        verdict_.require(context.time > began - 1000h && context.time < began + 1000h,
+                         "a command has a leader's time", detail);
+    }
+
+    /// A key may return once it has left a full table, and is old enough.
+    void check_key(const std::string& text, const NodeApplyContext& context) {
+        Key& key = keys_[text];
+        if (!key.positions.empty()) {
+            const WallTime first = order_[*key.positions.rbegin()].time;
+            const bool knows_age = !setup_.clocks_differ && first != WallTime{};
+            verdict_.require(keyed_ - key.keyed_before > setup_.tuning.keys_max &&
+                                 (!knows_age || context.time - first >= setup_.tuning.key_age_min),
+                             "a key protects from a second effect",
+                             [&] { return fmt::format("key {} was applied again", text); });
+        }
+        key.positions.insert(order_.size());
+        key.keyed_before = keyed_++;
+    }
+
+    void take_command(std::uint64_t number, const NodeApplyContext& context) {
         Command& command = commands_.at(number);
+        const auto& [key, in_term] = command.conditions;
+        if (!key.empty()) check_key(key, context);
+        verdict_.require(!in_term || context.number == 0 ||
+                             *in_term == NodeLeadership{context.term, std::string(context.cluster)},
+                         "a command applies only in its term",
+                         [&] { return fmt::format("command {} did not", number); });
         verdict_.require(!command.position, "a command applies once",
                          [&] { return fmt::format("command {} was applied twice", number); });
         std::uint64_t& next = next_applied_[command.process];
@@ -112,7 +188,6 @@ class Ledger {
             std::exchange(next, number + 1) <= number, "commands apply in the order of submission",
             [&] { return fmt::format("command {} was applied after a later one", number); });
         command.position = order_.size();
-        order_.push_back({number});
         require_not_denied(number);
     }
 
@@ -140,16 +215,22 @@ class Ledger {
         for (std::size_t position = 0; position < std::min(kept, numbers.size()); ++position)
             require_same(position, numbers[position]);
         for (const Applied& applied : std::exchange(order_, {}))
-            commands_[applied.number].position.reset();
+            if (applied.number < timer_mark) commands_[applied.number].position.reset();
+        keys_.clear();
+        last_number_ = 0;
         next_applied_.clear();
         for (std::uint64_t number : numbers) append(number);
         seen_ = numbers.size();
     }
 
     Verdict& verdict_;
+    const Setup& setup_;
     std::vector<Command> commands_;
     std::vector<Applied> order_;
-    std::size_t seen_ = 0;
+    std::size_t seen_ = 0, keyed_ = 0;
+    std::uint64_t last_number_ = 0;
+    std::map<std::string, Key> keys_;
+    std::vector<NodeLeadership> leaderships_;
     std::map<std::uint64_t, std::uint64_t> next_applied_, next_answered_;  // By process.
     std::optional<std::size_t> kept_by_recovery_;
 };

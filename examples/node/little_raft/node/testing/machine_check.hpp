@@ -31,7 +31,8 @@ class MachineCheck {
     CommandList draw_commands(std::uint64_t round) const {
         Random random(mix(settings_.seed, round));
         CommandList commands(1 + random.index(4 * (round + 1)));
-        for (std::string& command : commands) command = subject_.make_command(random.next());
+        for (std::string& command : commands)
+            if (!has_timers_ || !random.one_in(4)) command = subject_.make_command(random.next());
         return commands;
     }
 
@@ -71,12 +72,15 @@ class MachineCheck {
             "Replicas would differ, because {}.\nWith seed {} and these commands, {}:\n",
             finding.cause, settings_.seed, finding.detail);
         for (std::size_t i = 0; i < commands.size(); ++i)
-            text += fmt::format("{:4}  {:.200}\n", i + 1, subject_.describe_command(commands[i]));
+            text += fmt::format(
+                "{:4}  {:.200}\n", i + 1,
+                commands[i].empty() ? "the next timer" : subject_.describe_command(commands[i]));
         return {false, text};
     }
 
     const Subject& subject_;
     testing::NodeCheckSettings settings_;
+    bool has_timers_ = bool(subject_.make_machine().service.on_timer);
     Check check_{subject_};
 };
 

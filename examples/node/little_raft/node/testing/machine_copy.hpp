@@ -4,10 +4,12 @@
 
 #include <fmt/format.h>
 
+#include "scheduler.hpp"
 #include "subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
+/// An empty command stands for the next timer, if there is one.
 using CommandList = std::vector<std::string>;
 
 /// Why replicas would differ.
@@ -20,12 +22,16 @@ inline constexpr const char* outside_input =
     "apply depends on something besides the state and the command, such as a clock, a random "
     "number or a global variable";
 
-/// Of the command at this place of a list.
+/// Of the command at this place of a list. Time advances by leaps of all sizes, and steps back.
 inline NodeApplyContext context_at(std::size_t place) {
     constexpr std::uint64_t per_entry = 3, per_term = 7;
+    constexpr Duration leaps[] = {1ms, 1s, 1min, 3h};
+    Random random(place / per_entry);
+    const Duration leap = draw_duration(random, leaps[random.index(std::size(leaps))]);
     return {(1 + place / per_entry) * 1'000'000 + 1 + place % per_entry,
             {1 + place / per_entry / per_term},
-            "0123456789abcdef0123456789abcdef"};
+            "0123456789abcdef0123456789abcdef",
+            wall_time_at(Time{} + 300ms * static_cast<int>(place / per_entry) + leap)};
 }
 
 struct MachineCopy {
@@ -37,11 +43,23 @@ struct MachineCopy {
     /// From the first command that it has not answered, and up to `end`.
     void apply(const CommandList& commands, std::size_t end) {
         for (std::size_t place = answers.size(); place < end; ++place)
-            answers.push_back(
-                subject->describe_answer(instance.apply(commands[place], context_at(place))));
+            answers.push_back(commands[place].empty() ? fire_timer(context_at(place))
+                                                      : subject->describe_answer(instance.apply(
+                                                            commands[place], context_at(place))));
     }
     void apply(const CommandList& commands) { apply(commands, commands.size()); }
 
+    /// It does not wait for one that is years ahead, which may stand for "never".
+    std::string fire_timer(NodeApplyContext context) const {
+        const std::optional<WallTime> due = instance.next_timer();
+        if (!due || *due > context.time + 100'000h) return no_timer;
+        if (*due > context.time) context.time = std::chrono::ceil<std::chrono::microseconds>(*due);
+        const bool threw = instance.service.on_timer(context).threw;
+        return fmt::format("a timer for {}{}", due->time_since_epoch().count(),
+                           threw ? " that throws" : "");
+    }
+
+    static constexpr const char* no_timer = "no timer";
     const Subject* subject;
     Subject::Instance instance;
     std::vector<std::string> answers;

@@ -15,7 +15,13 @@ struct Step {
         submit,
         submit_large,
         submit_costly,
+        submit_with_timers,
+        submit_with_keys,
+        submit_in_term,
         read,
+        read_local,
+        watch,
+        verify,
         backup,
         transfer,
         add,
@@ -28,8 +34,10 @@ struct Step {
         power_loss,
         power_loss_in_write,
         power_loss_of_all,
+        kill_before_sync,
         pause,
         clock_jump,
+        wall_clock_step,
         switch_program,
         // The network.
         isolate,
@@ -44,9 +52,12 @@ struct Step {
         hung_disk,
         slow_disk,
         no_descriptors,
+        locked_database,
+        fault_in_snapshot,
         wipe,
         delete_directory,
         // Recoveries, which a crash interrupts.
+        replay,
         go_on_alone,
         restore,
     } kind;
@@ -66,7 +77,13 @@ inline constexpr StepKind step_kinds[] = {
     {"submit", 60},
     {"submit large commands", 3},
     {"submit costly commands", 3},
+    {"submit commands that set a timer", 10},
+    {"submit commands with keys", 15},
+    {"submit commands for one term", 10},
     {"read", 8},
+    {"read locally", 4},
+    {"watch", 4},
+    {"verify", 5},
     {"backup", 3},
     {"transfer", 4},
     {"add", 5},
@@ -78,8 +95,10 @@ inline constexpr StepKind step_kinds[] = {
     {"power loss", 4},
     {"power loss within a write", 8},
     {"power loss of all", 4},
+    {"kill after commands that are not synced", 4},
     {"pause", 3},
     {"clock jump", 2},
+    {"step the wall clock", 4},
     {"switch the program's version", 3},
     {"isolate", 5},
     {"partition", 4},
@@ -92,12 +111,18 @@ inline constexpr StepKind step_kinds[] = {
     {"hung disk", 3},
     {"slow disk", 4},
     {"no descriptors", 2},
+    {"locked database", 2},
+    {"crash or shortage within work on a snapshot", 12},
     {"wipe", 3},
     {"delete the directory", 1},
+    {"isolate, submit and --replay", 2},
     {"go on alone", 1},
     {"restore", 2},
 };
 static_assert(std::size(step_kinds) == Step::restore + 1);
+
+/// How the machines keep their state.
+enum class Keeping { bytes, streams_on_loop, streams_off_loop, database };
 
 struct Setup {
     std::size_t initial_members;
@@ -108,6 +133,9 @@ struct Setup {
     std::size_t waiting_bytes_max;
     Tuning tuning;
     bool uses_auto_join = false;  ///< See TemplateRun.
+    Keeping keeping = Keeping::bytes;
+    bool uses_time = false;      ///< The machines take a context, and have timers.
+    bool clocks_differ = false;  ///< The wall clocks, which also step.
 };
 
 struct Schedule {
@@ -122,16 +150,26 @@ T draw_one_of(Random& random, std::initializer_list<T> choices) {
 }
 
 inline Setup draw_setup(Random& random) {
-    return {draw_one_of<std::size_t>(random, {1, 2, 3, 3, 3, 3, 4, 5}),
-            random.one_in(2),
-            random.one_in(4),
-            random.one_in(4),
-            draw_one_of<std::uint64_t>(random, {3, 10, 40, 10'000}),
-            draw_one_of<std::size_t>(random, {2'000, 1 << 20, 1 << 20}),
-            {draw_one_of<std::uint64_t>(random, {300, 3'000, 1 << 20}),
-             draw_one_of<std::uint64_t>(random, {2, 6, 256, 256}),
-             draw_one_of<std::size_t>(random, {1, 600, 256 << 10}),
-             draw_one_of<std::size_t>(random, {3, 64, 64}), 1 << 20}};
+    Setup setup{draw_one_of<std::size_t>(random, {1, 2, 3, 3, 3, 3, 4, 5}),
+                random.one_in(2),
+                random.one_in(4),
+                random.one_in(4),
+                draw_one_of<std::uint64_t>(random, {3, 10, 40, 10'000}),
+                draw_one_of<std::size_t>(random, {2'000, 1 << 20, 1 << 20}),
+                {draw_one_of<std::uint64_t>(random, {300, 3'000, 1 << 20}),
+                 draw_one_of<std::uint64_t>(random, {2, 6, 256, 256}),
+                 draw_one_of<std::size_t>(random, {1, 600, 256 << 10}),
+                 draw_one_of<std::size_t>(random, {3, 64, 64}), 1 << 20}};
+    setup.tuning.block_bytes = draw_one_of<std::size_t>(random, {256, 2'000, 1 << 20});
+    setup.tuning.chunk_bytes = draw_one_of<std::size_t>(random, {100, 1'500, 256 << 10});
+    setup.tuning.keys_max = draw_one_of<std::size_t>(random, {4, 1'000});
+    setup.tuning.key_age_min = 300ms;
+    setup.keeping =
+        draw_one_of(random, {Keeping::bytes, Keeping::streams_on_loop, Keeping::streams_off_loop,
+                             Keeping::database, Keeping::database});
+    setup.uses_time = setup.keeping == Keeping::database || random.one_in(3);
+    setup.clocks_differ = !random.one_in(3);
+    return setup;
 }
 
 /// Each schedule has only some kinds of steps, so that rare ones meet.
@@ -164,11 +202,14 @@ inline Schedule draw_schedule(std::uint64_t seed) {
 }
 
 inline std::string to_text(const Setup& setup) {
-    return fmt::format(
-        "{} initial members{}{}{}{}, a snapshot every {} entries", setup.initial_members,
-        setup.uses_init ? ", --init" : "", setup.uses_auto_join ? ", --auto-join" : "",
-        setup.uses_leases ? ", leases" : "",
-        setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every);
+    constexpr const char* keepings[] = {"bytes", "streams on the loop", "streams off the loop",
+                                        "a database"};
+    return fmt::format("{} initial members{}{}{}{}, a snapshot every {} entries, the state as {}",
+                       setup.initial_members, setup.uses_init ? ", --init" : "",
+                       setup.uses_auto_join ? ", --auto-join" : "",
+                       setup.uses_leases ? ", leases" : "",
+                       setup.begins_with_old_program ? ", an earlier program" : "",
+                       setup.snapshot_every, keepings[static_cast<int>(setup.keeping)]);
 }
 
 inline std::string to_text(const Step& step, ReplicaId at) {

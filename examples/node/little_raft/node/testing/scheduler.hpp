@@ -28,6 +28,12 @@ inline Duration draw_duration(Random& random, Duration below) {
     return Duration(random.below(static_cast<std::uint64_t>(below.count())));
 }
 
+/// A run begins in 2030.
+inline std::chrono::system_clock::time_point wall_time_at(Time time) {
+    return std::chrono::sys_days(std::chrono::days(21'915)) +
+           std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch());
+}
+
 /// One run of a program on a computer.
 struct Process : std::enable_shared_from_this<Process> {
     Process(Scheduler& its_scheduler, Volume& its_volume, Wires& its_wires, std::size_t on_computer,
@@ -48,11 +54,13 @@ struct Process : std::enable_shared_from_this<Process> {
     Random random;
     Tuning tuning;
     Duration clock_offset = draw_duration(random, 1000h);
+    Duration wall_offset = {};
     Time paused_until = {};
     /// False from the moment of its death, which may be within an event. It has no effect then.
     bool is_alive = true;
     bool has_lost_power = false;         ///< Its connections were not closed.
     std::shared_ptr<void> async_worker;  ///< See SimulatedHost::async.
+    bool is_in_job = false;              ///< The code that runs is one of that worker.
     std::size_t events = 0;              ///< That wait.
 };
 
@@ -100,7 +108,18 @@ class Scheduler {
         if (process) --process->events;
         note(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
         if (!process || process->is_alive) action();
+        if (thrown_inside_) std::rethrow_exception(std::exchange(thrown_inside_, nullptr));
         return true;
+    }
+
+    /// Within an event: the others that come due in this time run before it goes on. What they
+    /// throw does not pass through it.
+    void run_inside(Duration time) {
+        try {
+            for (const Time end = now_ + time; now_ < end && run_one(end);) continue;
+        } catch (...) {
+            thrown_inside_ = std::current_exception();
+        }
     }
 
     /// Precondition: no process is alive.
@@ -122,6 +141,7 @@ class Scheduler {
     Time now_ = {};
     std::multimap<Time, Event> events_;  // Those of one time stay in order.
     std::uint64_t trace_ = 0;
+    std::exception_ptr thrown_inside_;
 };
 
 /// Satisfies Host but for the jobs, which SimulatedDisk adds.
@@ -137,8 +157,7 @@ struct SimulatedClock {
         return Process::current->scheduler.now() + Process::current->clock_offset;
     }
     static std::chrono::system_clock::time_point wall_time() {
-        return std::chrono::system_clock::time_point(
-            std::chrono::floor<std::chrono::microseconds>(now().time_since_epoch()));
+        return wall_time_at(Process::current->scheduler.now() + Process::current->wall_offset);
     }
     static std::uint64_t random_number() { return Process::current->random.next(); }
     static std::string random_bytes(std::size_t count) {
@@ -147,7 +166,7 @@ struct SimulatedClock {
         return bytes;
     }
     static Tuning tuning() { return Process::current->tuning; }
-    /// A job is one event, so nothing else runs meanwhile.
+    /// The storage's job is one event, so nothing else runs meanwhile.
     static void sleep_for(Duration) {}
 };
 

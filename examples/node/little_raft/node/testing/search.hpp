@@ -18,8 +18,9 @@ struct RunResult {
     std::string law, detail;  ///< Empty: none is broken.
     std::string story;
     std::uint64_t trace;
-    std::uint64_t answers;  ///< Of commands.
-    bool has_recovered;     ///< False if too many disks were lost.
+    std::uint64_t answers;                         ///< Of commands.
+    bool has_recovered;                            ///< False if too many disks were lost.
+    std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
 };
 
 /// With `is_verbose`, the story has the replicas' events, too.

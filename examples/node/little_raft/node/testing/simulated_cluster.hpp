@@ -112,7 +112,24 @@ class SimulatedCluster {
             check_wiped(*computer, status);
             check_cluster_version(*computer, status);
             check_drafts(*computer);
+            check_services(*computer, status);
         }
+    }
+
+    void check_services(const Computer& computer, const NodeStatus& status) {
+        for (const NodeDivergence& found : status.divergences)
+            world.verdict.require(world.diverged == computer.id || world.diverged == found.other,
+                                  "a correct machine raises no alarm", [&] {
+                                      return fmt::format(
+                                          "replica {} says that the {} of replica {} differ",
+                                          computer.id.value, found.of_state ? "states" : "answers",
+                                          found.other.value);
+                                  });
+        const auto& work = computer.run()->machine.leadership();
+        world.verdict.require(
+            !work || (status.raft.role == Role::leader && status.raft.term == work->term),
+            "leader work ends with its term",
+            [&] { return fmt::format("not on replica {}", computer.id.value); });
     }
 
     void check_wiped(Computer& computer, const NodeStatus& status) {

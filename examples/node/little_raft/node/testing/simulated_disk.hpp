@@ -64,15 +64,30 @@ struct SimulatedHost : SimulatedClock {
             std::make_shared<std::packaged_task<std::invoke_result_t<Job>()>>(std::move(job));
         std::shared_ptr<void>& worker = Process::current->async_worker;
         if (!worker) worker = std::make_shared<SimulatedWorker>();
-        static_cast<SimulatedWorker*>(worker.get())->post([task] { (*task)(); });
+        static_cast<SimulatedWorker*>(worker.get())->post([task] {
+            Process::current->is_in_job = true;
+            (*task)();
+            Process::current->is_in_job = false;
+        });
         return task->get_future();
+    }
+
+    /// For a place where such a job holds no lock. Once in so many times it takes long there, and
+    /// all else goes on meanwhile, also its own loop.
+    static void let_others_run(std::uint64_t once_in) {
+        Process& process = *Process::current;
+        if (!process.is_in_job || !process.random.one_in(once_in)) return;
+        const Duration longest = process.random.one_in(50) ? Duration(1500ms) : 20ms;
+        process.is_in_job = false;
+        process.scheduler.run_inside(draw_duration(process.random, longest));
+        process.is_in_job = true;
     }
 };
 
 /// Begins an operation that changes the volume.
 inline Volume& operate(const std::string& what) {
     Volume& volume = Process::current->volume;
-    if (!volume.begin_operation()) throw DiskError::of_code("cannot " + what, EIO);
+    if (!volume.begin_operation(what)) throw DiskError::of_code("cannot " + what, EIO);
     return volume;
 }
 
@@ -81,7 +96,7 @@ class SimulatedFile {
     SimulatedFile(const std::string& path, int flags) : path_(path), inode_(volume_.find(path)) {
         if (volume_.faults.opens_without_descriptor > 0) {
             --volume_.faults.opens_without_descriptor;
-            ++volume_.descriptors_denied;
+            ++volume_.shortages;
             throw DiskError::of_code("cannot open " + path, EMFILE);
         }
         if (!inode_ && (flags & O_CREAT) && volume_.find(Volume::parent_of(path)))
@@ -119,14 +134,13 @@ class SimulatedFile {
         inode_->change({size, std::nullopt});
     }
     void sync() {
-        if (volume_.begin_operation())
-            return inode_->is_directory ? volume_.sync_names(path_) : inode_->sync();
+        if (volume_.begin_operation(path_)) return inode_->sync();
         // As in Linux, what failed stays visible, and no later sync writes it.
         if (Process::current->is_alive) inode_->unsynced.clear();
         throw DiskError::of_code("cannot sync " + path_, EIO);
     }
     void sync_data() { sync(); }
-    void write_back(std::uint64_t, std::uint64_t) {}
+    void write_back(std::uint64_t, std::uint64_t) { SimulatedHost::let_others_run(40); }
     void drop_from_cache(std::uint64_t) {}
     void free_if_deleted() const {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
@@ -157,9 +171,11 @@ struct SimulatedDisk : SimulatedHost {
         return exists(one) && volume().find(one) == volume().find(other);
     }
     static std::uint64_t size_of(const std::string& file) {
+        if (!exists(file)) throw DiskError::of_code("cannot measure " + file, ENOENT);
         return volume().find(file)->visible.size();
     }
     static std::optional<std::uint64_t> free_bytes(const std::string&) {
+        volume().shortages += volume().faults.capacity.has_value();
         return volume().bytes_free();
     }
     static std::string absolute(const std::string& path) { return path; }
@@ -170,10 +186,14 @@ struct SimulatedDisk : SimulatedHost {
     static void make_directories(const std::string& directory) {
         if (!exists(directory)) operate("make " + directory).create(directory, true);
     }
-    static void sync_parents(const std::string&) { operate("sync /").sync_names(""); }
+    static void sync_parents(const std::string&) { operate("sync /").sync_root(); }
     static void rename(const std::string& from, const std::string& to) {
         if (!exists(from)) throw DiskError::of_code("cannot rename " + from, ENOENT);
         operate("rename " + from).rename(from, to);
+    }
+    static void link(const std::string& from, const std::string& to) {
+        if (!exists(from)) throw DiskError::of_code("cannot link " + from, ENOENT);
+        operate("link " + to).link(from, to);
     }
     static void remove(const std::string& file) {
         if (exists(file)) operate("remove " + file).remove(file);

@@ -17,6 +17,7 @@ class Steps {
         if (step.kind <= Step::switch_program) return disturb_process(step, at);
         if (step.kind <= Step::slow_network) return disturb_network(step, at);
         if (step.kind <= Step::delete_directory) return disturb_disk(step, at);
+        if (step.kind == Step::replay) return replay(step, at);
         if (step.kind == Step::go_on_alone) return Recoveries(cluster_).go_on_alone(step);
         if (cluster_.computers.size() < computers_max) Recoveries(cluster_).restore(step);
     }
@@ -36,7 +37,11 @@ class Steps {
     void call(const Step& step, Computer& at) {
         Random random(step.seed);
         const ReplicaId other = cluster_.find(random.index(computers_max)).id;
-        if (step.kind <= Step::submit_costly) return submit(step, at);
+        if (step.kind <= Step::submit_in_term) return submit(step, at);
+        if (step.kind == Step::read_local) return read_locally(step, at);
+        if (step.kind == Step::watch)
+            return clients_.watch(at, world_.ledger.applied() + step.count - 1, step.lasts);
+        if (step.kind == Step::verify) return clients_.verify(at, step.lasts);
         if (step.kind == Step::read) return clients_.read(at, step.lasts);
         if (step.kind == Step::backup) return clients_.backup(at, step.lasts);
         if (step.kind == Step::transfer)
@@ -61,11 +66,86 @@ class Steps {
             if (step.kind == Step::submit_costly) command.cost = 1ms;
             if (step.kind == Step::submit_large && !random.one_in(3))
                 command.padding.resize(large_command_bytes);
+            if (step.kind == Step::submit_with_timers && world_.setup.uses_time)
+                command.timer = std::chrono::floor<std::chrono::milliseconds>(
+                    draw_duration(random, draw_one_of<Duration>(random, {5ms, 50ms, 1s})));
             world_.scheduler.after(gap * static_cast<int>(i),
-                                   [this, &at, command, timeout = step.lasts] {
-                                       clients_.submit(at, command, timeout);
+                                   [this, &at, command, timeout = step.lasts,
+                                    conditions = draw_conditions(step, random)] {
+                                       clients_.submit(at, command, timeout, {}, conditions);
                                    });
         }
+    }
+
+    /// Keys are few, so most commands are retries. A term is mostly the latest.
+    Conditions draw_conditions(const Step& step, Random& random) const {
+        Conditions conditions;
+        const std::vector<NodeLeadership>& terms = world_.ledger.leaderships();
+        if (step.kind == Step::submit_with_keys && !random.one_in(5))
+            conditions.key = std::to_string(random.below(12));
+        if (step.kind == Step::submit_in_term && !terms.empty())
+            conditions.in_term =
+                random.one_in(3) ? terms[random.index(terms.size())] : terms.back();
+        // Terms may repeat after a recovery.
+        if (conditions.in_term && random.one_in(8)) conditions.in_term->cluster = "another";
+        return conditions;
+    }
+
+    /// Among commands, so that they meet work on snapshots.
+    void read_locally(const Step& step, Computer& at) {
+        submit(step, at);
+        for (std::size_t i = 0; i < step.count; ++i)
+            world_.scheduler.after(3ms * static_cast<int>(i), [this, &at, timeout = step.lasts] {
+                clients_.read_local(at, timeout);
+            });
+    }
+
+    void crash_within(Computer& at, const Step& step, bool loses_power, const char* paths) {
+        Volume::Faults& faults = at.volume.faults;
+        faults.operations_until_crash = step.count;
+        faults.counted_paths = paths;
+        faults.crash = [&at, loses_power, down = step.lasts] { at.crash(loses_power, down); };
+    }
+
+    /// A replica that is to receive one is down first, so that it falls behind.
+    void disturb_snapshot(Step step, Computer& at) {
+        Random random(step.seed);
+        const char* paths = draw_one_of(
+            random, {"/snapshot", "/checkpoint", "/backups", ".received", "/state", "/state"});
+        if (random.one_in(3))
+            std::tie(paths, step.count) = std::pair("/state.incomplete", 1 + step.count % 3);
+        if (random.one_in(2)) at.crash(false, step.lasts / 2);
+        crash_within(at, step, !random.one_in(3), paths);
+        Volume& volume = at.volume;
+        if (random.one_in(4))
+            volume.faults.crash = [this, step, &volume] { fill_disk(step, volume); };
+        else if (random.one_in(4))
+            volume.faults.crash = [step, &volume] {
+                volume.faults.opens_without_descriptor = step.count;
+            };
+    }
+
+    /// It applies entries that were never committed, which must leave no trace.
+    void replay(Step step, Computer& at) {
+        step.kind = Step::isolate;
+        disturb_network(step, at);
+        submit(step, at);
+        cluster_.run_for(30ms);
+        at.crash(false, step.lasts);
+        at.reap();
+        NodeOptions options = at.options(false);
+        options.replay = true;
+        at.run_offline(options);
+    }
+
+    void fill_disk(const Step& step, Volume& volume) {
+        volume.faults.capacity = volume.bytes_used() + 40 * step.count;
+        at_its_end(step, [&volume] { volume.faults.capacity.reset(); });
+    }
+
+    void step_wall_clock(const Step& step, Computer& at) const {
+        const Duration by = step.count == 1 ? 1h : step.lasts;
+        if (world_.setup.clocks_differ) at.step_wall_clock(step.seed % 2 == 0 ? by : -by);
     }
 
     void disturb_process(const Step& step, Computer& at) {
@@ -75,10 +155,13 @@ class Steps {
         if (step.kind == Step::kill || step.kind == Step::power_loss) {
             at.crash(loses_power, step.lasts);
         } else if (step.kind == Step::kill_in_write || step.kind == Step::power_loss_in_write) {
-            at.volume.faults.operations_until_crash = step.count;
-            at.volume.faults.crash = [&at, loses_power, step] {
-                at.crash(loses_power, step.lasts);
-            };
+            crash_within(at, step, loses_power, "");
+        } else if (step.kind == Step::kill_before_sync) {
+            at.volume.faults.hangs_until = world_.scheduler.now() + 100ms;
+            submit(step, cluster_.find(0));
+            world_.scheduler.after(90ms, [&at, down = step.lasts] { at.crash(false, down); });
+        } else if (step.kind == Step::wall_clock_step) {
+            step_wall_clock(step, at);
         } else if (step.kind == Step::power_loss_of_all) {
             for (Computer* computer : cluster_.active())
                 computer->crash(true, draw_duration(world_.random, step.lasts + 1ms));
@@ -123,8 +206,9 @@ class Steps {
     void disturb_disk(const Step& step, Computer& at) {
         Volume::Faults& faults = at.volume.faults;
         if (step.kind == Step::full_disk) {
-            faults.capacity = at.volume.bytes_used() + 40 * step.count;
-            at_its_end(step, [&faults] { faults.capacity.reset(); });
+            fill_disk(step, at.volume);
+        } else if (step.kind == Step::fault_in_snapshot) {
+            disturb_snapshot(step, at);
         } else if (step.kind == Step::failing_disk) {
             faults.operations_until_error = step.count;
         } else if (step.kind == Step::hung_disk) {
@@ -134,6 +218,8 @@ class Steps {
             at_its_end(step, [&faults] { faults.latency = 1ms; });
         } else if (step.kind == Step::no_descriptors) {
             faults.opens_without_descriptor = step.count;
+        } else if (step.kind == Step::locked_database) {
+            faults.is_database_locked = true;
         } else if (step.kind == Step::wipe && step.count % 3 == 0) {
             wipe_initial_members(step);
         } else {

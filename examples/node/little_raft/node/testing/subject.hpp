@@ -45,6 +45,17 @@ struct Subject {
             return service.apply_in_context ? service.apply_in_context(command, context)
                                             : service.apply(command);
         }
+        /// As for a replica, an exception counts as no timer unless it stops that.
+        std::optional<WallTime> next_timer() const {
+            try {
+                return service.next_timer ? service.next_timer() : std::nullopt;
+            } catch (const ReplicaFault&) {
+                throw;
+            } catch (...) {
+                if (service.database) throw;
+                return std::nullopt;
+            }
+        }
     };
 
     bool is_on_disk = false;

@@ -61,7 +61,7 @@ class TemplateRun {
         for (const Computer& computer : cluster_.computers) {
             const NodeStatus status = computer.status();
             if (lost_.contains(status.raft.id)) continue;
-            has_begun |= status.raft.term.value > 0;
+            has_begun |= status.raft.term.value > 0 && !status.membership.members.empty();
             if (!is_majority(status.membership.members) || !is_majority(status.membership.outgoing))
                 return false;
         }
@@ -114,7 +114,7 @@ class TemplateRun {
     }
 
     void submit(Computer& at, const std::shared_ptr<std::set<ReplicaId>>& served) {
-        cluster_.clients.submit(at, {0, world_.subject.make_command(world_.random.next())}, 10s,
+        cluster_.clients.submit(at, world_.draw_command(), 10s,
                                 [served, id = at.id](bool is_applied) {
                                     if (is_applied) served->insert(id);
                                 });

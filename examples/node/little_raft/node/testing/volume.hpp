@@ -3,12 +3,16 @@
 #ifndef LITTLE_RAFT_NODE_VOLUME_HPP
 #define LITTLE_RAFT_NODE_VOLUME_HPP
 
+#include <set>
+
 #include "../storage/disk_error.hpp"
 #include "scheduler.hpp"
 
 namespace little_raft::node::detail::simulation {
 
 struct Inode {
+    /// Of a directory. As a change, it is atomic, and a null pointer removes its name.
+    using Names = std::map<std::string, std::shared_ptr<Inode>, std::less<>>;
     /// A write, or without bytes a truncation.
     struct Change {
         std::size_t offset;
@@ -19,10 +23,24 @@ struct Inode {
         apply(change, visible);
         unsynced.push_back(std::move(change));
     }
+    void change_names(Names change) {
+        apply(change, visible_names);
+        unsynced_names.push_back(std::move(change));
+    }
     void sync() {
+        for (const Names& change : std::exchange(unsynced_names, {})) apply(change, durable_names);
         for (const Change& change : std::exchange(unsynced, {})) apply(change, durable);
     }
-    void lose_power(Random& random) {
+    /// With all that is in it.
+    void lose_power(Random& random) { is_directory ? lose_names(random) : lose_sectors(random); }
+    void lose_names(Random& random) {
+        const std::uint64_t kept_of_two = random.below(3);
+        for (const Names& change : std::exchange(unsynced_names, {}))
+            if (random.below(2) < kept_of_two) apply(change, durable_names);
+        visible_names = durable_names;
+        for (const auto& [name, inode] : visible_names) inode->lose_power(random);
+    }
+    void lose_sectors(Random& random) {
         constexpr std::size_t sector = 64;  // Small, so that small batches tear, too.
         const std::uint64_t kept_of_four = random.below(5);
         for (const auto& [offset, bytes] : std::exchange(unsynced, {})) {
@@ -43,19 +61,28 @@ struct Inode {
         to.replace(change.offset, change.bytes->size(), *change.bytes);
     }
 
+    static void apply(const Names& change, Names& to) {
+        for (const auto& [name, inode] : change)
+            inode ? void(to[name] = inode) : void(to.erase(name));
+    }
+
     bool is_directory = false;
     bool is_locked = false;
     std::string visible = {}, durable = {};
     std::vector<Change> unsynced = {};
+    Names visible_names = {}, durable_names = {};
+    std::vector<Names> unsynced_names = {};
 };
 
-/// Paths are absolute. Directories cannot be renamed.
+/// Paths are absolute, and the root's is empty. A rename stays within its directory.
 class Volume {
  public:
     struct Faults {
         std::optional<std::uint64_t> capacity;
         std::uint64_t operations_until_error = 0, operations_until_crash = 0;  ///< 0: never.
         Action crash;
+        std::string counted_paths;  ///< The operations until the crash have this in their path.
+        bool is_database_locked = false;  ///< For its next call.
         std::uint64_t opens_without_descriptor = 0;
         Time hangs_until = {};
         Duration latency = 1ms;  ///< Of a job, at most.
@@ -64,28 +91,34 @@ class Volume {
     Faults faults;
     /// A replica has no other reason to stop.
     std::uint64_t errors_injected = 0;
-    /// A further reason not to start.
-    std::uint64_t descriptors_denied = 0;
+    /// Of descriptors or room. A further reason not to start.
+    std::uint64_t shortages = 0;
 
     static std::string parent_of(const std::string& path) {
         return path.substr(0, path.rfind('/'));
     }
 
-    std::shared_ptr<Inode> find(const std::string& path) const {
-        const auto found = visible_.find(path);
-        return found == visible_.end() ? nullptr : found->second;
+    std::shared_ptr<Inode> find(std::string_view path) const {
+        std::shared_ptr<Inode> inode = root_;
+        while (!path.empty()) {
+            const std::string_view name = path.substr(1, path.find('/', 1) - 1);
+            const auto found = inode->visible_names.find(name);
+            if (found == inode->visible_names.end()) return nullptr;
+            inode = found->second;
+            path.remove_prefix(1 + name.size());
+        }
+        return inode;
     }
     std::vector<std::string> list(const std::string& directory, bool of_directories = false) const {
         std::vector<std::string> names;
-        for (const auto& [path, inode] : visible_)
-            if (parent_of(path) == directory && inode->is_directory == of_directories)
-                names.push_back(path.substr(directory.size() + 1));
+        if (const auto found = find(directory))
+            for (const auto& [name, inode] : found->visible_names)
+                if (inode->is_directory == of_directories) names.push_back(name);
         return names;
     }
     std::uint64_t bytes_used() const {
-        std::uint64_t bytes = 0;
-        for (const auto& [path, inode] : visible_) bytes += inode->visible.size();
-        return bytes;
+        std::set<const Inode*> counted;
+        return bytes_in(*root_, counted);
     }
     std::optional<std::uint64_t> bytes_free() const {
         if (!faults.capacity) return std::nullopt;
@@ -93,8 +126,10 @@ class Volume {
     }
 
     /// Comes before each operation that changes something. False: that one fails.
-    bool begin_operation() {
-        if (count_down(faults.operations_until_crash)) std::exchange(faults.crash, nullptr)();
+    bool begin_operation(std::string_view path) {
+        if (path.find(faults.counted_paths) != path.npos &&
+            count_down(faults.operations_until_crash))
+            std::exchange(faults.crash, nullptr)();
         if (!Process::current->is_alive) return false;
         const bool fails = count_down(faults.operations_until_error);
         errors_injected += fails;
@@ -103,68 +138,50 @@ class Volume {
 
     std::shared_ptr<Inode> create(const std::string& path, bool is_directory = false) {
         auto inode = std::make_shared<Inode>(Inode{is_directory});
-        change_names({{path, inode}});
+        directory_of(path).change_names({{name_of(path), inode}});
         return inode;
     }
     void rename(const std::string& from, const std::string& to) {
-        change_names({{to, find(from)}, {from, nullptr}});
+        directory_of(to).change_names({{name_of(to), find(from)}, {name_of(from), nullptr}});
     }
-    void link(const std::string& from, const std::string& to) { change_names({{to, find(from)}}); }
-    void remove(const std::string& path) { change_names({{path, nullptr}}); }
-    /// The root's path is empty.
-    void sync_names(const std::string& directory) {
-        auto is_there = [&](const Names& change) {
-            return parent_of(change.begin()->first) == directory;
-        };
-        for (const Names& change : unsynced_)
-            if (is_there(change)) apply(change, durable_);
-        std::erase_if(unsynced_, is_there);
+    void link(const std::string& from, const std::string& to) {
+        directory_of(to).change_names({{name_of(to), find(from)}});
     }
+    void remove(const std::string& path) {
+        directory_of(path).change_names({{name_of(path), nullptr}});
+    }
+    void sync_root() { root_->sync(); }
 
-    void lose_power(Random& random) {
-        const std::uint64_t kept_of_two = random.below(3);
-        for (const Names& change : std::exchange(unsynced_, {}))
-            if (random.below(2) < kept_of_two) apply(change, durable_);
-        visible_.clear();
-        for (const auto& [path, inode] : durable_) {
-            if (!parent_of(path).empty() && !visible_.contains(parent_of(path))) continue;
-            inode->lose_power(random);
-            visible_.emplace(path, inode);
-        }
-        durable_ = visible_;
-    }
+    void lose_power(Random& random) { root_->lose_power(random); }
     /// Files that are open stay so.
-    void wipe() {
-        visible_.clear();
-        durable_.clear();
-        unsynced_.clear();
-    }
+    void wipe() { *root_ = {true}; }
     /// As an operator copies it.
     void copy_file(const Volume& from, const std::string& path) {
         const std::shared_ptr<Inode> original = from.find(path);
         if (!original) return;
-        visible_[parent_of(path)] = durable_[parent_of(path)] =
-            std::make_shared<Inode>(Inode{true});
-        visible_[path] = durable_[path] =
-            std::make_shared<Inode>(Inode{false, false, original->visible, original->visible});
+        if (!find(parent_of(path))) create(parent_of(path), true);
+        *create(path) = {false, false, original->visible, original->visible};
+        directory_of(path).sync();
+        sync_root();
     }
 
  private:
-    /// As a change, it is atomic, and a null pointer removes its name.
-    using Names = std::map<std::string, std::shared_ptr<Inode>>;
-
     static bool count_down(std::uint64_t& count) { return count > 0 && --count == 0; }
-    static void apply(const Names& change, Names& to) {
-        for (const auto& [path, inode] : change)
-            inode ? void(to[path] = inode) : void(to.erase(path));
-    }
-    void change_names(Names change) {
-        apply(change, visible_);
-        unsynced_.push_back(std::move(change));
+    static std::string name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+    Inode& directory_of(const std::string& path) const {
+        const std::shared_ptr<Inode> directory = find(parent_of(path));
+        if (!directory) throw DiskError::of_code("cannot reach " + path, ENOENT);
+        return *directory;
     }
 
-    Names visible_, durable_;
-    std::vector<Names> unsynced_;
+    static std::uint64_t bytes_in(const Inode& inode, std::set<const Inode*>& counted) {
+        std::uint64_t bytes = counted.insert(&inode).second ? inode.visible.size() : 0;
+        for (const auto& [name, inner] : inode.visible_names) bytes += bytes_in(*inner, counted);
+        return bytes;
+    }
+
+    std::shared_ptr<Inode> root_ = std::make_shared<Inode>(Inode{true});
 };
 
 }  // namespace little_raft::node::detail::simulation

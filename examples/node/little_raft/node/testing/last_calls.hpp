@@ -1,0 +1,108 @@
+// When a simulated cluster has come to rest, what services rely on must work in it.
+#ifndef LITTLE_RAFT_NODE_LAST_CALLS_HPP
+#define LITTLE_RAFT_NODE_LAST_CALLS_HPP
+
+#include "simulated_cluster.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class LastCalls {
+ public:
+    /// Precondition: these are the healthy members, and the cluster version is the latest.
+    LastCalls(SimulatedCluster& cluster, std::vector<Computer*> members)
+        : cluster_(cluster), members_(std::move(members)) {}
+
+    void run() {
+        require_success("a watch ends when its condition holds", [this](const auto& on_end) {
+            clients_.watch(chosen_, world_.ledger.applied() + 1, timeout, on_end);
+            world_.scheduler.after(30ms, [&cluster = cluster_, &at = chosen_] {
+                cluster.clients.submit(at, cluster.world.draw_command(), timeout);
+            });
+        });
+        require_success("a leader's work gets its commands through", [this](const auto& on_end) {
+            const Computer& leader = find_leader();
+            if (!leader.run() || !leader.run()->machine.leadership()) return on_end(false);
+            clients_.submit(chosen_, world_.draw_command(), timeout, on_end,
+                            {{}, leader.run()->machine.leadership()});
+        });
+        verify("verify finds equal states", &NodeVerification::same, members_.size());
+        if (members_.size() > 1 && chosen_.run()) diverge();
+        for (Computer* other : cluster_.active())
+            if (other != &chosen_) other->crash(false, 24h);
+        require_success("a local read needs no majority", [this](const auto& on_end) {
+            clients_.read_local(chosen_, timeout, on_end);
+        });
+    }
+
+ private:
+    /// A connection may still be silent.
+    static constexpr Duration timeout = 2s, attempts_time = 60s;
+
+    const Computer& find_leader() const {
+        const std::optional<ReplicaId> leader = chosen_.status().raft.leader;
+        return leader ? cluster_.computers[leader->value - 1] : chosen_;
+    }
+
+    /// `attempt(on_end)` is repeated until it succeeds.
+    void require_success(const char* law, const auto& attempt) {
+        enum State { due, under_way, succeeded };
+        const auto state = std::make_shared<State>(due);
+        const Clients::OnEnd on_end = [state](bool is_well) { *state = is_well ? succeeded : due; };
+        auto has_succeeded = [&] {
+            if (*state == due) {
+                *state = under_way;
+                attempt(on_end);
+            }
+            return *state == succeeded;
+        };
+        world_.verdict.require(cluster_.run_until(has_succeeded, attempts_time), law, [this] {
+            return fmt::format("not within a minute on replica {}", chosen_.id.value);
+        });
+    }
+
+    void verify(const char* law, std::vector<ReplicaId> NodeVerification::*list,
+                std::size_t count) {
+        require_success(law, [=, this](const auto& on_end) {
+            clients_.verify(chosen_, timeout, [=](const NodeVerification* result) {
+                on_end(result && (result->*list).size() >= count);
+            });
+        });
+    }
+
+    bool has_alarm(const Computer& at, const Computer& other, std::uint64_t last_alike) const {
+        const std::vector<NodeDivergence> all = at.status().divergences;
+        return std::any_of(all.begin(), all.end(), [&](const NodeDivergence& one) {
+            return one.other == other.id && !one.of_state && one.last_command > last_alike;
+        });
+    }
+
+    void diverge() {
+        world_.tell(fmt::format("replica {} diverges", chosen_.id.value));
+        world_.diverged = chosen_.id;
+        chosen_.run()->machine.answers_diverge = true;
+        const std::uint64_t last_alike =
+            chosen_.status().raft.last_applied.value * numbers_per_entry;
+        require_success("different answers raise an alarm", [&](const auto& on_end) {
+            clients_.submit(chosen_, world_.draw_command(), timeout);
+            const std::vector<Computer*> all = cluster_.active();
+            on_end(std::any_of(all.begin(), all.end(), [&](const Computer* other) {
+                return has_alarm(chosen_, *other, last_alike) &&
+                       has_alarm(*other, chosen_, last_alike);
+            }));
+        });
+        if (!chosen_.run()) return;
+        chosen_.run()->machine.state_diverges = true;
+        verify("verify finds different states", &NodeVerification::different, members_.size() - 1);
+        ++world_.reached["a divergence"];
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    Clients& clients_ = cluster_.clients;
+    std::vector<Computer*> members_;
+    Computer& chosen_ = *members_[world_.random.index(members_.size())];
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_LAST_CALLS_HPP

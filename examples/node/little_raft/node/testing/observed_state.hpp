@@ -1,0 +1,95 @@
+// The state of a simulated replica: the user's, and beside it a timer and the numbers of all that
+// it has applied.
+#ifndef LITTLE_RAFT_NODE_OBSERVED_STATE_HPP
+#define LITTLE_RAFT_NODE_OBSERVED_STATE_HPP
+
+#include "../api/erased_machine.hpp"
+#include "ledger.hpp"
+#include "subject.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+struct ObservedCommand {
+    std::uint64_t number;
+    std::string users;
+    Duration cost = {};  ///< Of applying it.
+    std::string padding = {};
+    std::optional<Duration> timer = {};  ///< It moves the timer to so long after its own time.
+};
+
+/// A command or a timer with its context, as a database stores it.
+struct ObservedInput {
+    std::optional<ObservedCommand> command;
+    std::uint64_t number;
+    Term term;
+    std::string cluster;
+    WallTime time;
+
+    static ObservedInput of(std::optional<ObservedCommand> command, const NodeApplyContext& at) {
+        if (command) command->padding = {};
+        return {std::move(command), at.number, at.term, std::string(at.cluster), at.time};
+    }
+    NodeApplyContext context() const { return {number, term, cluster, time}; }
+    std::uint64_t number_in_ledger() const {
+        return command ? command->number : Ledger::timer_mark | number;
+    }
+};
+
+class ObservedState {
+ public:
+    struct Saved {
+        CommandNumbers applied;
+        std::optional<WallTime> timer;
+        std::string users;
+    };
+
+    explicit ObservedState(const Subject& subject) : users_(subject.make_machine()) {}
+
+    const Subject::Instance& users() const { return users_; }
+    const CommandNumbers& applied() const { return applied_; }
+    std::optional<WallTime> own_timer() const { return timer_; }
+
+    /// Returns the user's answer.
+    Answer apply(const ObservedInput& input) {
+        applied_.push_back(input.number_in_ledger());
+        if (input.command) {
+            if (input.command->timer) timer_ = input.time + *input.command->timer;
+            return users_.apply(input.command->users, input.context());
+        }
+        if (timer_ && *timer_ <= input.time) timer_.reset();
+        const std::optional<WallTime> due = users_.next_timer();
+        return due && *due <= input.time ? users_.service.on_timer(input.context()) : Answer{};
+    }
+
+    std::optional<WallTime> next_timer() const {
+        const std::optional<WallTime> users = users_.next_timer();
+        return timer_ && users ? std::min(timer_, users) : std::max(timer_, users);
+    }
+
+    std::uint64_t digest() const {
+        Digest digest;
+        if (users_.service.digest_state) digest.add(users_.service.digest_state().value);
+        return digest.add(applied_).add(timer_).value();
+    }
+
+    /// The result may be called later.
+    std::function<Saved()> save() const {
+        return [applied = applied_, timer = timer_, users = users_.service.save()] {
+            return Saved{applied, timer, users()};
+        };
+    }
+    void load(Saved saved) {
+        users_.service.load(saved.users);
+        applied_ = std::move(saved.applied);
+        timer_ = saved.timer;
+    }
+
+ private:
+    Subject::Instance users_;
+    CommandNumbers applied_;
+    std::optional<WallTime> timer_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_OBSERVED_STATE_HPP

@@ -1,0 +1,43 @@
+// What all computers of a simulated run share.
+#ifndef LITTLE_RAFT_NODE_WORLD_HPP
+#define LITTLE_RAFT_NODE_WORLD_HPP
+
+#include "observed_state.hpp"
+#include "schedule.hpp"
+#include "wires.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+struct World {
+    World(const Subject& its_subject, const Schedule& schedule, bool narrates)
+        : subject(its_subject),
+          setup(schedule.setup),
+          random(mix(schedule.seed, 1)),
+          is_verbose(narrates) {
+        setup.uses_time |= subject.make_machine().service.needs_time();
+    }
+
+    ObservedCommand draw_command() { return {0, subject.make_command(random.next())}; }
+
+    void tell(std::string_view line) {
+        story += fmt::format("{:9.3f} s  {}\n",
+                             std::chrono::duration<double>(scheduler.now() - Time{}).count(), line);
+    }
+
+    const Subject& subject;
+    Setup setup;
+    Random random;
+    bool is_verbose;  ///< The story has the replicas' events, too.
+    std::string story;
+    Scheduler scheduler;
+    Wires wires{scheduler, random.next()};
+    Verdict verdict;
+    Ledger ledger{verdict, setup};
+    std::uint64_t processes = 0;                   ///< That were ever started.
+    std::optional<ReplicaId> diverged;             ///< On purpose.
+    std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_WORLD_HPP
