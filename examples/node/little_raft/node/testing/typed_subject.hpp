@@ -40,7 +40,7 @@ Subject make_subject(Generator generator, auto make) {
     // A machine that saves itself may have a cache. Its operator== says what counts.
     constexpr bool saves_itself =
         SavesItself<M> || SavesToStream<M> || IsOnDisk<M> || codec::EncodesItself<M>;
-    static constexpr auto machine_of = [](const Instance& instance) -> const M& {
+    [[maybe_unused]] static constexpr auto machine_of = [](const Instance& instance) -> const M& {
         return *static_cast<const M*>(instance.machine.get());
     };
 
