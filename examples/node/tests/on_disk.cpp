@@ -138,6 +138,16 @@ TEST_CASE("on_disk_exception_stops_one_replica") {
     CHECK(follower.submit("?").get() == written.words + "!?");
 }
 
+TEST_CASE("on_disk_machine_that_stores_no_position_stops") {
+    struct Forgetful : Journal {
+        std::string position() const { return {}; }
+    };
+    Scratch scratch;
+    Node<Forgetful> node(sole_voter(scratch));
+    CHECK(error_of(node.submit("a")) == NodeError::unknown);
+    CHECK(node.status().fault.find("must store context.position()") != std::string::npos);
+}
+
 TEST_CASE("on_disk_backup_and_recovery") {
     Written written;
     NodeOptions restored = options(written.scratch, 7, 0);

@@ -114,7 +114,10 @@ class CommandRunner {
         }
         if (is_skipped) return {"the command was skipped", true};
         try {
-            return call(bytes, id.offset);
+            Answer answer = call(bytes, id.offset);
+            if (service_.database && !std::exchange(has_checked_position_, true))
+                require_position();
+            return answer;
         } catch (const std::exception& wrong) {
             throw std::runtime_error(
                 fmt::format("command {0} failed (if it does on every replica, stop them all and "
@@ -129,6 +132,12 @@ class CommandRunner {
                             : service_.apply(bytes);
         note(answer);
         return answer;
+    }
+
+    /// Safety: without one, each start would apply the log to the database again.
+    void require_position() const {
+        if (service_.database->position().empty())
+            throw std::runtime_error("position() is empty: apply must store context.position()");
     }
 
     /// The text of an exception may differ, so it counts only that there was one.
@@ -148,6 +157,7 @@ class CommandRunner {
     const Service& service_;
     std::string cluster_;
     DatabasePosition in_database_;
+    bool has_checked_position_ = false;
 
     // Of the entry that is being applied.
     LogPosition position_;
