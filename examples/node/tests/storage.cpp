@@ -197,6 +197,16 @@ TEST_CASE("storage_removes_a_half_written_snapshot") {
     CHECK(!files_in(scratch).contains("snapshot.new"));
 }
 
+TEST_CASE("storage_leaves_a_replaced_snapshot_to_its_readers") {
+    Scratch scratch;
+    const std::string large(3 * node::detail::disk_step_bytes, 'a');
+    const auto disk = open(scratch.path);
+    disk->write_snapshot({{{1}, {1}}, SharedBytes(large)});
+    const File copying(scratch.path + "/snapshot", O_RDONLY);
+    disk->write_snapshot({{{1}, {2}}, SharedBytes(large)});
+    CHECK(copying.size() > large.size());
+}
+
 TEST_CASE("storage_lock_error") {
     Scratch scratch;
     CHECK_THROWS_AS(File(scratch.path, O_PATH).lock(), DiskError);  // It is not "in use".

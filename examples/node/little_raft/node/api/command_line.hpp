@@ -34,6 +34,7 @@ inline constexpr const char* usage = R"(
   --election-timeout MS       (500)
   --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
   --snapshot-every N          entries of the log (10000); 0: never
+  --log-bytes-max N           so much log causes a snapshot, too (67108864)
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back
   --http [IP:]PORT            status page, /metrics, /live and /ready, if the program has them
@@ -230,6 +231,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--election-timeout", options.election_timeout);
     line.take("--lease-drift", options.lease_drift);
     line.take_from_zero("--snapshot-every", options.snapshot_every);
+    line.take("--log-bytes-max", options.log_bytes_max);
     line.take("--http", options.http);
     line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--cluster-version-max", options.cluster_version_max);

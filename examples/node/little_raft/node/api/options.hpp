@@ -78,6 +78,10 @@ struct NodeOptions {
     /// directory. An empty one gets a new id, and replaces the member that had its address.
     std::vector<std::string> auto_join = {};
 
+    /// So much log in memory causes a snapshot, unless the state in memory is larger. A leader
+    /// keeps four times as much for a replica that is being sent one.
+    std::uint64_t log_bytes_max = std::uint64_t{64} << 20;
+
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
     }
@@ -179,6 +183,8 @@ inline NodeOptions checked(NodeOptions o) {
             "--tls-ca, --tls-cert and --tls-key go together");
     require(std::min({o.timeout, o.change_timeout, o.heartbeat}) > Duration{},
             "a timeout must be above 0");
+    require(o.log_bytes_max > 0 && o.log_bytes_max <= std::uint64_t{1} << 40,
+            "--log-bytes-max takes a number from 1 to 2^40");
     require(o.cluster_version_max > 0, "--cluster-version-max takes a number from 1 on");
     require(!o.lease_drift || (*o.lease_drift >= Duration{} && *o.lease_drift < o.election_timeout),
             "--lease-drift must be below --election-timeout");

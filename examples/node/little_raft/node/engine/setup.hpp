@@ -94,6 +94,7 @@ Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o, bool has_d
     raft.lease_reads = o.lease_drift.value_or(Duration::max());
     raft.snapshot_delta = o.snapshot_every;
     raft.snapshot_trailing = o.snapshot_every / 10;
+    raft.log_bytes_max = o.log_bytes_max;
     raft.snapshot_chunk_bytes = Env::tuning().chunk_bytes;
     raft.incremental_snapshots = has_database;
     if (o.snapshot_every == NodeOptions().snapshot_every) {

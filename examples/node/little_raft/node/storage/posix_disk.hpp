@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <filesystem>
 #include <span>
 
@@ -94,18 +95,21 @@ class File {
     void drop_from_cache(std::uint64_t size) {
         ::posix_fadvise(fd_, 0, static_cast<off_t>(size), POSIX_FADV_DONTNEED);
     }
-    /// If the file is deleted, this empties it in steps: to free a large one at once holds up the
-    /// syncs of other files. Safety: nobody else may still read it. It never throws.
-    void free_if_deleted() const {
+    /// The last use of this object. If the file is deleted and nobody else has it open, this
+    /// empties it in steps: to free a large one at once holds up the syncs of other files. It never
+    /// throws.
+    void free_if_deleted() {
         constexpr auto step = static_cast<off_t>(detail::disk_step_bytes);
         struct stat status {};
         if (::fstat(fd_, &status) != 0 || status.st_nlink > 0 || status.st_size <= step) return;
         const int fd =
             ::open(("/proc/self/fd/" + std::to_string(fd_)).c_str(), O_WRONLY | O_CLOEXEC);
         if (fd < 0) return;
+        ::close(std::exchange(fd_, fd));
+        // Only the sole user of a file gets a write lease. SIGURG, unlike SIGIO, ends no process.
+        if (::fcntl(fd, F_SETSIG, SIGURG) != 0 || ::fcntl(fd, F_SETLEASE, F_WRLCK) != 0) return;
         for (off_t size = status.st_size - step; size > 0; size -= step)
             if (::ftruncate(fd, size) != 0 || ::fdatasync(fd) != 0) break;
-        ::close(fd);
     }
     /// False: another process holds the lock.
     bool lock(int kind = LOCK_EX) {

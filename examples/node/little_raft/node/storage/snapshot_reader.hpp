@@ -26,7 +26,9 @@ class OpenSnapshot {
     }
     explicit OpenSnapshot(const std::string& path) : OpenSnapshot(path, path) {}
     OpenSnapshot(const OpenSnapshot&) = delete;
-    ~OpenSnapshot() { file_.free_if_deleted(); }
+    ~OpenSnapshot() {
+        if (is_replaced_) file_.free_if_deleted();
+    }
 
     const std::string& path() const { return path_; }
     const SnapshotHead<Config>& head() const { return head_; }
@@ -37,6 +39,8 @@ class OpenSnapshot {
     }
     /// A reader has found a wrong checksum.
     bool is_damaged() const { return is_damaged_; }
+    /// Another one is durable in its place, so no crash can bring it back.
+    void on_replaced() const { is_replaced_ = true; }
 
  private:
     template <class, class>
@@ -61,7 +65,7 @@ class OpenSnapshot {
     std::string head_bytes_, sha256_ = std::string(sha256_size, '\0');
     SnapshotHead<Config> head_;
     std::uint64_t size_ = 0;
-    mutable std::atomic<bool> is_damaged_ = false;
+    mutable std::atomic<bool> is_damaged_ = false, is_replaced_ = false;
 };
 
 /// For one thread at a time. The data consists of parts: the snapshot's own, and then each file of

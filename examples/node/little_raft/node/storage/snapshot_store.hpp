@@ -78,6 +78,7 @@ class SnapshotStore {
             if (!error.is_shortage()) in_doubt_.push_back(std::move(next));
             throw;
         }
+        if (old) old->on_replaced();
         const std::lock_guard lock(mutex_);
         latest_ = std::move(next);
     }
