@@ -69,7 +69,7 @@ TEST_CASE("turns_starve_nobody") {
     CHECK(!turns.must_wait(start + 900ms));
 }
 
-TEST_CASE("turns_piled_up_commands_leave_in_single_batches") {
+TEST_CASE("turns_piled_up_commands_leave_in_few_batches") {
     node::Commands commands(1 << 20, 1s, [] { return 7; }, {.batch_bytes = 100});
     commands.set_cluster_version(node::detail::version_of_ordered_batches);
     const auto batches_after_adding = [&](int count) {
@@ -83,10 +83,10 @@ TEST_CASE("turns_piled_up_commands_leave_in_single_batches") {
         made.answers = &answers;
         commands.on_reply(made);
     };
-    REQUIRE(batches_after_adding(2) == 1);  // It opens the session.
+    REQUIRE(batches_after_adding(5) == 1);  // It opens the session.
     reply(SessionOutcome::opened, 7);
-    commands.drain_in_single_batches();
-    CHECK(batches_after_adding(0) == 1);
+    commands.drain_in_few_batches();
+    CHECK(batches_after_adding(0) == 4);
     reply(SessionOutcome::applied, 1);
     CHECK(batches_after_adding(0) == 1);
     CHECK(batches_after_adding(3) == 3);

@@ -245,7 +245,7 @@ class BasicLoop {
         machine_.defer_snapshot(turns_.must_wait(now));
         const auto notice = turns_.maybe_announce(machine_.is_held_by_snapshot(), now);
         if (!notice) return;
-        commands_.drain_in_single_batches();
+        commands_.drain_in_few_batches();
         for (const auto& [id, address] : transport_.members())
             if (id != options_.id) transport_.send_note(id, to_bytes(PeerMessage(*notice)));
     }

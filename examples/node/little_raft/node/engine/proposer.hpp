@@ -89,9 +89,9 @@ class Commands {
         return proposal;
     }
 
-    /// Until no command waits, one batch is in flight. So those that have piled up here do not hold
-    /// up the commands of other replicas.
-    void drain_in_single_batches() { drains_ = true; }
+    /// Until no command waits, few batches are in flight. So those that have piled up here do not
+    /// hold up the commands of other replicas.
+    void drain_in_few_batches() { drains_ = true; }
 
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
@@ -156,6 +156,7 @@ class Commands {
     };
 
     static constexpr std::chrono::milliseconds release_after{100};
+    static constexpr std::size_t draining_batches_max = 4;
 
     void restart_timer() {
         repeat_at_.reset();
@@ -194,7 +195,9 @@ class Commands {
 
     bool maybe_make_batch() {
         drains_ &= !waiting_.empty();
-        const bool has_room = pipelines_ && !drains_ && in_flight_.size() < tuning_.in_flight_max &&
+        const bool has_room = pipelines_ &&
+                              (!drains_ || in_flight_.size() < draining_batches_max) &&
+                              in_flight_.size() < tuning_.in_flight_max &&
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
         if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
