@@ -109,9 +109,10 @@ class Saver {
     static void write_blocks(BlockQueue& queue, Draft& draft, node::detail::JobProgress& progress,
                              const std::function<void()>& wake) {
         const node::detail::WriteAt write = draft.writer(progress.counter());
-        for (std::uint64_t offset = 0; const auto block = queue.pop(); offset += block->size()) {
+        for (std::uint64_t offset = 0; const auto block = queue.pop();) {
             wake();
             write(offset, *block);
+            offset += block->size();
         }
     }
 
