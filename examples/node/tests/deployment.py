@@ -9,10 +9,11 @@ import subprocess
 import urllib.error
 import urllib.request
 
+from admin_socket import insist, status_of, wait_until_ready
 from cluster import SERVICE, Replica
-from harness import PORT, TIMEOUT, wait_until
+from harness import PORT, TIMEOUT, beside, wait_until
 from history import Workload
-from processes import ends, main
+from processes import ends, main, offline
 from rotation import change_authority, issue, make_authority, put_in_force, secret_rounds
 
 GUIDE = (pathlib.Path(__file__).resolve().parents[2] / "guide/node_deployment.md").read_text()
@@ -103,6 +104,27 @@ def test_auto_join_through_a_follower(c):
     for line, text in {"--auto-join a:1": "needs --address", "--auto-join a --address b:1": "host:port",
                        "--auto-join ,": "takes HOST:PORT", "--auto-join a:1 --address b:1 --join": "excludes"}.items():
         ends(Replica(["--dir", "data6", *line.split()]), 2, text)
+
+
+def test_auto_join_is_ready_once_it_votes(c):
+    """Otherwise a rollout would take the next pod away while the cluster has a voter too few."""
+    one = start(c, 1, ["--dir", "data1", "--id", "1", *c.trust, *c.members([1])])
+    offline(2, "--init", "--join", "--address", c.address(2))
+    one.insist(f"add 2 {c.address(2)} learner")
+    beside(one.ask, f"add 9 {c.address(9)}")  # It holds up other additions.
+    wait_until(lambda: len(status_of(1)["members"]) == 3, "it has begun")
+    start(c, 2, ["--dir", "data2", *c.trust, "--address", c.address(2), "--auto-join", c.address(1)]).insist("length")
+    wait_until(lambda: status_of(2)["problem"] == "this replica is joining, and does not vote yet", "it is not ready")
+    insist(1, "remove", 9)
+    wait_until_ready("data2")
+    assert "learner" not in c[2].status("members")
+
+
+def test_auto_join_of_an_unreachable_replica(c):
+    c.start(1, c.members([1]))
+    start(c, 2, ["--dir", "data2", *c.trust, "--address", c.address(2), "--auto-join", c.address(1), "--bind", f"{c.network}.3"])
+    c[2].says(f"the leader gets no response at {c.address(2)}")
+    c.join(4, by=1)
 
 
 class StatefulSet:

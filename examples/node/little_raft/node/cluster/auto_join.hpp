@@ -48,7 +48,7 @@ class JoinRequester {
         if (seeds_.empty()) return;
         if (transport_.was_removed()) tell_of_removal();
         std::set<std::string> addresses;
-        if (const Member* own = transport_.find_member(id_); !own || own->learner) {
+        if (!has_joined()) {
             addresses = seeds_;
             for (const auto& [seed, leader] : hints_) addresses.insert(leader);
         }
@@ -56,6 +56,13 @@ class JoinRequester {
     }
 
  private:
+    /// While its promotion is in the joint configuration, the earlier voters still need a majority.
+    bool has_joined() const {
+        const Member* own = transport_.find_member(id_);
+        if (!own || own->learner) return false;
+        return !transport_.asks_to_join() || transport_.membership().outgoing.empty();
+    }
+
     void on_reply(const std::string& from, const std::string& reply) {
         if (const std::size_t at = reply.find(leader_hint); at != reply.npos) {
             const auto leader = Address::parse(reply.substr(at + leader_hint.size()));
@@ -100,6 +107,10 @@ class JoinResponder {
             for (const auto& [other, its] : transport_.members())
                 if (other != id && its.overlaps(address)) return replace(other, id, now);
         }
+        // Liveness: each addition that it began again would keep all others out until its timeout.
+        if (const Member* own = transport_.find_member(id);
+            own && own->learner && is_silent(id, now))
+            return "the leader gets no response at " + own->address + "; is that address right?";
         const auto reply = std::make_shared<std::string>("this replica is being added");
         changes_.add(id, address, false, now,
                      [reply](const Outcome& outcome) { *reply = outcome.why + outcome.obstacle; });
@@ -143,7 +154,7 @@ class JoinResponder {
     MemberChanges<Transport, Machine>& changes_;
     Duration silence_min_;
     Term term_;
-    std::map<ReplicaId, Time> first_requests_;  // For the address of each of these members.
+    std::map<ReplicaId, Time> first_requests_;  // From the address of each of these members.
 };
 
 }  // namespace little_raft::node::detail

@@ -46,7 +46,7 @@ struct Report {
     std::vector<MemberReport> members = {};
     std::vector<SnapshotReport> snapshots = {};
     bool changes_members = false;
-    bool takes_part = false, lost_disk = false, was_removed = false;
+    bool takes_part = false, lost_disk = false, was_removed = false, is_joining = false;
     bool is_stopping = false, has_stopped = false, has_fault = false;
 
     Duration sync_wait = {};   ///< The age of the sync that is under way,
@@ -99,6 +99,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
     report.changes_members = !transport.membership().outgoing.empty();
     report.lost_disk = introduction.disk == introduction.lost;
     report.was_removed = transport.was_removed();
+    report.is_joining = transport.asks_to_join();
     report.sync_wait = storage.waited();
     report.usual_sync = storage.figures().usual;
     const auto& peers = transport.counters();

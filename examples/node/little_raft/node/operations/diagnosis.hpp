@@ -61,6 +61,8 @@ inline std::string why_not_ready(const Report& report) {
     if (report.apply_wait > wait_max)
         return fmt::format("{} committed entries are yet to be applied",
                            report.raft.commit_index.value - report.raft.last_applied.value);
+    // A rollout would stop the next replica while the cluster has a voter too few.
+    if (report.is_joining) return "this replica is joining, and does not vote yet";
     return report.has_caught_up ? "" : "this replica has not caught up since its start";
 }
 

@@ -185,6 +185,7 @@ class Transport {
             link->dial();
         }
     }
+    bool asks_to_join() const { return !join_links_.empty(); }
     std::function<void(const std::string& from, const std::string& reply)> on_join_reply =
         [](const auto&, const auto&) {};
     /// The handler returns the reply.
