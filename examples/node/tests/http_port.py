@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import resource
 import socket
 
 from admin_socket import insist, wait_until_ready
@@ -110,12 +111,15 @@ def test_http_options(c):
 
 
 def test_http_bad_requests(c):
+    # Threads get as little with `ulimit -s unlimited`.
+    resource.setrlimit(resource.RLIMIT_STACK, (2 << 20, resource.getrlimit(resource.RLIMIT_STACK)[1]))
     start(c, 1, c.members([1])).insist("length")
     assert get(c, 1, "/other")[0] == 404 and get(c, 1, "/metrics", "POST")[0] == 405
     assert get(c, 1, "/live?from=probe", "HEAD") == (200, "")
+    assert get(c, 1, "/live", Range="bytes=" + "-," * 4050 + "-") == (200, "ok\n")
     assert get(c, 1, "/", **{"Range": "bytes=0-,0-,0-", "Accept-Encoding": "br, gzip"}) == get(c, 1, "/")
     for request in (b"\r\n\r\n", b"\xff\0\r\n\r\n", b"GET /\r\n\r\n", b"x" * 16384, b"GET /" + b"a" * 9000 + b" HTTP/1.1\r\n\r\n",
-                    b"GET / HTTP/1.1\r\nRange: bytes=" + b"0-," * 2500 + b"x\r\n\r\n",
+                    b"GET / HTTP/1.1\r\nRange: bytes=".ljust(16384, b"0"), b"GET /?" + b"a" * 8000 + b" HTTP/9\r\n\r\n",
                     b"POST / HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n"):
         with connect(c, 1) as client:
             client.sendall(request)

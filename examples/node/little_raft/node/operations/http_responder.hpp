@@ -32,27 +32,32 @@ class HttpResponder : httplib::Server {
     /// One call at a time.
     std::string respond(std::string_view request, const Report& report) {
         report_ = &report;
+        const std::string shortened = without_headers(request);
         httplib::detail::BufferStream stream;  // The response is appended to the request.
-        stream.write(request.data(), request.size());
+        stream.write(shortened.data(), shortened.size());
         process(*this, stream);
-        return stream.get_buffer().substr(request.size());
+        return stream.get_buffer().substr(shortened.size());
     }
 
  private:
     static constexpr const char* plain_text = "text/plain; charset=utf-8";
 
+    /// Safety: the library parses a Range with std::regex, which overflows a stack of 2 MiB. Ranges
+    /// and compression would also let a small request cause much work.
+    static std::string without_headers(std::string_view request) {
+        const std::size_t line_end = request.find('\n');
+        if (line_end == request.npos) return std::string(request);
+        const bool is_whole = request.find("\r\n\r\n") != request.npos;
+        return std::string(request.substr(0, line_end + 1)) + (is_whole ? "\r\n" : "");
+    }
+
     /// Later versions of the library also take the connection's addresses.
     static void process(auto& self, httplib::Stream& stream) {
-        // Ranges and compression would let a small request cause much work.
-        auto simplify = [](httplib::Request& request) {
-            request.ranges.clear();
-            request.headers.erase("Accept-Encoding");
-        };
         bool is_closed = false;
-        if constexpr (requires { self.process_request(stream, true, is_closed, simplify); })
-            self.process_request(stream, true, is_closed, simplify);
+        if constexpr (requires { self.process_request(stream, true, is_closed, nullptr); })
+            self.process_request(stream, true, is_closed, nullptr);
         else
-            self.process_request(stream, "", 0, "", 0, true, is_closed, simplify);
+            self.process_request(stream, "", 0, "", 0, true, is_closed, nullptr);
     }
 
     void route(const httplib::Request& request, httplib::Response& response) const {
