@@ -27,7 +27,8 @@ def test_own_flags(c):
 def test_environment(c):
     variables = {"WORDS_ID": "1", "WORDS_DIR": "data1", "WORDS_MEMBERS": f"1={c.address(1)},", "WORDS_SECRET_FILE": "secret",
                  "WORDS_GREETING": "good day", "WORDS_PORT": "81", "WORDS_LOUD": "true", "WORDS_JOIN": "0", "WORDS_BIND": "",
-                 "WORDS_SNAPSHOT_EVERY": "0", "WORDS_ALONE": "1", "WORDS_INIT": "1", "WORDS_OF_SOMETHING_ELSE": "x"}
+                 "WORDS_SNAPSHOT_EVERY": "0", "WORDS_ALONE": "1", "WORDS_INIT": "1", "WORDS_OF_SOMETHING_ELSE": "x",
+                 "WORDS_ACCEPT_CHANGED_TYPES": "only for the program"}
     replica = Replica(["--port", "82"], variables)
     assert replica.insist("append word") == "1" and replica.ask("flags") == "good day 82 true"
     for name, value, text in (("WORDS_LOUD", "yes", "WORDS_LOUD takes 1"), ("WORDS_ID", "one", "--id takes a number"),

@@ -73,14 +73,15 @@ int main(int argc, char** argv) {
         std::cout << kv_tests::BrokenDisk(argv[2], argv[3], "").lose_power(std::stod(argv[4]));
         return 0;
     }
-    std::string greeting = "hello";
+    std::string greeting = "hello", unused;
     std::uint16_t port = 80;
     bool is_loud = false;
     auto options = little_raft::node_options(
         argc, argv, {},
         {.flags = {{"--greeting TEXT", &greeting, "what clients are told"},
                    {"--port N", &port, "where they connect"},
-                   {"--loud", &is_loud}},
+                   {"--loud", &is_loud},
+                   {"--accept-changed-types TEXT", &unused, "hides an option of the node"}},
          .environment_prefix = "WORDS_"});
 #ifdef SERVICE_WITH_HTTP
     options = little_raft::with_node_http(options);

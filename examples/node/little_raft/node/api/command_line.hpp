@@ -6,6 +6,7 @@
 #include <cctype>
 #include <cstdlib>
 #include <map>
+#include <set>
 
 #include "../operations/admin_client.hpp"
 #include "../util/text_file.hpp"
@@ -84,6 +85,7 @@ class CommandLine {
     /// Options that are taken from now on may also come from variables with this prefix. Empty:
     /// they may not.
     void use_environment(std::string prefix) { environment_prefix_ = std::move(prefix); }
+    void ignore_variable_of(const std::string& name) { without_variable_.insert(name); }
 
     void take(const std::string& name, bool& flag) {
         if (const auto text = from_environment(name)) {
@@ -185,7 +187,9 @@ class CommandLine {
     }
     /// An empty variable counts as none.
     std::optional<std::string> from_environment(const std::string& name) const {
-        if (environment_prefix_.empty() || given_.contains(name)) return std::nullopt;
+        if (environment_prefix_.empty() || given_.contains(name) ||
+            without_variable_.contains(name))
+            return std::nullopt;
         const char* text = std::getenv(variable_of(name).c_str());
         return text && *text ? std::optional<std::string>(text) : std::nullopt;
     }
@@ -199,6 +203,7 @@ class CommandLine {
 
     Given given_;
     std::string environment_prefix_;
+    std::set<std::string> without_variable_;
 };
 
 inline std::string read_secret_file(const std::string& path) {
@@ -253,17 +258,30 @@ inline void take_options(CommandLine line, NodeOptions& options) {
 
 namespace detail {
 
-/// Exits after --admin. The other options are ignored then, so it can be added to a replica's own
-/// command line.
-inline void maybe_run_admin(CommandLine line, const std::string& environment_prefix,
-                            NodeOptions options) {
+inline void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
+    for (const NodeProgramFlag& flag : own.flags) {
+        require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");
+        std::visit([&](auto* value) { line.take(flag.name(), *value); }, flag.value);
+        line.ignore_variable_of(flag.name());
+    }
+}
+
+/// Exits after --admin. A replica's other options have no effect then, so it can be added to that
+/// command line. Unknown ones are refused, or `add ID ADDRESS --learner` would add a voter.
+inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, NodeOptions options) {
     std::vector<std::string> words;
     line.take("--admin", words);
     if (words.empty()) return;
     bool as_json = false;
     line.take("--json", as_json);
-    line.use_environment(environment_prefix);
+    line.use_environment(own.environment_prefix);
     line.take("--dir", options.directory);
+    line.use_environment({});
+    take_own_flags(line, own);
+    std::string unread;
+    line.take("--secret-file", unread);
+    line.take("--also-secret-file", unread);
+    take_options(std::move(line), options);
     std::exit(AdminClient(options.program, as_json).run(options.directory, words));
 }
 
@@ -297,12 +315,9 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
         const bool has_own_admin =
             std::any_of(own.flags.begin(), own.flags.end(),
                         [](const auto& flag) { return flag.name() == "--admin"; });
-        if (!has_own_admin) node::detail::maybe_run_admin(line, own.environment_prefix, options);
+        if (!has_own_admin) node::detail::maybe_run_admin(line, own, options);
         line.use_environment(own.environment_prefix);
-        for (const NodeProgramFlag& flag : own.flags) {
-            node::require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");
-            std::visit([&](auto* value) { line.take(flag.name(), *value); }, flag.value);
-        }
+        node::detail::take_own_flags(line, own);
         node::take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
         node::exit_for_mistake(options.program, mistake.what());
