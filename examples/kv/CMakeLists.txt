@@ -20,9 +20,6 @@ if(NOT LUA_FOUND)
     list(APPEND missing "Lua 5.1")
 endif()
 include(../node/http_dependency.cmake)
-if(NOT little_raft_httplib)
-    list(APPEND missing cpp-httplib)
-endif()
 # These are headers alone.
 find_path(little_raft_asio_dir asio.hpp)
 find_path(little_raft_boost_dir boost/container/string.hpp)
@@ -37,8 +34,8 @@ endforeach()
 if(missing)
     list(JOIN missing ", " missing)
     message(STATUS "examples/kv is left out, because these were not found: ${missing} (Debian, Ubuntu: libasio-dev "
-                   "libboost-dev libcli11-dev libcpp-httplib-dev liblua5.1-0-dev libmsgpack-cxx-dev robin-map-dev "
-                   "libspdlog-dev libsqlite3-dev libssl-dev pkgconf)")
+                   "libboost-dev libcli11-dev liblua5.1-0-dev libmsgpack-cxx-dev robin-map-dev "
+                   "libspdlog-dev libsqlite3-dev libssl-dev)")
     return()
 endif()
 
@@ -53,6 +50,10 @@ target_include_directories(little_raft_kv_server SYSTEM PRIVATE
 target_include_directories(little_raft_kv_server PRIVATE ../node) # With LITTLE_RAFT_NODE off, there is no such target.
 target_link_libraries(little_raft_kv_server PRIVATE little_raft::little_raft OpenSSL::SSL OpenSSL::Crypto
                       SQLite::SQLite3 spdlog::spdlog CLI11::CLI11 Threads::Threads ${LUA_LIBRARIES} ${little_raft_httplib})
+if(NOT little_raft_httplib)
+    message(STATUS "kv_server will refuse --metrics-port, because that needs cpp-httplib (libcpp-httplib-dev, pkgconf).")
+    target_compile_definitions(little_raft_kv_server PRIVATE KV_WITHOUT_HTTP)
+endif()
 
 # Binary packages: cpack, in the build directory. They hold the server alone, and a plain installation leaves it out.
 # A project that includes this one keeps CPack for itself.

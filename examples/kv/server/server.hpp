@@ -10,10 +10,12 @@
 #include "../legacy/raft_db.hpp"
 #include "dispatch.hpp"
 #include "little_raft/node/cluster/driver.hpp"
-#include "little_raft/node/operations/http_responder.hpp"
 #include "little_raft/node/operations/operator_ports.hpp"
 #include "metrics.hpp"
 #include "shell_commands.hpp"
+#ifndef KV_WITHOUT_HTTP
+#include "little_raft/node/operations/http_responder.hpp"
+#endif
 
 namespace kv {
 
@@ -115,9 +117,14 @@ class Server {
             });
             return future;
         };
-        std::optional<node::Address> http;
-        if (options_.metrics_port > 0) http = {options_.metrics_bind, options_.metrics_port};
-        return {options_.directory, on_admin, http, node::detail::http_handler(metrics_prefix)};
+        if (options_.metrics_port == 0) return {options_.directory, on_admin, {}, {}};
+#ifdef KV_WITHOUT_HTTP
+        throw std::runtime_error("--metrics-port needs a kv_server that is built with cpp-httplib");
+#else
+        return {options_.directory, on_admin,
+                node::Address{options_.metrics_bind, options_.metrics_port},
+                node::detail::http_handler(metrics_prefix)};
+#endif
     }
 
     void complete_report(node::detail::Report& report) {

@@ -19,6 +19,10 @@ target_link_libraries(hiredis_client PRIVATE little_raft_test_settings PkgConfig
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 little_raft_find_cases(cases ${sources})
+get_directory_property(httplib DIRECTORY .. DEFINITION little_raft_httplib)
+if(NOT httplib)
+    list(REMOVE_ITEM cases metrics)
+endif()
 list(FILTER sources EXCLUDE REGEX "/(main|cluster|faults|held_load|history|silent_names|wrong_clock|fuzz_[a-z]+).cpp$")
 add_executable(kv_tests main.cpp cluster.cpp faults.cpp history.cpp)
 little_raft_add_unit(kv_tests kv kv_tests ${sources})
