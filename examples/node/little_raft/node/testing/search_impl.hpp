@@ -82,6 +82,17 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& s
         whole.steps.size(), failure.story, whole.seed);
 }
 
+/// Each block and chunk of a snapshot takes the simulated disk's latency. With small ones, a large
+/// state would not arrive in time.
+inline std::size_t least_block_bytes(const Subject& subject) {
+    constexpr std::size_t samples = 16, commands_per_run = 400, blocks_max = 2'000;
+    std::size_t largest = 0;
+    for (std::uint64_t seed = 0; seed < samples; ++seed)
+        largest = std::max(largest, subject.make_command(seed).size());
+    const std::size_t initial = subject.make_machine().service.save()().size();
+    return std::min((initial + commands_per_run * largest) / blocks_max, Tuning().chunk_bytes);
+}
+
 inline testing::NodeCheck check_database(const Subject& subject,
                                          const testing::NodeCheckSettings& settings) {
     if (!subject.has_answers && !subject.are_equal)
@@ -105,9 +116,13 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
             return {false, fmt::format("{} takes a number, not '{}'", name, text)};
     if (subject.is_on_disk) return check_database(subject, settings);
     if (auto alone = MachineCheck<MemoryCheck>(subject, settings).run(); !alone) return alone;
+    const std::size_t least_bytes = least_block_bytes(subject);
     std::uint64_t answers = 0, recoveries = 0;
     for (std::uint64_t i = 0; i < settings.schedules; ++i) {
-        const Schedule schedule = draw_schedule(settings.seed + i);
+        Schedule schedule = draw_schedule(settings.seed + i);
+        for (std::size_t* bytes :
+             {&schedule.setup.tuning.block_bytes, &schedule.setup.tuning.chunk_bytes})
+            *bytes = std::max(*bytes, least_bytes);
         const RunResult result = run_schedule(subject, schedule);
         if (!result.law.empty())
             return {false, shrink_and_describe(subject, schedule, result, settings.shrink_time)};
