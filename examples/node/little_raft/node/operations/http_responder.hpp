@@ -7,6 +7,9 @@
 
 #include <httplib.h>
 
+#include <cstdlib>
+#include <mutex>
+
 #include "metrics.hpp"
 #include "status.hpp"
 #include "status_page.hpp"
@@ -93,11 +96,33 @@ class HttpResponder : httplib::Server {
     const Report* report_ = nullptr;
 };
 
+/// Safety: the library creates static objects at its first request. At exit they are destroyed
+/// before a global Node, whose thread still serves. This closes just before that, and is never
+/// destroyed itself.
+struct HttpLibraryGate {
+    std::mutex mutex;
+    bool is_open = true;
+
+    static HttpLibraryGate& get() {
+        static HttpLibraryGate* const gate = [] {
+            HttpResponder("").respond("GET / HTTP/1.1\r\n\r\n", Report{});
+            std::atexit([] {
+                const std::lock_guard lock(get().mutex);
+                get().is_open = false;
+            });
+            return new HttpLibraryGate;
+        }();
+        return *gate;
+    }
+};
+
 /// For OperatorPortOptions::on_http. Each call has a responder of its own, so copies of the result
-/// can serve several replicas.
+/// can serve several replicas. While the process exits, connections are closed without a response.
 inline auto http_handler(std::string metrics_prefix) {
-    return [prefix = std::move(metrics_prefix)](std::string_view request, const Report& report) {
-        return HttpResponder(prefix).respond(request, report);
+    return [prefix = std::move(metrics_prefix), gate = &HttpLibraryGate::get()](
+               std::string_view request, const Report& report) {
+        const std::lock_guard lock(gate->mutex);
+        return gate->is_open ? HttpResponder(prefix).respond(request, report) : std::string();
     };
 }
 
