@@ -78,7 +78,9 @@ TEST_CASE("services_watches") {
     CHECK(error_of(node.read_when(reaches(1), &Length::sum, 30ms)) == NodeError::not_done);
     node.submit("four").get();
     CHECK(three.get() == 4);
-    CHECK_THROWS_AS(throwing.get(), std::range_error);
+    // This outlives the check: ThreadSanitizer does not see libstdc++ count an exception's owners.
+    const auto thrown = throwing.share();
+    CHECK_THROWS_AS(thrown.get(), std::range_error);
     node.stop();
     CHECK(error_of(std::move(nine)) == NodeError::not_done);
 }
