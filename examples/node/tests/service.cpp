@@ -80,8 +80,8 @@ int main(int argc, char** argv) {
         argc, argv, {},
         {.flags = {{"--greeting TEXT", &greeting, "what clients are told"},
                    {"--port N", &port, "where they connect"},
-                   {"--loud", &is_loud},
-                   {"--accept-changed-types TEXT", &unused, "hides an option of the node"}},
+                   {"--accept-changed-types TEXT", &unused, "hides an option of the node"},
+                   {"--loud", &is_loud}},
          .environment_prefix = "WORDS_"});
 #ifdef SERVICE_WITH_HTTP
     options = little_raft::with_node_http(options);
