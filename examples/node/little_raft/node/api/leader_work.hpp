@@ -48,9 +48,12 @@ class LeaderWork : public std::enable_shared_from_this<LeaderWork> {
         lock.unlock();
         set(std::nullopt);
         const bool may_wait = !threads.empty() && end_calls();
-        for (std::thread& thread : threads)
-            may_wait&& thread.get_id() != std::this_thread::get_id() ? thread.join()
-                                                                     : thread.detach();
+        for (std::thread& thread : threads) {
+            if (may_wait && thread.get_id() != std::this_thread::get_id())
+                thread.join();
+            else
+                thread.detach();
+        }
     }
 
  private:

@@ -57,7 +57,6 @@ class Database {
         }
     }
 
-    bool is_open() const { return is_open_; }
     DatabasePosition position() const { return DatabasePosition::parse(calls_.position()); }
 
     /// At a start without a snapshot.

@@ -32,8 +32,8 @@ class Divergences {
                                                (last.value + 1) * numbers_per_entry - 1, of_state});
         log_.error(
             "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Is "
-            "apply "
-            "not deterministic, or is a member missing from save? Replace the one that is wrong",
+            "apply not deterministic, or is a member missing from save? Replace the one that is "
+            "wrong",
             own_.value, other.value, of_state ? "states differ after" : "answers differ within",
             added.first_command, added.last_command, after.value + 1, last.value);
         return true;

@@ -134,12 +134,11 @@ class ReplicatedState {
 
     void run_timer(std::chrono::microseconds time) {
         runner_.begin_entry(position_, time);
-        if (const Answer answer = runner_.run_timer();
-            answer.threw && !std::exchange(timer_has_thrown_, true))
+        const Answer answer = runner_.run_timer();
+        if (answer.threw && !timer_has_thrown_)
             log_.error("on_timer threw, and is called again while next_timer() is due: {}",
                        answer.bytes);
-        else
-            timer_has_thrown_ = answer.threw;
+        timer_has_thrown_ = answer.threw;
         runner_.end_entry();
     }
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "../engine/command_runner.hpp"
 #include "scheduler.hpp"
 #include "subject.hpp"
 
@@ -28,7 +29,7 @@ inline NodeApplyContext context_at(std::size_t place) {
     constexpr Duration leaps[] = {1ms, 1s, 1min, 3h};
     Random random(place / per_entry);
     const Duration leap = draw_duration(random, leaps[random.index(std::size(leaps))]);
-    return {(1 + place / per_entry) * 1'000'000 + 1 + place % per_entry,
+    return {(1 + place / per_entry) * numbers_per_entry + 1 + place % per_entry,
             {1 + place / per_entry / per_term},
             "0123456789abcdef0123456789abcdef",
             wall_time_at(Time{} + 300ms * static_cast<int>(place / per_entry) + leap)};
