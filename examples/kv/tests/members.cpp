@@ -401,15 +401,17 @@ TEST_CASE("last_voter") {
 }
 
 TEST_CASE("overruled") {
-    Cluster cluster({});
+    Cluster cluster({.arguments = {"--heartbeat", "150"}});
     std::size_t leader = cluster.wait_for_leader(), one = (leader + 1) % 3,
                 other = (leader + 2) % 3;
     wait_until_level(cluster, leader);
     RawConnection asks(cluster.client_address(leader));
-    // The one that stays goes last, so that the leader has heard it just now.
+    // The change begins only within three heartbeats of the last response of the one that stays.
+    // So that goes last, and the request does not wait until it is gone.
     cluster.process(other).kill_now();
-    cluster.process(one).kill_now();
+    cluster.process(one).signal(SIGKILL);
     asks.send(encode({"RAFT", "REMOVE", id_of(other)}));
+    cluster.process(one).kill_now();
     REQUIRE(wait_until([&] { return raft_field(cluster, leader, "members_change") == "yes"; }));
     Reply second = Client(cluster.client_address(leader), 1s).call({"RAFT", "REMOVE", id_of(one)});
     // It may have noticed by now that nobody hears it.
