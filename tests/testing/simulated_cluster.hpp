@@ -46,6 +46,10 @@ struct SimulatedClusterBase {
         const auto* world = simulator->work_;
         return simulator->nodes_[node].clock() + (world ? world->spent(node) : Duration{});
     }
+    void register_raft_event(const RaftEvent& event) requires Traits::keeps_events {
+        events.push_back(event);
+    }
+    std::vector<RaftEvent> events;
     bool wished = false;  // In the latest poll.
     std::optional<ReplicaId> transfer_to;
 

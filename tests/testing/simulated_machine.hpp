@@ -327,8 +327,9 @@ void SimulatedMachineBase<S>::apply_read(const Read& read) {
     Simulator<S>& s = *simulator;
     if (s.nodes_[node].dead) return;
     if (s.work_) s.work_->serves_read(node);
-    Conduct<S>(s).answers_read(node);
+    // The first failure is the one reported, and a stale value says more than a missing lease.
     s.ghost_.read_ended(node, read.number, s.status(node).last_applied);
+    Conduct<S>(s).answers_read(node);
     s.trace(read.number * 16 + 8);
     if (s.record_) {
         s.note(Record::What::read, node,

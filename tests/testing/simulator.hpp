@@ -135,6 +135,17 @@ class Simulator {
     const Status& status(std::size_t i) const { return nodes_[i].replica->status(); }
     /// Precondition: is_alive(i).
     const typename Traits::M& machine(std::size_t i) const { return *nodes_[i].machine.machine; }
+    /// By its own clock, until replica i wants its next poll. Precondition: is_alive(i).
+    Duration until_poll(std::size_t i) const { return nodes_[i].deadline - nodes_[i].now; }
+    /// Until the sync that is running on its disk is due to end.
+    std::optional<Duration> until_synced(std::size_t i) const {
+        const auto& begun = nodes_[i].disk.begun;
+        return begun ? std::optional(begun->due - time_) : std::nullopt;
+    }
+    /// What replica i has reported since the last call, if the subject has raft_events.
+    std::vector<RaftEvent> take_events(std::size_t i) {
+        return std::exchange(nodes_[i].cluster.events, {});
+    }
     /// The message that deliver would take for this a; precondition: there are messages in flight.
     const Message& message(std::size_t a) const { return *flying_[pick(a)].message; }
     /// What the clients of all transitions saw, in the order of their calls.

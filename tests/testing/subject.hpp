@@ -28,6 +28,7 @@
 //   Reconfigurable, and their members change. Messages, entries and a Storage of your own have a
 //   Membership then; the machine's snapshots may have one.
 // - `static constexpr bool raft_clock = true`: its replicas have a Cluster that TellsRaftTime.
+// - `static constexpr bool raft_events = true`: a Simulator keeps RaftEvents for take_events().
 #pragma once
 
 #include <concepts>
@@ -98,6 +99,7 @@ struct SubjectTraits {
     static constexpr bool snapshotting = Snapshotting<M> || keeps_membership;
     static constexpr bool has_sizes = requires(const T& transition) { transition.get_size(); };
     static constexpr bool tells_time = requires { requires S::raft_clock; };
+    static constexpr bool keeps_events = requires { requires S::raft_events; };
     static constexpr bool keeps_own_state = KeepsOwnState<M>;
     static constexpr bool background =
         snapshotting && (BackgroundSnapshots<M> || BackgroundSnapshots<M, Membership>);
