@@ -107,7 +107,7 @@ need_for_groups() { # GROUP...
             clients) quietly examples/kv/tests/clients/install .build/kv-clients ;;
             docs) tests/build/need deb:curl deb:libprotobuf-dev deb:nlohmann-json3-dev ;;
             monitoring) tests/build/need deb:chromium deb:prometheus ;;
-            packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file ;;
+            packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file deb:git ;;
         esac || return 1
     done
     export NODE_PATH=$PWD/.build/kv-clients/node_modules

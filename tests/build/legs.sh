@@ -14,7 +14,7 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads node-large monitoring planted)
+nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads node-large kv-run monitoring planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -35,6 +35,7 @@ leg_ratchet() { tests/bench/ratchet; }
 leg_node-ratchet() { tests/bench/node/ratchet; }
 leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5; }
 leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
+leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
 leg_tests() { test_product; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
