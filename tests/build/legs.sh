@@ -14,7 +14,7 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit targets traces services node-soak node-loads node-large kv-run monitoring planted)
+nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -80,17 +80,25 @@ leg_workloads() {
 }
 
 # The node, and the present build's kv_server under the ordinary build's tests.
-test_sanitized_services() {
-    local status=0
+test_sanitized_services() { # PATTERN_OF_KV_TESTS PATTERN_OF_TESTS_TO_LEAVE_OUT
+    local status=0 names
     configure
     build_targets little_raft_kv_server node_tests node_service
-    run_tests node || status=1
+    mapfile -t names < <(look_up 1 node | grep -vxE "$2")
+    run_tests "${names[@]}" || status=1
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
     compiler=g++ sanitize='' configure
     build_targets kv_tests
-    run_tests kv || status=1
+    mapfile -t names < <(look_up 1 kv | grep -E "$1" | grep -vxE "$2")
+    run_tests "${names[@]}" || status=1
     return "$status"
 }
+
+# These repeat at volume what shorter tests do, so only the nightly run repeats them with sanitizers.
+long_service_tests='node.(command_lines|first_start_model|interrupted_recoveries|kills|large_state_waits_for_the_log_to_grow)'
+long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_(in_proportion|kills)|wiped_(majority|voter))'
+# The server has one thread for clients and replicas. These use its others: for files, names, ports and the log.
+threaded_kv_tests='snapshot|streaming|disk|power|chaos|replace$|restart$|silent_name|metrics|admin|log_|new_'
 
 # Each of these compiles the kit for types of its own, so only the nightly run repeats them with sanitizers.
 kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug)
@@ -115,7 +123,7 @@ leg_asan() {
 leg_asan-services() {
     compiler=clang++ sanitize=address,undefined
     build_and_test fuzz
-    test_sanitized_services
+    test_sanitized_services kv "$long_service_tests"
 }
 
 leg_tsan() {
@@ -125,7 +133,12 @@ leg_tsan() {
 
 leg_tsan-services() {
     compiler=clang++ sanitize=thread
-    test_sanitized_services
+    test_sanitized_services "$threaded_kv_tests" "$long_service_tests"
+}
+
+leg_sanitized-services() {
+    (compiler=clang++ sanitize=address,undefined && test_sanitized_services kv '')
+    (compiler=clang++ sanitize=thread && test_sanitized_services kv '')
 }
 
 leg_sanitized-kit() {
