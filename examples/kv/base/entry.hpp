@@ -4,6 +4,7 @@
 
 #include "little_raft/node/codec/messages.hpp"
 #include "resp.hpp"
+#include "versions.hpp"
 
 namespace kv {
 
@@ -27,8 +28,10 @@ struct CommandId {
 struct Command {
     CommandId id;
     std::shared_ptr<const std::string> body;
+    std::uint64_t version = first_version;
 
     CommandId get_id() const { return id; }
+    std::uint64_t get_cluster_version() const { return version; }
     std::uint64_t get_size() const { return sizeof(std::string) + 32 + body->size(); }
 };
 
@@ -56,14 +59,26 @@ inline std::optional<std::uint64_t> unpack_command(std::string_view body, Words&
 
 }  // namespace kv
 
-/// As version 0.1.0 has it, on the wire and on disk.
+/// On the wire and on disk. An entry of the first version is as 0.1.0 has it.
 template <>
 struct little_raft::node::TransitionFormat<kv::Command> {
+    /// No body begins so, since MessagePack does not use this byte.
+    static constexpr std::string_view has_version = "\xc1";
+
+    /// Safety: 0.1.0 skips a body that it does not know. But it expects a number after the first
+    /// string, so it cannot decode an entry that has a version, and never acknowledges one.
     static void put(Writer& out, const kv::Command& command) {
+        if (command.version > kv::first_version) out.bytes(has_version);
         out.bytes(*command.body).number(command.id.process).number(command.id.number);
+        if (command.version > kv::first_version) out.number(command.version);
     }
-    static kv::Command take(std::string_view body, Reader& rest) {
-        return {{rest.number(), rest.number()}, std::make_shared<const std::string>(body)};
+    static kv::Command take(std::string_view first, Reader& rest) {
+        const bool is_versioned = first == has_version;
+        auto body = std::make_shared<const std::string>(is_versioned ? rest.bytes() : first);
+        kv::Command command{{rest.number(), rest.number()}, std::move(body)};
+        if (is_versioned) command.version = rest.number();
+        if (is_versioned && command.version <= kv::first_version) rest.refuse();
+        return command;
     }
 };
 

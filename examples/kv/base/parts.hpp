@@ -30,10 +30,12 @@ inline void log_event(const node::Event& event) {
 
 /// Those of version 0.1.0, so that a cluster is upgraded one replica at a time.
 inline TransportOptions default_transport_options() {
-    return {.on_event = log_event,
-            .protocol = "little_raft kv 3",
-            .unencrypted = true,
-            .starts_tls = true};
+    TransportOptions options{.on_event = log_event,
+                             .protocol = "little_raft kv 3",
+                             .unencrypted = true,
+                             .starts_tls = true};
+    options.cluster_version_max = latest_version;
+    return options;
 }
 
 }  // namespace kv

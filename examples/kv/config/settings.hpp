@@ -41,7 +41,11 @@ struct Settings {
         return init + inspect + !restore.empty() + alone + !moves.empty() + downgrade;
     }
     bool recovers() const { return offline_count() > 0; }
-    node::StorageOptions storage() const { return {directory, {id}, cluster, start, log_event}; }
+    node::StorageOptions storage() const {
+        node::StorageOptions options{directory, {id}, cluster, start, log_event};
+        options.cluster_version_max = transport.cluster_version_max;
+        return options;
+    }
 };
 
 inline constexpr const char* description =
@@ -134,6 +138,10 @@ inline void add_members(CLI::App& app, Settings& s) {
     app.add_option("--dir", s.directory, "Where log and snapshots are")->capture_default_str();
     app.add_option("--cluster", s.cluster, "The cluster's name; replicas of others are refused")
         ->capture_default_str();
+    add_number(app, "--cluster-version-max", s.transport.cluster_version_max,
+               "Hold the cluster at this version, so that an earlier program can replace this one")
+        ->capture_default_str()
+        ->check(CLI::Range(first_version, latest_version));
     app.add_option("--bind", s.bind,
                    "The interface to listen on, for clients and replicas; as ip:port@peer_port if "
                    "the ports are not those of the address")

@@ -50,7 +50,8 @@ class RaftDb {
         take_over();
         const auto origin = origin_file_.read_value<node::Origin>();
         if (!origin) throw DiskError("there is no data in " + directory_);
-        if (origin->marked || !origin->identity.empty() || !origin->next_identity.empty())
+        if (origin->marked || !origin->identity.empty() || !origin->next_identity.empty() ||
+            origin->cluster_version > first_version)
             throw DiskError(
                 "all members of this cluster have run a later version, so it cannot go back to "
                 "0.1.0");

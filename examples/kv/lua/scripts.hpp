@@ -15,15 +15,24 @@ class Scripts {
  public:
     using End = LuaSandbox::End;
 
-    explicit Scripts(Store& store)
-        : store_(store), sandbox_([this](lua_State* lua) { open(lua); }) {}
+    struct Conditions {
+        bool is_full;         ///< The leader had reached --maxmemory.
+        bool runs_read_only;  ///< Otherwise such a script is only cached, and has no reply.
+    };
 
-    /// Runs a command of Kind::script. `is_full`: the leader had reached --maxmemory. Unless the
-    /// command is done, its reply may be incomplete.
-    End run(const CommandSpec& spec, const Words& words, bool is_full, std::string& reply) {
+    /// It runs the entries of one cluster version.
+    Scripts(Store& store, std::uint64_t version)
+        : store_(store), version_(version), sandbox_([this](lua_State* lua) { open(lua); }) {}
+
+    std::uint64_t version() const { return version_; }
+
+    /// Runs a command of Kind::script. Unless the command is done, its reply may be incomplete.
+    End run(const CommandSpec& spec, const Words& words, Conditions conditions,
+            std::string& reply) {
         reply_ = &reply;
-        may_grow_ = !is_full;
+        may_grow_ = !conditions.is_full;
         may_write_ = !spec.name.ends_with("_ro");
+        only_caches_ = !may_write_ && !conditions.runs_read_only;
         return spec.name == "script" ? manage(words)
                                      : evaluate(words, spec.name.starts_with("evalsha"));
     }
@@ -83,6 +92,7 @@ class Scripts {
         const Recent::Item* known = store_.scripts().find(sha_);
         if (by_sha && !known) return refuse("NOSCRIPT No matching script. Please use EVAL.");
         return compile(by_sha ? std::string_view(known->text) : words[1], [&](lua_State* lua) {
+            if (only_caches_) return;
             std::size_t first_argument = 3 + static_cast<std::size_t>(*keys);
             fill(lua, "KEYS", words, 3, first_argument);
             fill(lua, "ARGV", words, first_argument, words.size());
@@ -258,7 +268,7 @@ class Scripts {
             run_command();
         else
             reply_error(text_, "ERR Lua redis lib command arguments must be strings or integers");
-        sandbox_.spend(50 + store_.steps() - before);
+        sandbox_.spend(50 + store_.steps() - before);  // It stops if the command was not run.
         std::string_view reply = text_;
         push_reply(lua, reply);
         return 1;
@@ -284,7 +294,7 @@ class Scripts {
         if (words_.empty())
             return reply_error(text_,
                                "ERR Please specify at least one argument for this redis lib call");
-        const CommandSpec* spec = find_command(words_[0]);
+        const CommandSpec* spec = find_command(words_[0], version_);
         if (!spec) return reply_error(text_, "ERR Unknown Redis command called from script");
         if (!fits(*spec, words_.size()))
             return reply_error(text_, "ERR Wrong number of args calling Redis command from script");
@@ -326,12 +336,13 @@ class Scripts {
     }
 
     Store& store_;
+    std::uint64_t version_;
     // These belong to the script that runs. They are no local variables because of longjmp.
     std::string* reply_ = nullptr;
     std::string sha_, text_;
     Words words_;
     int line_ = 0;
-    bool may_write_ = true, may_grow_ = true;
+    bool may_write_ = true, may_grow_ = true, only_caches_ = false;
     LuaSandbox sandbox_;
 };
 

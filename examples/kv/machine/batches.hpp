@@ -4,6 +4,7 @@
 
 #include "../lua/scripts.hpp"
 #include "../store/transactions.hpp"
+#include "batch_work.hpp"
 
 namespace kv {
 
@@ -14,22 +15,43 @@ class Batches {
 
     /// Takes the memory for scripts, unless that leaves the process short of it. A leader logs no
     /// script without. The margin lets followers under the same limit apply what it logs.
-    bool prepare_scripts() {
-        if (!scripts_ && LuaHeap::fits_easily()) scripts_.emplace(store_);
+    bool prepare_scripts(std::uint64_t version) {
+        if (!scripts_ && LuaHeap::fits_easily()) scripts_.emplace(store_, version);
         return scripts_.has_value();
     }
 
-    void run(const Batch& batch, std::string& reply) {
+    BatchWork& work() { return work_; }
+    const BatchWork& work() const { return work_; }
+
+    /// For an entry of the log. Unless its reply is needed, a read-only script is only cached.
+    /// Safety: within a transaction it does run, since its steps decide about the other commands.
+    void run_logged(const Batch& batch, std::uint64_t version, bool needs_reply,
+                    std::string& reply) {
+        has_run_script_ = false;
+        const std::uint64_t steps = run(batch, version, reply, needs_reply || batch.is_transaction);
+        work_.add(steps, has_run_script_);
+    }
+
+    /// Returns how many steps it took.
+    std::uint64_t run(const Batch& batch, std::uint64_t version, std::string& reply,
+                      bool runs_read_only = true) {
         if (!is_unchanged(batch.watched)) {
             reply = "*-1\r\n";
-            return;
+            return 0;
         }
-        store_.begin_batch();
+        store_.begin_batch(version);
         if (batch.is_transaction) reply_array(reply, batch.commands.size());
         End end = End::done;
         for (std::size_t i = 0; i < batch.commands.size() && end == End::done; ++i)
-            end = run_command(batch.commands[i], batch.is_full, reply);
-        if (end == End::done) return store_.end_batch();
+            end = run_command(batch.commands[i], version, {batch.is_full, runs_read_only}, reply);
+        end == End::done ? store_.end_batch() : give_up(batch, end, reply);
+        return end == End::done ? store_.steps() : steps_max;
+    }
+
+ private:
+    using End = Scripts::End;
+
+    void give_up(const Batch& batch, End end, std::string& reply) {
         store_.undo_batch();
         std::string error = batch.is_transaction ? "EXECABORT the transaction" : "ERR the script";
         error +=
@@ -40,9 +62,6 @@ class Batches {
         reply_error(reply, error + "; no key was changed");
     }
 
- private:
-    using End = Scripts::End;
-
     bool is_unchanged(std::string_view watched) const {
         for (Reader reader(watched); reader.remaining() > 0;) {
             std::string_view key = reader.bytes();
@@ -51,14 +70,16 @@ class Batches {
         return true;
     }
 
-    End run_command(std::string_view packed, bool is_full, std::string& reply) {
+    End run_command(std::string_view packed, std::uint64_t version, Scripts::Conditions conditions,
+                    std::string& reply) {
         bool has_words = unpack_command(packed, words_) && !words_.empty();
-        const CommandSpec* spec = has_words ? find_command(words_[0]) : nullptr;
+        const CommandSpec* spec = has_words ? find_command(words_[0], version) : nullptr;
         if (!spec || !fits(*spec, words_.size()) || (!spec->run && spec->kind != Kind::script)) {
             reply_error(reply, "ERR the log holds what is no command");
         } else if (spec->kind == Kind::script) {
-            if (!scripts_) scripts_.emplace(store_);
-            return scripts_->run(*spec, words_, is_full, reply);
+            if (!scripts_ || scripts_->version() != version) scripts_.emplace(store_, version);
+            has_run_script_ = true;
+            return scripts_->run(*spec, words_, conditions, reply);
         } else {
             run_in_batch(*spec, store_, words_, reply);
         }
@@ -69,6 +90,8 @@ class Batches {
     std::optional<Scripts>
         scripts_;  // Made for the first one, so a server without any keeps the room.
     Words words_;
+    BatchWork work_;
+    bool has_run_script_ = false;
 };
 
 }  // namespace kv

@@ -85,9 +85,10 @@ class Machine {
 
     const node::detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
 
+    /// The entry gets the highest version that this replica's log has had.
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
         auto body = std::make_shared<const std::string>(pack_command(time, words));
-        writes_.push_back({{process_, ticket}, std::move(body)});
+        writes_.push_back({{process_, ticket}, std::move(body), storage_.cluster_version()});
     }
     void read(std::uint64_t ticket, const CommandSpec& spec, const Words& words) {
         read({&spec, ticket, pack_command(0, words)});
@@ -111,6 +112,15 @@ class Machine {
         return true;
     }
 
+    /// Any entry raises the cluster's version to its own, so this one needs no words.
+    std::uint64_t cluster_version() const { return store_.cluster_version(); }
+    void propose_cluster_version(std::uint64_t version) {
+        if (std::exchange(proposes_version_, true)) return;
+        auto body = std::make_shared<const std::string>(pack_command(0, {}));
+        writes_.push_back({{process_, version_ticket}, std::move(body), version});
+        wake_();
+    }
+
     bool has_pending_writes() const { return !writes_.empty(); }
 
     /// Ends the writes that the replica has not taken yet; none of them was proposed.
@@ -125,7 +135,8 @@ class Machine {
     }
 
     /// See Batches.
-    bool prepare_scripts() { return batches_.prepare_scripts(); }
+    bool prepare_scripts() { return batches_.prepare_scripts(storage_.cluster_version()); }
+    const BatchWork& batch_work() const { return batches_.work(); }
 
     // ----- What the library calls ----------------------------------------------------------------
 
@@ -147,8 +158,9 @@ class Machine {
     void register_transition_state(CommandId id, little_raft::TransitionState state) {
         using enum little_raft::TransitionState;
         if (id.process != process_) return;
-        if (id.number == identity_ticket) {
-            proposes_identity_ = proposes_identity_ && (state == queued || state == committed);
+        if (id.number == identity_ticket || id.number == version_ticket) {
+            bool& proposes = id.number == identity_ticket ? proposes_identity_ : proposes_version_;
+            proposes = proposes && (state == queued || state == committed);
             return;
         }
         switch (state) {
@@ -175,7 +187,7 @@ class Machine {
         reply_.clear();
         unpack_command(read.body, words_);
         if (auto batch = Batch::parse(words_))
-            batches_.run(*batch, reply_);
+            batches_.run(*batch, cluster_version(), reply_);
         else
             read.spec->run(store_, words_, reply_);
         read_ended_(read.ticket, Outcome::done, reply_);
@@ -187,6 +199,7 @@ class Machine {
     void create_snapshot(little_raft::Index index, little_raft::Term term,
                          const Membership& membership) {
         snapshot_failures_.on_begin(little_raft::Clock::now());
+        batches_.work().on_snapshot_begun();
         saver_.begin(
             store_.begin_copy(), storage_.snapshots().begin_own({{term, index}, membership}),
             [this](Saver::Draft& draft) { storage_.install(draft); }, wake_);
@@ -199,6 +212,7 @@ class Machine {
             const auto saved = saver_.take_result();
             if (!saved) return std::nullopt;
             snapshot_failures_.on_success();
+            batches_.work().on_snapshot_saved();
             spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
                          static_cast<double>(saved->bytes) / 1e6, saved->index.value,
                          saved->seconds);
@@ -208,6 +222,7 @@ class Machine {
             return std::nullopt;
         }
     }
+    bool wants_raft_snapshot() const { return batch_work().needs_snapshot(store_.used_bytes()); }
     bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
 
     std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
@@ -225,9 +240,11 @@ class Machine {
         if (!started_) return load_stored(storage_.open_snapshot());
         saver_.give_up();
         snapshot_failures_ = {};
+        batches_.work().on_snapshot_begun();
+        batches_.work().on_snapshot_saved();
         const auto received = receiver_.take(snapshot.data);
         loader_.begin(received.draft->finished(), received.front);
-        save_identity();  // Safety: the storage makes it durable before the snapshot.
+        save_origin();  // Safety: the storage makes it durable before the snapshot.
         storage_.save_received(received.draft);
     }
 
@@ -235,7 +252,7 @@ class Machine {
     void load_stored(const Storage::OpenSnapshot& snapshot) {
         if (!snapshot) return;
         if (!load_file(store_, snapshot)) return storage_.fail(no_state_in_snapshot);
-        save_identity();
+        save_origin();
     }
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { started_ = true; }
@@ -245,8 +262,13 @@ class Machine {
     /// it.
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
+    static constexpr std::uint64_t version_ticket = UINT64_MAX;
 
     void apply(const Command& command) {
+        if (command.version > latest_version)
+            throw std::runtime_error(
+                needs_later_program("write " + command.id.text(), command.version));
+        store_.raise_cluster_version(command.version);
         reply_.clear();
         auto time = unpack_command(*command.body, words_);
         if (!time) return reply_error(reply_, "ERR the log holds what is no command");
@@ -254,16 +276,17 @@ class Machine {
         if (words_.empty()) return;
         if (words_[0] == identity_word) return take_identity();
         if (words_[0] == clock_word) return store_.set_clock(*time);
-        if (auto batch = Batch::parse(words_)) return run_logged(*batch);
-        const CommandSpec* spec = find_command(words_[0]);
+        if (auto batch = Batch::parse(words_)) return run_logged(*batch, command);
+        const CommandSpec* spec = find_command(words_[0], command.version);
         if (spec && spec->name == "watch") return watch();
         bool known = spec && spec->kind == Kind::write && fits(*spec, words_.size());
         known ? spec->run(store_, words_, reply_) : reply_unknown_command(reply_, words_);
     }
 
-    void run_logged(const Batch& batch) {
+    /// Only the process that proposed an entry has a use for its reply.
+    void run_logged(const Batch& batch, const Command& command) {
         store_.hide_wall_clock(true);
-        batches_.run(batch, reply_);
+        batches_.run_logged(batch, command.version, command.id.process == process_, reply_);
         store_.hide_wall_clock(false);
     }
 
@@ -278,10 +301,14 @@ class Machine {
         bool sound = words_.size() == 2 && words_[1].size() == node::identity_size;
         if (!sound || !store_.identity().empty()) return;
         store_.set_identity(words_[1]);
-        save_identity();
+        save_origin();
     }
 
-    void save_identity() {
+    /// What the directory records of the cluster.
+    void save_origin() {
+        if (cluster_version() > latest_version)
+            return storage_.fail(needs_later_program("the snapshot", cluster_version()));
+        storage_.raise_cluster_version(cluster_version());
         const std::string& identity = store_.identity();
         if (!identity.empty()) storage_.save_identity(identity);
     }
@@ -314,7 +341,7 @@ class Machine {
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
     bool started_ = false;
-    bool proposes_identity_ = false;
+    bool proposes_identity_ = false, proposes_version_ = false;
 };
 
 }  // namespace kv

@@ -75,6 +75,8 @@ class Info {
             {"first_log_index", to_text(status.first_log_index.value)},
             {"last_log_index", to_text(status.last_log_index.value)},
             {"cluster_identity", node::to_hex(storage_.identity())},
+            {"cluster_version", to_text(storage_.cluster_version())},
+            {"script_steps", to_text(machine_.batch_work().steps())},
             {"disk", std::string(disks[transport_.introduction().disk])},
             {"elections_started", to_text(status.counters.elections_started)},
             {"members_change", transport_.membership().outgoing.empty() ? "no" : "yes"},

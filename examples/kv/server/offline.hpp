@@ -71,6 +71,7 @@ inline std::string last_write_of(const Store& store) {
 /// `news` is what the operator must know of the new cluster's keys.
 inline void begin_cluster(Storage& storage, ReplicaId id, little_raft::LogPosition last,
                           Store& store, const std::string& news) {
+    storage.raise_cluster_version(store.cluster_version());
     node::detail::force_new_cluster(
         storage, id, last, [&](const std::string& identity, auto& draft) {
             store.begin_anew(identity);
@@ -99,6 +100,8 @@ inline void restore(node::StorageOptions options, const std::string& file) {
     const auto backup = node::detail::open_backup(file, options.directory, {log_event});
     Store store;
     if (!load_file(store, backup)) throw DiskError(file + " holds no state");
+    if (store.cluster_version() > latest_version)
+        throw DiskError(needs_later_program(file, store.cluster_version()));
     const std::string news = fmt::format(
         "{} holds.\nIts last write is of {}. All that was written later is not there.\n", file,
         last_write_of(store));

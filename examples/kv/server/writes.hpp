@@ -3,6 +3,7 @@
 #ifndef KV_WRITES_HPP
 #define KV_WRITES_HPP
 
+#include "little_raft/node/cluster/version_gate.hpp"
 #include "responder.hpp"
 
 namespace kv {
@@ -166,9 +167,13 @@ class Writes {
         if (!is_leader()) return false;
         // The identity is on its way through the log.
         if (needs.is_new && may_have_old_members() && transport_.all_know_identities()) return true;
-        // Liveness: one poll may apply all scripts that are under way, and each may use all of its
-        // steps. A client with a long pipeline leaves room for others.
-        std::size_t scripts_max = client.writes > 0 ? 2 : 4;
+        // So is a later cluster version, by whose rules this write is to run.
+        const std::uint64_t version = storage_.cluster_version();
+        if (needs.is_new && node::detail::cluster_version_to_propose(version, transport_))
+            return true;
+        // A client with a long pipeline leaves room for others.
+        std::size_t scripts_max = machine_.batch_work().scripts_in_flight_max(version);
+        if (client.writes > 0) scripts_max /= 2;
         if (needs.runs_script && writes_.scripts >= scripts_max) return true;
         return client.reads > 0 || writes_.has_enough(options_.raft);
     }

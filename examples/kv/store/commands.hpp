@@ -35,10 +35,12 @@ struct CommandSpec {
     int first_key = 0, last_key = 0, key_step = 0;
     bool grows = false;   ///< It may take more memory, so it is refused where there is none left.
     bool is_new = false;  ///< It goes into the log, and version 0.1.0 cannot apply it.
+    /// Safety: a new command of any kind names a new version here, since scripts see the table.
+    std::uint64_t since = first_version;
 };
 
 /// What a transaction or a script may take. Safety: it decides what the log's entries do, so it is
-/// no option.
+/// no option; see versions.hpp.
 inline constexpr std::uint64_t steps_max = 5'000'000;
 
 // ===== Words =====================================================================================
@@ -440,6 +442,8 @@ inline void type(Store& store, const Words& words, std::string& reply) {
 
 inline void add(Store& store, std::string_view key, std::int64_t summand, std::string& reply) {
     const Store::Value* old = store.find(key);
+    constexpr std::size_t integer_bytes_max = 20;  // Longer texts take long to refuse.
+    if (old && old->text.size() > integer_bytes_max) return reply_error(reply, not_an_integer);
     auto value = old ? to_integer(Store::view(old->text)) : 0;
     if (!value) return reply_error(reply, not_an_integer);
     std::int64_t sum = 0;
@@ -484,9 +488,17 @@ inline std::optional<long double> to_float(std::string_view word) {
     return value;
 }
 
+/// With an exponent, a short text can stand for thousands of digits.
+inline std::uint64_t price_of_float(std::string_view word) {
+    word = word.substr(0, float_bytes_max);
+    return 2 * word.size() + (word.find_first_of("eEpP") == word.npos ? 0 : 1000);
+}
+
 inline void incrbyfloat(Store& store, const Words& words, std::string& reply) {
     const Store::Value* old = store.find(words[1]);
-    auto value = to_float(old ? Store::view(old->text) : "0"), summand = to_float(words[2]);
+    std::string_view stored = old ? Store::view(old->text) : "0";
+    if (store.is_metered()) store.spend(price_of_float(stored) + price_of_float(words[2]));
+    auto value = to_float(stored), summand = to_float(words[2]);
     if (!value || !summand) return reply_error(reply, "ERR value is not a valid float");
     long double sum = *value + *summand;
     if (!std::isfinite(sum))
@@ -572,8 +584,10 @@ inline void reply_keys(std::string& reply, const std::vector<std::string_view>& 
 /// past, so a batch gets them sorted.
 inline std::size_t find_keys(Store& store, std::size_t cursor, std::size_t count,
                              std::string_view pattern, std::vector<std::string_view>& found) {
+    if (store.is_in_batch()) count = std::min(count, steps_max / 16 + 1);  // More is too much.
     std::size_t next = store.scan(cursor, count, [&](std::string_view key) {
-        store.spend(16 + key.size() * pattern.size() / 16);
+        store.spend(16 + (store.is_metered() ? (key.size() + 1) * (pattern.size() + 1) / 8
+                                             : key.size() * pattern.size() / 16));
         bool is_given_up = store.is_in_batch() && store.steps() > steps_max;
         if (!is_given_up && matches(pattern, key)) found.push_back(key);
     });
@@ -696,15 +710,17 @@ inline constexpr CommandSpec command_table[] = {
 };
 static_assert(std::ranges::is_sorted(command_table, {}, &CommandSpec::name));
 
-/// Nothing if there is no such command. However it is written, in capitals or not.
-inline const CommandSpec* find_command(std::string_view name) {
+/// Nothing if that version has no such command. However it is written, in capitals or not.
+inline const CommandSpec* find_command(std::string_view name,
+                                       std::uint64_t version = latest_version) {
     char text[16];
     if (name.size() > sizeof(text)) return nullptr;
     for (std::size_t i = 0; i < name.size(); ++i)
         text[i] = name[i] >= 'A' && name[i] <= 'Z' ? static_cast<char>(name[i] | 0x20) : name[i];
     std::string_view key(text, name.size());
     auto found = std::ranges::lower_bound(command_table, key, {}, &CommandSpec::name);
-    return found != std::end(command_table) && found->name == key ? found : nullptr;
+    bool is_there = found != std::end(command_table) && found->name == key;
+    return is_there && found->since <= version ? found : nullptr;
 }
 
 inline bool fits(const CommandSpec& spec, std::size_t words) {
@@ -729,9 +745,23 @@ inline std::uint64_t growth_of(const CommandSpec& spec, const Store& store, cons
     return offset > size && offset < commands::value_bytes_max ? offset - size : 0;
 }
 
+/// Each key is hashed and compared several times.
+inline std::uint64_t price_of_keys(const CommandSpec& spec, const Words& words) {
+    if (spec.first_key == 0) return 0;
+    std::uint64_t steps = 0;
+    const auto last = spec.last_key < 0 ? std::ssize(words) + spec.last_key : spec.last_key;
+    for (std::ptrdiff_t i = spec.first_key; i <= last; i += spec.key_step)
+        steps += 8 + words[static_cast<std::size_t>(i)].size() / 4;
+    return steps;
+}
+
 /// Runs a command of a transaction or a script, and counts its steps.
 inline void run_in_batch(const CommandSpec& spec, Store& store, const Words& words,
                          std::string& reply) {
+    if (store.is_metered()) {
+        store.spend(price_of_keys(spec, words));
+        if (store.steps() > steps_max) return;
+    }
     std::size_t before = reply.size();
     spec.run(store, words, reply);
     store.spend(20);

@@ -49,12 +49,9 @@ class Recent {
         items_.erase(found);
     }
 
-    /// Returns how many names it looked at.
-    std::size_t erase_if(auto condition) {
-        std::size_t count = items_.size();
+    void erase_if(auto condition) {
         for (auto item = items_.begin(); item != items_.end();)
             if (const std::string& name = (item++)->first; condition(name)) erase(name);
-        return count;
     }
 
     void save(Writer& out) const {

@@ -159,6 +159,7 @@ class Store {
         used_bytes_ -= overhead + key.size() + found->second.text.size();
         --size_;
         slot.erase(found);
+        slot.shrink_if_sparse();
         return true;
     }
 
@@ -174,6 +175,12 @@ class Store {
     const std::string& identity() const { return identity_; }
     void set_identity(std::string_view identity) { identity_ = identity; }
 
+    /// The highest version of an entry so far. To clear the keys leaves it, as does begin_anew().
+    std::uint64_t cluster_version() const { return cluster_version_; }
+    void raise_cluster_version(std::uint64_t version) {
+        cluster_version_ = std::max(cluster_version_, version);
+    }
+
     /// The same keys are those of another cluster, which has had no replicas so far.
     void begin_anew(std::string_view identity) {
         used_ids_.clear();
@@ -181,10 +188,14 @@ class Store {
     }
 
     void clear() {
-        expiries_.clear();
-        spend(4 * slots + 16 * watched_.erase_if([this](const auto& key) { return find(key); }));
-        auto old = take_slots();
-        if (undo_ && !undo_->cleared) undo_->cleared = old;
+        spend(4 * slots);
+        if (is_metered()) spend(2 * (size_ + expiries_.size()));
+        watched_.erase_if([this](const auto& key) {
+            spend(16 + (is_metered() ? key.size() / 8 : 0));
+            return find(key);
+        });
+        Cleared old{size_, used_bytes_, std::exchange(expiries_, {}), take_slots()};
+        if (undo_ && !undo_->cleared) undo_->cleared = std::move(old);
     }
 
     /// Shows the keys of whole slots, from slot `cursor` on, until at least `count` were seen.
@@ -213,21 +224,18 @@ class Store {
         return watched && watched->first_use <= since_stamp;
     }
 
-    /// From here on, changes of keys can be undone.
-    void begin_batch() {
-        undo_ = Undo{{}, nullptr};
+    /// From here on, changes of keys can be undone, and have the prices of this version.
+    void begin_batch(std::uint64_t version) {
+        undo_ = Undo{{}, std::nullopt};
+        batch_version_ = version;
         steps_ = 0;
     }
+    bool is_metered() const { return is_in_batch() && batch_version_ >= version_of_metering; }
     bool is_in_batch() const { return undo_.has_value(); }
     void end_batch() { undo_.reset(); }
     void undo_batch() {
         Undo undo = *std::exchange(undo_, std::nullopt);
-        if (undo.cleared) {
-            clear();
-            for (const Slot& slot : *undo.cleared)
-                for (const auto& [key, value] : slot)
-                    set(view(key), view(value.text), value.expires);
-        }
+        if (undo.cleared) put_back(std::move(*undo.cleared));
         for (const auto& [key, value] : undo.values) {
             erase(key);
             if (value) set(key, view(value->text), value->expires);
@@ -250,12 +258,15 @@ class Store {
         explicit Copy(const Store& store) : store_(store) {
             Writer tail(tail_);
             // Version 0.1.0 must be able to read the state as long as none of these is there.
-            bool has_tables = store.scripts_.was_used() || store.watched_.was_used();
+            // Safety: both of its releases refuse a state that has a version.
+            bool has_version = store.cluster_version_ > first_version;
+            bool has_tables = has_version || store.scripts_.was_used() || store.watched_.was_used();
             if (has_tables || !store.identity_.empty()) tail.bytes(store.identity_);
             if (has_tables) {
                 store.scripts_.save(tail);
                 store.watched_.save(tail);
             }
+            if (has_version) tail.number(store.cluster_version_);
             Writer head(bytes_);
             head.number(store.time_).number(store.used_ids_.size());
             for (std::uint64_t replica : store.used_ids_) head.number(replica);
@@ -337,15 +348,15 @@ class Store {
     }
 
     /// Replaces the state by one that was saved. False, and an empty store, if these bytes are
-    /// none.
+    /// none. The caller must refuse a cluster_version() that is later than this program's.
     bool load(StreamReader& in) { return load(in, Keys::load); }
     bool load(std::string_view saved) {
         StreamReader in(saved);
         return load(in);
     }
 
-    /// The outline of a saved state: itself a saved state, with only the clock, the used ids and
-    /// the identity. Nothing if these bytes are no state.
+    /// The outline of a saved state: itself a saved state, with only the clock, the used ids,
+    /// the identity and the version. Nothing if these bytes are no state.
     static std::optional<std::string> read_outline(StreamReader& in) {
         Store outline;
         if (!outline.load(in, Keys::skip)) return std::nullopt;
@@ -387,14 +398,28 @@ class Store {
     struct Slot : tsl::robin_map<Text, Value, Hash, Equal, std::allocator<std::pair<Text, Value>>,
                                  /*StoreHash=*/true> {
         Slot() { max_load_factor(0.8F); }  // No slower here than half, and a quarter less memory.
+
+        /// A scan passes empty buckets, too. It is priced by its keys, since replicas agree on
+        /// nothing else.
+        void shrink_if_sparse() {
+            if (bucket_count() > 8 * size() + 4) rehash(0);
+        }
     };
+    using Expiries = std::set<std::pair<std::uint64_t, std::string>>;
     static constexpr std::size_t slots = 4096;
     static constexpr std::uint64_t overhead = 140;  // Of a key, about, here and in expiries_.
 
+    /// What clear() took away.
+    struct Cleared {
+        std::size_t size;
+        std::uint64_t used_bytes;
+        Expiries expiries;
+        std::shared_ptr<Slots> slots;
+    };
     struct Undo {
         std::map<std::string, std::optional<Value>, std::less<>>
-            values;                            // Before the first change.
-        std::shared_ptr<const Slots> cleared;  // Before the first clear(); `values` ends there.
+            values;                      // Before the first change.
+        std::optional<Cleared> cleared;  // Before the first clear(); `values` ends there.
     };
 
     enum class Keys { load, skip };
@@ -411,7 +436,8 @@ class Store {
             scripts_.load(in);
             watched_.load(in);
         }
-        if (in.complete()) return true;
+        if (in.remaining() > 0) raise_cluster_version(in.number());
+        if (in.complete() || cluster_version_ > latest_version) return true;
         *this = {};
         return false;
     }
@@ -424,6 +450,7 @@ class Store {
             set(key, in.bytes(), 0);
             if (const std::uint64_t expires = in.number()) set_expiry(key, expires);
         }
+        for (Slot& slot : slots_) slot.shrink_if_sparse();
     }
 
     static void skip_keys(StreamReader& in, std::uint64_t count) {
@@ -435,8 +462,8 @@ class Store {
     }
 
     /// Copies that are under way go on with the result.
-    std::shared_ptr<const Slots> take_slots() {
-        auto old = std::make_shared<const Slots>(std::exchange(slots_, Slots(slots)));
+    std::shared_ptr<Slots> take_slots() {
+        auto old = std::make_shared<Slots>(std::exchange(slots_, Slots(slots)));
         for (const auto& copy : std::exchange(copies_, {}))
             if (auto unfinished = copy.lock()) {
                 unfinished->cleared_ = old;
@@ -445,6 +472,15 @@ class Store {
         size_ = 0;
         used_bytes_ = 0;
         return old;
+    }
+
+    /// Undoes clear(), in little time unless a copy still reads the old keys. None of them is
+    /// watched, since clear() has changed them all.
+    void put_back(Cleared old) {
+        slots_ = old.slots.use_count() == 1 ? std::move(*old.slots) : Slots(*old.slots);
+        expiries_ = std::move(old.expiries);
+        size_ = old.size;
+        used_bytes_ = old.used_bytes;
     }
 
     void before_change(std::string_view key) {
@@ -482,16 +518,17 @@ class Store {
     }
 
     Slots slots_ = Slots(slots);
-    std::set<std::pair<std::uint64_t, std::string>> expiries_;
+    Expiries expiries_;
     std::set<std::uint64_t> used_ids_;
     std::string identity_;
+    std::uint64_t cluster_version_ = first_version;
     std::uint64_t time_ = 0;
     bool hides_wall_clock_ = false;
     std::size_t size_ = 0;
     std::uint64_t used_bytes_ = 0;
     Recent scripts_, watched_;
     std::optional<Undo> undo_;  // Of the batch that runs.
-    std::uint64_t steps_ = 0;
+    std::uint64_t batch_version_ = first_version, steps_ = 0;
     std::vector<std::weak_ptr<Copy>> copies_;
 };
 

@@ -62,7 +62,7 @@ TEST_CASE("store_undo") {
     for (int round = 0; round < 40; ++round) {
         change(store, random, 100);
         auto before = contents(store);
-        store.begin_batch();
+        store.begin_batch(kv::latest_version);
         change(store, random, 200);
         store.undo_batch();
         CHECK(contents(store) == before);

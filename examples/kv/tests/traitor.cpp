@@ -74,6 +74,8 @@ class Traitor {
         said.number();
         std::string own = magic;
         kv::Writer(own).number(0).bytes(said.bytes()).number(0).number(0).number(0).number(0);
+        kv::Writer(own).number(0).number(0).number(0).number(0).bytes({}).number(0);
+        kv::Writer(own).number(kv::first_version).number(kv::latest_version);
         return own;
     }
 

@@ -1,0 +1,29 @@
+// The cluster versions of this server; see the node's cluster/version_gate.hpp.
+//
+// Each entry of the log has a version, and is applied by the rules of that version for ever.
+// Safety: whatever changes the result of an entry needs a new version here: a limit, a price, a
+// command, a reply that a script can see. tests/versions.cpp pins the existing ones.
+#ifndef KV_VERSIONS_HPP
+#define KV_VERSIONS_HPP
+
+#include <cstdint>
+#include <string>
+
+namespace kv {
+
+/// That of entries which name none.
+inline constexpr std::uint64_t first_version = 1;
+/// Steps follow the real work of commands and of Lua. Scripts can reply with the types of RESP3.
+inline constexpr std::uint64_t version_of_metering = 2;
+inline constexpr std::uint64_t latest_version = version_of_metering;
+
+/// `what` is, for example, "the snapshot".
+inline std::string needs_later_program(const std::string& what, std::uint64_t version) {
+    return what + " needs cluster version " + std::to_string(version) +
+           ", and this program goes up to " + std::to_string(latest_version) +
+           ": start a later one";
+}
+
+}  // namespace kv
+
+#endif  // KV_VERSIONS_HPP
