@@ -98,17 +98,63 @@ inline std::string to_resp3(std::string_view reply) {
     return out;
 }
 
-/// Takes the first of some replies that this server has written in RESP2.
+/// The first part of a reply that this server has written: a value, or the head of several.
+struct ReplyPart {
+    char kind;
+    std::string_view line, bytes;  ///< What follows the kind in its line; all of the part.
+    std::int64_t elements = 0;     ///< So many replies follow that belong to it.
+
+    explicit ReplyPart(std::string_view reply) : kind(reply[0]) {
+        std::size_t size = reply.find('\n') + 1;
+        line = reply.substr(1, size - 3);
+        const std::int64_t count = to_integer(line).value_or(-1);
+        if (count > 0 && (kind == '*' || kind == '~')) elements = count;
+        if (kind == '%') elements = 2 * count;
+        if (count >= 0 && (kind == '$' || kind == '=')) size += static_cast<std::size_t>(count) + 2;
+        bytes = reply.substr(0, size);
+    }
+};
+
+/// Takes the first of some replies that this server has written.
 inline std::string_view take_reply(std::string_view& replies) {
     std::string_view all = replies;
     for (std::int64_t left = 1; left > 0; --left) {
-        std::size_t size = replies.find('\n') + 1;
-        std::int64_t count = to_integer(replies.substr(1, size - 3)).value_or(-1);
-        if (replies[0] == '*' && count > 0) left += count;
-        if (replies[0] == '$' && count >= 0) size += static_cast<std::size_t>(count) + 2;
-        replies.remove_prefix(size);
+        const ReplyPart part(replies);
+        left += part.elements;
+        replies.remove_prefix(part.bytes.size());
     }
     return all.substr(0, all.size() - replies.size());
+}
+
+/// Only scripts reply with these without knowing who asks.
+inline bool has_resp3_types(std::string_view reply) {
+    constexpr std::string_view kinds = "%~,(=#";
+    if (reply.empty() || reply[0] != '*')
+        return !reply.empty() && kinds.find(reply[0]) != kinds.npos;
+    for (; !reply.empty(); reply.remove_prefix(ReplyPart(reply).bytes.size()))
+        if (kinds.find(reply[0]) != kinds.npos) return true;
+    return false;
+}
+
+/// Such a reply as Redis gives it to a client of RESP2.
+inline std::string to_resp2(std::string_view reply) {
+    std::string out;
+    while (!reply.empty()) {
+        const ReplyPart part(reply);
+        if (part.kind == '%' || part.kind == '~')
+            reply_number(out, '*', part.elements);
+        else if (part.kind == ',' || part.kind == '(')
+            reply_bulk(out, part.line);
+        else if (part.kind == '=')  // Without its format, such as "txt:".
+            reply_bulk(out,
+                       part.bytes.substr(0, part.bytes.size() - 2).substr(part.line.size() + 7));
+        else if (part.kind == '#')
+            reply_integer(out, part.line == "t" ? 1 : 0);
+        else
+            out += part.bytes;
+        reply.remove_prefix(part.bytes.size());
+    }
+    return out;
 }
 
 /// The text begins with the kind of error, as in "ERR syntax error". Line breaks in it, which a

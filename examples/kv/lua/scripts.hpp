@@ -6,7 +6,7 @@
 
 #include "../store/commands.hpp"
 #include "little_raft/node/util/printable.hpp"
-#include "lua_sandbox.hpp"
+#include "script_reply.hpp"
 
 namespace kv {
 
@@ -22,7 +22,9 @@ class Scripts {
 
     /// It runs the entries of one cluster version.
     Scripts(Store& store, std::uint64_t version)
-        : store_(store), version_(version), sandbox_([this](lua_State* lua) { open(lua); }) {}
+        : store_(store),
+          version_(version),
+          sandbox_(version, [this](lua_State* lua) { open(lua); }) {}
 
     std::uint64_t version() const { return version_; }
 
@@ -39,7 +41,6 @@ class Scripts {
 
  private:
     static constexpr std::size_t script_bytes_max = std::size_t{1} << 20;
-    static constexpr int depth_max = 100;  // Of tables within a reply.
     static constexpr const char* chunk_name = "@user_script";
 
     static std::string sha1(std::string_view text) {
@@ -99,8 +100,9 @@ class Scripts {
             push_function<&Scripts::note_line>(lua);
             lua_insert(lua, -2);
             line_ = 0;
+            protocol_ = Protocol::resp2;
             if (lua_pcall(lua, 0, 1, -2) != 0) return reply_failure(lua);
-            reply_value(lua, 0);
+            result_.write(lua, protocol_, *reply_);
         });
     }
 
@@ -113,7 +115,7 @@ class Scripts {
         End end = sandbox_.run(steps_max - std::min(before, steps_max), [&](lua_State* lua) {
             sandbox_.spend(500 + 2 * source.size());
             lua_pushstring(lua, chunk_name);  // The parser does not keep it from being collected.
-            if (luaL_loadbuffer(lua, source.data(), source.size(), chunk_name) != 0) {
+            if (sandbox_.load(lua, source, chunk_name) != 0) {
                 text_ = lua_text(lua, -1);
                 return reply_error(*reply_, "ERR Error compiling script (new function): " + text_);
             }
@@ -125,81 +127,22 @@ class Scripts {
         return end;
     }
 
-    static void fill(lua_State* lua, const char* table, const Words& words, std::size_t first,
-                     std::size_t end) {
+    void fill(lua_State* lua, const char* table, const Words& words, std::size_t first,
+              std::size_t end) {
         lua_getglobal(lua, table);
         for (int place = 1; first < end; ++first, ++place) {
-            lua_push_text(lua, words[first]);
+            sandbox_.push_text(lua, words[first]);
             lua_rawseti(lua, -2, place);
         }
         lua_pop(lua, 1);
     }
 
-    // ----- From Lua to the client ----------------------------------------------------------------
-    // No pcall protects these, so they call no metamethod.
-
-    /// The string of that name in the value on top, if that is a table.
-    static std::optional<std::string_view> field(lua_State* lua, const char* name) {
-        if (!lua_istable(lua, -1)) return std::nullopt;
-        lua_pushstring(lua, name);
-        lua_rawget(lua, -2);
-        std::optional<std::string_view> text;
-        if (lua_type(lua, -1) == LUA_TSTRING) text = lua_text(lua, -1);
-        lua_pop(lua, 1);
-        return text;
-    }
-
     void reply_failure(lua_State* lua) {
-        auto error = field(lua, "err");
+        auto error = result_.field(lua, "err");
         text_ = error ? "" : "ERR ";
         text_ += error.value_or(lua_isstring(lua, -1) ? lua_text(lua, -1) : "unknown error");
         text_ += " script: " + sha_ + ", on " + chunk_name + ":" + std::to_string(line_) + ".";
         reply_error(*reply_, text_);
-    }
-
-    /// Takes it from the stack.
-    void reply_value(lua_State* lua, int depth) {
-        std::size_t before = reply_->size();
-        int elements = 0;
-        if (depth > depth_max || !lua_checkstack(lua, 4)) {
-            reply_error(*reply_, "ERR reached lua stack limit");
-        } else if (lua_type(lua, -1) == LUA_TSTRING) {
-            reply_bulk(*reply_, lua_text(lua, -1));
-        } else if (lua_type(lua, -1) == LUA_TNUMBER) {
-            double number = lua_tonumber(lua, -1);
-            reply_integer(
-                *reply_, std::abs(number) < 0x1p63 ? static_cast<std::int64_t>(number) : INT64_MIN);
-        } else if (auto error = field(lua, "err")) {
-            reply_error(*reply_, *error);
-        } else if (auto status = field(lua, "ok")) {
-            text_ = *status;
-            std::ranges::replace_if(
-                text_, [](char c) { return c == '\r' || c == '\n'; }, ' ');
-            reply_simple(*reply_, text_);
-        } else if (lua_istable(lua, -1)) {
-            elements = count_elements(lua);
-            reply_array(*reply_, static_cast<std::size_t>(elements));
-        } else if (lua_isboolean(lua, -1) && lua_toboolean(lua, -1)) {
-            reply_integer(*reply_, 1);
-        } else {
-            reply_nil(*reply_);
-        }
-        sandbox_.spend(16 * static_cast<std::uint64_t>(elements) + (reply_->size() - before) / 16);
-        for (int i = 1; i <= elements; ++i) {
-            lua_rawgeti(lua, -1, i);
-            reply_value(lua, depth + 1);
-        }
-        lua_pop(lua, 1);
-    }
-
-    /// Up to the first nil.
-    static int count_elements(lua_State* lua) {
-        for (int count = 0;; ++count) {
-            lua_rawgeti(lua, -1, count + 1);
-            bool ends = lua_isnil(lua, -1);
-            lua_pop(lua, 1);
-            if (ends) return count;
-        }
     }
 
     // ----- What a script calls -------------------------------------------------------------------
@@ -237,6 +180,20 @@ class Scripts {
         push_function<&Scripts::protected_call>(lua);
         push_function<&Scripts::sha1_hex>(lua);
         lua_call(lua, 3, 0);
+        if (version_ < version_of_metering) return;
+        lua_getglobal(lua, "redis");
+        push_function<&Scripts::set_protocol>(lua);
+        lua_setfield(lua, -2, "setresp");
+        lua_pop(lua, 1);
+    }
+
+    /// RESP3 changes how nil comes from a command, and how booleans go to the client.
+    int set_protocol(lua_State* lua) {
+        sandbox_.spend(lua_type(lua, 1) == LUA_TSTRING ? 32 + lua_objlen(lua, 1) / 4 : 0);
+        const double number = lua_gettop(lua) == 1 ? lua_tonumber(lua, 1) : 0;
+        if (number != 2 && number != 3) return luaL_error(lua, "RESP version must be 2 or 3.");
+        protocol_ = number == 2 ? Protocol::resp2 : Protocol::resp3;
+        return 0;
     }
 
     /// The handler of errors: finds the script's line.
@@ -252,7 +209,7 @@ class Scripts {
         luaL_checkstring(lua, 1);
         sandbox_.spend(100 + lua_objlen(lua, 1) / 8);
         text_ = sha1(lua_text(lua, 1));
-        lua_push_text(lua, text_);
+        sandbox_.push_text(lua, text_);
         return 1;
     }
 
@@ -279,9 +236,11 @@ class Scripts {
         for (int i = 1; i <= lua_gettop(lua); ++i) {
             if (!lua_isstring(lua, i)) return false;
             if (lua_type(lua, i) == LUA_TNUMBER) {  // Lua itself would keep only 14 digits.
+                if (version_ >= version_of_metering)
+                    sandbox_.spend(StringCost::from_number(lua_tonumber(lua, i)));
                 char digits[32];
                 std::snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(lua, i));
-                lua_pushstring(lua, digits);
+                sandbox_.push_text(lua, digits);
                 lua_replace(lua, i);
             }
             words_.push_back(lua_text(lua, i));
@@ -295,7 +254,7 @@ class Scripts {
             return reply_error(text_,
                                "ERR Please specify at least one argument for this redis lib call");
         const CommandSpec* spec = find_command(words_[0], version_);
-        if (!spec) return reply_error(text_, "ERR Unknown Redis command called from script");
+        if (!spec) return refuse_unknown(words_[0]);
         if (!fits(*spec, words_.size()))
             return reply_error(text_, "ERR Wrong number of args calling Redis command from script");
         if (spec->name == "ping" && words_.size() == 1) return reply_simple(text_, "PONG");
@@ -309,22 +268,29 @@ class Scripts {
         run_in_batch(*spec, store_, words_, text_);
     }
 
+    void refuse_unknown(std::string_view name) {
+        std::string error = "ERR Unknown Redis command called from script";
+        if (version_ >= version_of_metering)
+            error += ": '" + std::string(name.substr(0, 128)) + "'";
+        reply_error(text_, error);
+    }
+
     /// Takes one reply from the front of the bytes.
-    static void push_reply(lua_State* lua, std::string_view& bytes) {
+    void push_reply(lua_State* lua, std::string_view& bytes) {
         char kind = bytes[0];
         std::string_view line = bytes.substr(1, bytes.find('\r') - 1);
         bytes.remove_prefix(line.size() + 3);
         std::int64_t number = to_integer(line).value_or(0);
         if (kind == '+' || kind == '-') {
             lua_newtable(lua);
-            lua_push_text(lua, line);
+            sandbox_.push_text(lua, line);
             lua_setfield(lua, -2, kind == '+' ? "ok" : "err");
         } else if (kind == ':') {
             lua_pushnumber(lua, static_cast<double>(number));
         } else if (number < 0) {
-            lua_pushboolean(lua, 0);
+            protocol_ == Protocol::resp3 ? lua_pushnil(lua) : lua_pushboolean(lua, 0);
         } else if (kind == '$') {
-            lua_push_text(lua, bytes.substr(0, static_cast<std::size_t>(number)));
+            sandbox_.push_text(lua, bytes.substr(0, static_cast<std::size_t>(number)));
             bytes.remove_prefix(static_cast<std::size_t>(number) + 2);
         } else {
             lua_newtable(lua);
@@ -343,7 +309,9 @@ class Scripts {
     Words words_;
     int line_ = 0;
     bool may_write_ = true, may_grow_ = true, only_caches_ = false;
+    Protocol protocol_ = Protocol::resp2;
     LuaSandbox sandbox_;
+    ScriptReply result_{sandbox_, version_};
 };
 
 }  // namespace kv

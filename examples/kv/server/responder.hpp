@@ -35,8 +35,12 @@ class Responder {
             completed = complete_(client, std::string(reply));
             reply = completed;
         }
-        client.protocol == Protocol::resp2 ? client.fill(waiter.slot, reply)
-                                           : client.fill(waiter.slot, to_resp3(reply));
+        if (client.protocol == Protocol::resp3)
+            client.fill(waiter.slot, to_resp3(reply));
+        else if (has_resp3_types(reply))
+            client.fill(waiter.slot, to_resp2(reply));
+        else
+            client.fill(waiter.slot, reply);
         connections_.mark_dirty(waiter.client);
         connections_.count_bytes(client);
     }

@@ -53,6 +53,142 @@ TEST_CASE("script_limits") {
               .is("-ERR the script takes more than 128 MiB of memory; no key was changed"));
 }
 
+/// Each of these would take seconds or hours if all its steps were equally long. With the second
+/// argument it has as many instructions, on values that are no trouble.
+TEST_CASE("script_prices") {
+    struct Case {
+        std::string script, slow, fast;
+    };
+    const Case cases[] = {
+        // Lua hashes only some characters of a long string.
+        {"local t, a, b = {}, ('x'):rep(ARGV[1]), ('x'):rep(60 - ARGV[1]) "
+         "for i = 1, 8000 do t[i] = a .. string.char(i % 251) .. 'xx' .. string.char(i / 251) .. b "
+         "end",
+         "1", "60"},
+        // Numbers collide in a table, at once or when it grows.
+        {"local t = {} for i = 1, 3000 do t[2^52 + i * ARGV[1]] = 1 end "
+         "for i = 1, 1e4 do local absent = t[2^52] end",
+         "4095", "1"},
+        {"local t, step = {}, ARGV[1] + 0 for i = 1, 16385 do rawset(t, 2^52 + i * step, 1) end",
+         "32767", "1"},
+        // Each new key has the array counted.
+        {"local t = {a = 1} for i = 1, ARGV[1] do t[i] = 1 end "
+         "for i = 1, 1e4 do t[i + 0.5] = 1 t[i + 0.5] = nil end",
+         "2e4", "1"},
+        {"local t = {} for i = 1, 2e4 do t[i] = 1 end for i = 2, ARGV[1] do t[i] = nil end "
+         "for i = 1, 1e4 do next(t, 1) end",
+         "2e4", "2"},
+        {"local t = {} for i = 1, ARGV[1] do t = setmetatable({}, {__index = t}) end "
+         "for i = 1, 5e4 do local absent = t.a end",
+         "99", "1"},
+        {"local t = {(' '):rep(ARGV[1]) .. 1} for i = 1, 1e3 do local sum = t[1] + 1 end", "1e5",
+         "1"},
+        {"local t = {('\\0'):rep(ARGV[1])} for i = 1, 1e3 do local less = t[1] < t[1] end", "1e5",
+         "1"},
+        {"local f = ('a'):rep(ARGV[1]):gmatch('a*b') for i = 1, 1e3 do f() end", "300", "1"},
+        {"local function f(...) for i = 1, 1e4 do select('#', ...) end end f(unpack({}, 1, "
+         "ARGV[1]))",
+         "7000", "1"},
+        {"local t = {('k'):rep(ARGV[1])} for i = 1, 300 do redis.call('exists', t[1]) end", "1e5",
+         "1"},
+        {"redis.call('set', '', 1) local t = {('*'):rep(ARGV[1])} "
+         "for i = 1, 500 do redis.call('keys', t[1]) end",
+         "1e5", "1"},
+    };
+    Cluster cluster({.replicas = 1});
+    Client client(cluster.client_address(cluster.wait_for_leader()), patience);
+    const std::string refusal = "-ERR the script takes more than 5000000 steps";
+    for (const Case& one : cases) {
+        CAPTURE(one.script);
+        CHECK(client.call({"EVAL", one.script, "0", one.fast}).is("nil"));
+        CHECK(client.call({"EVAL", one.script, "0", one.slow}).starts_with(refusal));
+    }
+    // The compiler goes through its list of jumps for each new one.
+    for (const std::string operation : {" and a", " +   a"}) {
+        std::string script = "local a = 1 return a";
+        for (int i = 0; i < 20'000; ++i) script += operation;
+        CHECK(client.call({"EVAL", script, "0"}).starts_with(refusal) == (operation == " and a"));
+    }
+}
+
+TEST_CASE("script_replies") {
+    struct Case {
+        std::string script, resp2, resp3;
+    };
+    const std::string no_double = "-ERR the field 'double' of a reply must be a number\r\n";
+    const Case cases[] = {
+        {"return {double = 3.5}", "$3\r\n3.5\r\n", ",3.5\r\n"},
+        {"return {double = -1 / 0}", "$4\r\n-inf\r\n", ",-inf\r\n"},
+        {"return {double = '3.5'}", no_double, no_double},
+        {"return {map = {a = {double = 1}}}", "*2\r\n$1\r\na\r\n$1\r\n1\r\n",
+         "%1\r\n$1\r\na\r\n,1\r\n"},
+        {"return {',1\\r\\n', {set = {a = true}}, false}",
+         "*3\r\n$4\r\n,1\r\n\r\n*1\r\n$1\r\na\r\n$-1\r\n",
+         "*3\r\n$4\r\n,1\r\n\r\n~1\r\n$1\r\na\r\n_\r\n"},
+        {"return {big_number = '123'}", "$3\r\n123\r\n", "(123\r\n"},
+        {"return {verbatim_string = {format = 'md', string = 'a\\nb'}}", "$3\r\na\nb\r\n",
+         "=7\r\nmd :a\nb\r\n"},
+        {"redis.setresp(3) return {redis.call('get', 'none') == nil, false}", "*2\r\n:1\r\n:0\r\n",
+         "*2\r\n#t\r\n#f\r\n"},
+        {"return redis.call('get', 'none') == false", ":1\r\n", ":1\r\n"},
+    };
+    Cluster cluster({.replicas = 1});
+    for (const std::string protocol : {"2", "3"}) {
+        RawConnection connection(cluster.client_address(cluster.wait_for_leader()));
+        REQUIRE(connection.send(encode({"HELLO", protocol})));
+        REQUIRE(connection.receive_reply());
+        for (const auto& [script, resp2, resp3] : cases) {
+            const std::string eval = encode({"EVAL", script, "0"});
+            const std::string& reply = protocol == "2" ? resp2 : resp3;
+            REQUIRE(connection.send(eval + encode({"MULTI"}) + eval + encode({"PING"}) +
+                                    encode({"EXEC"})));
+            const std::string all =
+                reply + "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n" + reply + "+PONG\r\n";
+            REQUIRE(connection.receive_bytes(all.size()).value_or("") == all);
+        }
+    }
+}
+
+TEST_CASE("script_replay") {
+    Cluster cluster({});
+    auto number = [&](std::size_t i, const std::string& field) {
+        ask(cluster, i, {"GET", "nothing"});  // It has applied all that is committed.
+        return std::stoull(raft_field(cluster, i, field));
+    };
+    // It has many steps, and takes little time.
+    const std::string script = "return #('x'):rep(4e6)";
+    const std::string sha =
+        write(cluster, {"EVAL", "return redis.sha1hex(ARGV[1])", "0", script}).text.substr(1);
+    const std::size_t leader = cluster.wait_for_leader();
+    REQUIRE(ask(cluster, leader, {"EVAL_RO", script, "0"}).is(":4000000"));
+    const std::uint64_t steps = number(leader, "script_steps");
+    REQUIRE(steps > 2'000'000);
+    CHECK(number((leader + 1) % 3, "script_steps") < 10'000);
+    cluster.kill_and_restart_all();
+    for (std::size_t i : {0u, 1u, 2u}) CHECK(number(i, "script_steps") < 10'000);
+
+    // Only running it would tell that this one does not write. So snapshots bound the repetition.
+    for (int i = 0; i < 12; ++i) REQUIRE(write(cluster, {"EVALSHA", sha, "0"}).is(":4000000"));
+    for (std::size_t i : {0u, 1u, 2u})
+        REQUIRE(wait_until([&] { return number(i, "snapshot_index") > 0; }));
+    cluster.kill_and_restart_all();
+    for (std::size_t i : {0u, 1u, 2u}) CHECK(number(i, "script_steps") < 7 * steps);
+}
+
+TEST_CASE("script_pipeline") {
+    constexpr std::uint64_t scripts = 1'000;
+    Cluster cluster({.replicas = 1});
+    RawConnection connection(cluster.client_address(cluster.wait_for_leader()));
+    std::string pipeline;
+    for (std::uint64_t i = 0; i < scripts; ++i)
+        pipeline += encode({"EVAL", "return redis.call('incr', 'n')", "0"});
+    REQUIRE(connection.send(pipeline));
+    for (std::uint64_t i = 1; i <= scripts; ++i)
+        REQUIRE(connection.receive_reply().value() == ":" + std::to_string(i) + "\r\n");
+    const std::string text = info(cluster, 0, "persistence");
+    CHECK(std::stoull(text.substr(text.find("\nsyncs:") + 7)) < scripts / 4);
+}
+
 TEST_CASE("script_sandbox") {
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()));

@@ -248,6 +248,28 @@ std::vector<std::string> claims_to_lead(std::uint64_t from, std::uint64_t to, st
 
 }  // namespace
 
+TEST_CASE("version_unknown") {
+    Cluster cluster({});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    CHECK(ask(cluster, victim, {"GET", "kept"}).is("$1"));
+    for (std::size_t i : {1u, 2u}) cluster.process(i).kill_now();
+    const std::uint64_t term = std::stoull(raft_field(cluster, victim, "term")) + 1;
+    const std::uint64_t last = std::stoull(raft_field(cluster, victim, "last_log_index"));
+    auto traitor = enter(cluster);
+    // One of these fits the replica's last entry.
+    for (std::uint64_t last_term = 1; last_term < term; ++last_term) {
+        std::string append =
+            message({2, place + 1, victim + 1, term, last_term, last, last + 1, 1, term});
+        kv::Writer(append).bytes("\xc1").bytes(kv::pack_command(0, {"DEL", "kept"}));
+        traitor->send(append + message({7, 8, kv::latest_version + 1, 0, 0}));
+    }
+    const std::optional<Ended> ended = cluster.process(victim).reap(patience);
+    CHECK((ended && ended->code == exit_code_of_fault));
+    CHECK_MESSAGE(
+        log_says(cluster, victim, kv::needs_later_program("write 7.8", kv::latest_version + 1)),
+        cluster.logs());
+}
+
 TEST_CASE("usurper") {
     Cluster cluster({});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
