@@ -39,3 +39,12 @@ def run_in_cluster(block: str, heading: str, server: pathlib.Path) -> None:
     script = re.sub(r"(?m)^(redis-cli .*\S) +# (\w+)(:.*)?$", r"expect \2 \1", script)
     command = 'source "$0"\n' + script
     print(run(["bash", "-euo", "pipefail", "-c", command, HERE / "kv_commands.sh", server], cwd=tempfile.mkdtemp(dir=".")))
+
+
+def check_configuration(block: str, server: pathlib.Path) -> None:
+    """With its paths moved here. --init reads all options, and opens no socket."""
+    home = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve()
+    (home / "secret").write_text("sixteen bytes or more")
+    (home / "kv.conf").write_text(re.sub(r"= /\S*/", f"= {home}/", block))
+    run([server, "--config", home / "kv.conf", "--init", "--bootstrap", "1=127.0.0.1:7001"])
+    assert (home / "kv/replica").exists()

@@ -50,13 +50,13 @@ async function cluster(...ports) {
 }
 
 function connectForGood(ports) {
-    const client = connect(ports);
+    const cluster = connect(ports);
     // Version 5 waits until the leader that it knows is back; this has it ask the others.
-    client.on('node-error', () => {
-        client.destroy();
-        setTimeout(() => client.connect().catch(() => {}), 100);
+    cluster.on('node-error', () => {
+        cluster.destroy();
+        setTimeout(() => cluster.connect().catch(() => {}), 100);
     });
-    return client.connect();
+    return cluster.connect();
 }
 
 async function failover(key, ...ports) {
