@@ -13,7 +13,7 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 # These use what the background has built, so they wait for it.
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
-    "${background_legs[@]}" "${last_legs[@]}")
+    playground "${background_legs[@]}" "${last_legs[@]}")
 nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring planted)
 
 leg_format() {
@@ -47,6 +47,7 @@ leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }
 leg_monitoring() { build_and_test monitoring; }
+leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 

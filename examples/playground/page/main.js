@@ -1,0 +1,96 @@
+// Connects the controls, the keyboard and the address to the player.
+"use strict";
+
+/** @param {string} text @param {string} link */
+function showNotice(text, link = "") {
+  const field = elementOf("link", HTMLInputElement);
+  byId("notice").hidden = text === "";
+  byId("notice").classList.toggle("broken", link === "");
+  setText(byId("notice-text"), text);
+  field.hidden = link === "";
+  field.value = link;
+}
+
+/** @param {Player} player */
+async function share(player) {
+  player.setPlaying(false);
+  const link = `${location.href.split("#")[0]}#${player.model.link()}`;
+  showNotice("This link opens the present state:", link);
+  elementOf("link", HTMLInputElement).select();
+  try {
+    await navigator.clipboard.writeText(link);
+    showNotice("Copied. This link opens the present state:", link);
+  } catch (error) {
+    // Without access to the clipboard, the visitor copies the selected text.
+  }
+}
+
+/** @param {Player} player */
+function openAddress(player) {
+  player.jump(() => {
+    const link = location.hash.slice(1), error = link && player.model.open(link);
+    showNotice(error && `${error} It was not opened.`);
+  });
+}
+
+/** @param {Player} player */
+function connectSetup(player) {
+  const {scenarios, bugs} = player.model.catalog;
+  const founders = elementOf("founders", HTMLSelectElement), bug = elementOf("bug", HTMLSelectElement);
+  setButtons(byId("scenarios"), scenarios.map(({name}, k) => (
+    {label: name, run: () => player.start(k, Number(founders.value), player.view.bug)})));
+  bug.append(...bugs.map(({name}, k) => new Option(name, String(k + 1))));
+  founders.onchange = () => player.start(0, Number(founders.value), player.view.bug);
+  bug.onchange = () => player.plant(Number(bug.value));
+  byId("share").onclick = () => share(player);
+  byId("dismiss").onclick = () => showNotice("");
+  window.onhashchange = () => openAddress(player);
+}
+
+/** @param {Player} player */
+function connectTime(player) {
+  const slider = elementOf("time", HTMLInputElement);
+  byId("play").onclick = () => player.setPlaying(!player.playing);
+  byId("back").onclick = () => player.jump(() => player.model.back());
+  byId("forward").onclick = () => player.jump(() => player.model.forward());
+  slider.oninput = () => player.jump(() => player.model.seek(Number(slider.value)));
+}
+
+/** @param {Player} player */
+function connectSelection(player) {
+  const list = elementOf("selection", HTMLSelectElement);
+  list.onfocus = () => player.setPlaying(false);  // Messages would come and go while one is chosen.
+  list.onchange = () => player.select(list.value);
+  elementOf("stage", SVGElement).onpointerdown = ({target}) => {
+    const shape = target instanceof Element && target.closest("[data-key]");
+    if (shape) player.select(shape.getAttribute("data-key") || "");
+  };
+}
+
+/**
+ * Keys keep their usual meaning in the controls that have one.
+ * @param {KeyboardEvent} event
+ */
+function onKey(event) {
+  if (event.ctrlKey || event.metaKey || event.altKey || !(event.target instanceof Element)) return;
+  if (event.target.matches(event.key === " " ? "input, select, button, summary" : "input, select, #logs")) return;
+  const button = new Map([[" ", "play"], ["ArrowLeft", "back"], ["ArrowRight", "forward"]]).get(event.key);
+  if (button) byId(button).click();
+  else if (event.key.toLowerCase() === "s") byId("selection").focus();
+  else return;
+  event.preventDefault();
+}
+
+window.onerror = message => showNotice(`The page has failed (${message}). Please reload it.`);
+
+const started = createModel().then(wasm => {
+  const player = new Player(new Model(wasm));
+  connectSetup(player);
+  connectTime(player);
+  connectSelection(player);
+  document.onkeydown = onKey;
+  openAddress(player);
+  if (location.hash === "" && !player.reducedMotion.matches) player.setPlaying(true);
+  return player;
+});
+started.catch(error => showNotice(`The page could not start (${error}).`));

@@ -1,0 +1,138 @@
+"""What a visitor does with the mouse and the keyboard."""
+from page import FILE, LAPTOP, PHONE
+from test_scenarios import column, logs, told
+
+
+def elect(page):
+    page.play(1500)
+    assert page.view()["leader"] is not None
+    return page.view()["leader"]
+
+
+def select_replica(page, i):
+    page.click(f"[data-key='replica {i}'] .body")
+
+
+def test_the_page_is_below_a_megabyte(page):
+    assert FILE.stat().st_size < 1_000_000
+
+
+def test_time_runs_pauses_and_steps(page):
+    page.frames(400)
+    assert page.view()["leader"] is not None and "leads term" in page.text("#events")
+    page.button("Pause")
+    page.click("#forward")
+    paused = page.view()
+    page.frames(10)
+    assert page.view() == paused and paused["details"][0]["text"] in page.text("#events")
+    page.click("#back")
+    assert page.view()["time"] < paused["time"]
+    page.click("#time")
+    assert abs(page.view()["time"] - paused["time"] / 2) < 10
+
+
+def test_a_write_is_in_memory_then_on_disk_then_committed_and_read(page):
+    leader = elect(page)
+    page.button("Write")
+    for state in "memory", "durable", "committed":
+        assert "x=1" in page.text(f"#logs .leads td:nth-child(3) .{state}")
+        page.play(60)
+    select_replica(page, follower := (leader + 1) % 5)
+    page.button("Write here")
+    page.button("Read here")
+    page.play(300)
+    assert "refuses x=2: it is not the leader" in page.text("#events")
+    assert f"S{follower + 1} answers the read: x=1" in page.text("#events")
+
+
+def test_a_crash_loses_what_is_only_in_memory(page):
+    leader = elect(page)
+    select_replica(page, leader)
+    page.button("Write")
+    page.play(20)
+    page.button("Write")
+    page.button("Crash")
+    assert logs(page.view(), "label")[leader] == ["no-op", "x=1"]
+    assert elect(page) != leader
+    page.button("Restart")
+    page.play(500)
+    assert column(page.view(), "x") == [2] * 5  # The followers had received it.
+
+
+def test_members_join_and_leave(page):
+    page.choose("#founders", 3)
+    leader = elect(page)
+    select_replica(page, leader)
+    page.button("Remove")
+    assert "at least three" in page.text("#events")
+    for _ in range(4):
+        page.button("Add replica")
+        page.play(700)
+    assert column(page.view(), "member") == [True] * 7 and "joint consensus" in told(page.view())
+    page.button("Remove")
+    assert elect(page) != leader and "not a member" in page.run("document.querySelector('#replicas').textContent")
+
+
+def test_a_link_is_cut_and_repaired_by_mouse(page):
+    page.click("[data-key='link 1'] .line")
+    page.button("Cut")
+    assert page.view()["cut"] == [1]
+    page.button("Repair links")
+    assert page.view()["cut"] == []
+
+
+def test_messages_are_dropped_duplicated_and_delayed(page):
+    for label, arrivals in ("Drop", []), ("Duplicate", [35, 45]), ("Delay", [135]):
+        page.button("Free play")
+        select_replica(page, 0)
+        page.button("Time out")
+        page.play(17)
+        page.click("[data-key='message 1'] .body")
+        assert not page.run("player.playing") and "S1 asks whether S2" in page.text("#selected")
+        page.button(label)
+        assert page.run("""{
+            const times = [];
+            for (model.forward(); model.view().time < 200; model.forward())
+                for (const {text, time} of model.view().details) if (text.startsWith('S1 asks whether S2')) times.push(time);
+            times }""") == arrivals
+
+
+def test_the_keyboard_reaches_replicas_messages_and_links(page):
+    def focused():
+        return page.run("document.activeElement.textContent")
+
+    page.press(" ")
+    assert not page.run("player.playing")
+    page.press("ArrowRight", "ArrowRight", "ArrowLeft")
+    message, *others = page.view()["messages"]
+    page.press("s", *["ArrowDown"] * 5, "Tab")
+    assert focused() == "Drop"
+    page.press("Enter")
+    assert page.view()["messages"] == others and focused() == "Play"
+    page.press("s", *["ArrowDown"] * (6 + len(others)), "Tab", "Enter")
+    assert page.view()["cut"] == [1] and focused() == "Repair"
+    page.press("s", *["ArrowUp"] * (len(others) + 1), "Tab", " ")
+    assert column(page.view(), "role")[4] == "down" and focused() == "Restart"
+
+
+def test_reduced_motion_starts_paused_and_messages_do_not_glide(page):
+    for motion in "no-preference", "reduce":
+        page.load(motion=motion)
+        assert page.run("player.playing") == (motion != "reduce")
+        page.button("Time out")
+        page.run("player.setPlaying(true)")
+        place = "document.querySelector('.message').getAttribute('transform')"
+        before = page.run(place)
+        page.frames(10)
+        assert page.view()["time"] > 5 and (page.run(place) == before) == (motion == "reduce")
+
+
+def test_it_fits_the_width_and_follows_the_colour_scheme(page):
+    backgrounds = set()
+    for size, scheme in (PHONE, "dark"), (LAPTOP, "light"), ((320, 600), "light"):
+        page.load(size=size, scheme=scheme)
+        page.choose("#founders", 7)
+        elect(page)
+        assert page.run("document.documentElement.scrollWidth") <= size[0]
+        backgrounds.add(page.run("getComputedStyle(document.body).backgroundColor"))
+    assert len(backgrounds) == 2
