@@ -28,6 +28,9 @@ inline void log_event(const node::Event& event) {
     spdlog::log(levels[event.level], "{}", event.text);
 }
 
+/// Of TransportOptions::abilities; see server/forwarder.hpp.
+inline constexpr std::uint64_t ability_to_take_forwarded = 1;
+
 /// Those of version 0.1.0, so that a cluster is upgraded one replica at a time.
 inline TransportOptions default_transport_options() {
     TransportOptions options{.on_event = log_event,
@@ -35,6 +38,7 @@ inline TransportOptions default_transport_options() {
                              .unencrypted = true,
                              .starts_tls = true};
     options.cluster_version_max = latest_version;
+    options.abilities = ability_to_take_forwarded;
     return options;
 }
 

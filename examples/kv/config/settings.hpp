@@ -254,6 +254,9 @@ inline void add_raft(CLI::App& app, Settings& s) {
         "the default, a large state also waits for writes of a quarter of its size. 0: no "
         "snapshots")
         ->capture_default_str();
+    app.add_flag("--forward-writes", s.server.forwards_writes,
+                 "Take writes also as a follower, and let requests wait through an election, "
+                 "instead of answering -MOVED and -CLUSTERDOWN");
     add_number(app, "--write-timeout,--timeout", s.write_timeout_ms,
                "Milliseconds after which a write is answered with -UNKNOWN")
         ->capture_default_str()

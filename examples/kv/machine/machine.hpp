@@ -48,6 +48,19 @@ class Machine {
     /// can send it, since find_command() does not know it.
     static constexpr std::string_view clock_word = "set the clock";
 
+    /// From here on, numbers are of writes that a replica has sent to its leader.
+    static constexpr std::uint64_t forwarded_min = std::uint64_t{1} << 48;
+    static bool is_forwarded(CommandId id) {
+        return id.number >= forwarded_min && id.number != version_ticket;
+    }
+    std::uint64_t process() const { return process_; }
+
+    /// As Ended, for the forwarded writes of all replicas.
+    std::function<void(CommandId, Outcome, std::string_view reply)> on_forwarded_end = [](auto...) {
+    };
+    /// As TakesBack, for a read that has found no leader.
+    TakesBack takes_abandoned_read_back = [](const Read&) { return false; };
+
     /// While it is_loading(), this has no keys.
     const Store& store() const { return store_; }
     /// For a recovery, which has no Replica.
@@ -87,8 +100,11 @@ class Machine {
 
     /// The entry gets the highest version that this replica's log has had.
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
+        write({process_, ticket}, time, words);
+    }
+    void write(CommandId id, std::uint64_t time, const Words& words) {
         auto body = std::make_shared<const std::string>(pack_command(time, words));
-        writes_.push_back({{process_, ticket}, std::move(body), storage_.cluster_version()});
+        writes_.push_back({id, std::move(body), storage_.cluster_version()});
     }
     void read(std::uint64_t ticket, const CommandSpec& spec, const Words& words) {
         read({&spec, ticket, pack_command(0, words)});
@@ -157,7 +173,7 @@ class Machine {
 
     void register_transition_state(CommandId id, little_raft::TransitionState state) {
         using enum little_raft::TransitionState;
-        if (id.process != process_) return;
+        if (id.process != process_ && !is_forwarded(id)) return;
         if (id.number == identity_ticket || id.number == version_ticket) {
             bool& proposes = id.number == identity_ticket ? proposes_identity_ : proposes_version_;
             proposes = proposes && (state == queued || state == committed);
@@ -169,14 +185,14 @@ class Machine {
             case abandoned_malformed:  // No transition is.
                 return;
             case applied:
-                return write_ended_(id.number, Outcome::done, reply_);
+                return end_write(id, Outcome::done, reply_);
             case abandoned_not_leader:
             case abandoned_conflict_with_leader:
-                return write_ended_(id.number, Outcome::not_leader, {});
+                return end_write(id, Outcome::not_leader, {});
             case abandoned_overloaded:
-                return write_ended_(id.number, Outcome::overloaded, {});
+                return end_write(id, Outcome::overloaded, {});
             case outcome_unknown:
-                return write_ended_(id.number, Outcome::unknown, {});
+                return end_write(id, Outcome::unknown, {});
         }
     }
 
@@ -192,7 +208,9 @@ class Machine {
             read.spec->run(store_, words_, reply_);
         read_ended_(read.ticket, Outcome::done, reply_);
     }
-    void abandon_read(const Read& read) { read_ended_(read.ticket, Outcome::not_leader, {}); }
+    void abandon_read(const Read& read) {
+        if (!takes_abandoned_read_back(read)) read_ended_(read.ticket, Outcome::not_leader, {});
+    }
 
     bool is_raft_state_busy() const { return is_loading(); }
 
@@ -263,6 +281,10 @@ class Machine {
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
     static constexpr std::uint64_t version_ticket = UINT64_MAX;
+
+    void end_write(CommandId id, Outcome how, std::string_view reply) {
+        is_forwarded(id) ? on_forwarded_end(id, how, reply) : write_ended_(id.number, how, reply);
+    }
 
     void apply(const Command& command) {
         if (command.version > latest_version)

@@ -34,7 +34,8 @@ class Client {
     /// Those under way. A write waits until no read is and a read until no write is, so that a
     /// client sees its own requests take effect in order.
     std::uint64_t writes = 0, reads = 0;
-    std::uint64_t kept_bytes = 0;  ///< Of reads that wait until it takes the replies to others.
+    std::uint64_t forwarded = 0;   ///< Of those writes.
+    std::uint64_t kept_bytes = 0;  ///< Of reads that wait for it to read, or for a leader.
     bool waits = false;            ///< Its next request has to wait; meanwhile nothing is read.
     bool closes = false;           ///< Nothing more is taken; it is hung up on when all is said.
     /// A reply that changes `transaction`. Further requests wait for it.

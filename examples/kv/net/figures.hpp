@@ -14,7 +14,11 @@ struct ServerFigures {
     std::uint64_t tls_failures = 0;     ///< Of clients.
     std::size_t buffered = 0;           ///< Bytes in all clients' buffers.
     std::size_t waiting_writes = 0, waiting_reads = 0;
-    std::uint64_t writes_ended[4] = {};  ///< By Outcome.
+    std::uint64_t writes_ended[4] = {};     ///< By Outcome.
+    std::size_t waiting_forwarded = 0;      ///< Writes in the Forwarder.
+    std::uint64_t writes_forwarded = 0;     ///< Sent to another replica.
+    std::uint64_t writes_resent = 0;        ///< Their term had ended without them.
+    std::uint64_t writes_of_followers = 0;  ///< Logged for another replica.
     std::uint64_t reads_done = 0, reads_abandoned = 0;
 };
 

@@ -23,6 +23,7 @@ struct ServerOptions {
     std::chrono::milliseconds write_timeout{5000};       ///< Then a write's outcome is unknown.
     std::chrono::milliseconds change_timeout{60'000};  ///< ... and one of the members is given up.
     little_raft::Options<Machine> raft;
+    bool forwards_writes = false;        ///< Otherwise a follower answers them with MOVED.
     std::vector<std::string> auto_join;  ///< Where this replica asks to be added.
 };
 

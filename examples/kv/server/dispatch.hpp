@@ -11,12 +11,13 @@ namespace kv {
 class Dispatcher {
  public:
     /// All of these outlive it.
-    Dispatcher(const ServerOptions& options, Connections& connections, Writes& writes, Reads& reads,
-               Admin& admin, RaftCommands& raft, ServerFigures& figures, Responder& responder,
-               std::string& reply)
+    Dispatcher(const ServerOptions& options, Connections& connections, Writes& writes,
+               Forwarder& forwarder, Reads& reads, Admin& admin, RaftCommands& raft,
+               ServerFigures& figures, Responder& responder, std::string& reply)
         : options_(options),
           connections_(connections),
           writes_(writes),
+          forwarder_(forwarder),
           reads_(reads),
           admin_(admin),
           raft_(raft),
@@ -48,7 +49,7 @@ class Dispatcher {
         else if (!client->authenticated && !Admin::is_for_all(spec->name))
             reply_error(reply_, "NOAUTH Authentication required.");
         else if (client->transaction.is_open && !Transaction::is_never_queued(spec->name))
-            transactions_.queue(client->transaction, *spec, words);
+            transactions_.queue(*client, *spec, words);
         else
             return take_command(client, *spec, words);
         if (client->transaction.is_open && reply_.starts_with('-'))
@@ -64,16 +65,15 @@ class Dispatcher {
     void count_waiters() {
         figures_.clients = connections_.count();
         figures_.waiting_writes = writes_.count();
+        figures_.waiting_forwarded = forwarder_.count();
         figures_.waiting_reads = reads_.count();
     }
 
  private:
     bool take_command(const std::shared_ptr<Client>& client, const CommandSpec& spec,
                       const Words& words) {
-        if (spec.kind == Kind::write)
-            return writes_.take(client, words, writes_.needs_of(spec, words));
+        if (WriteRequest::needs_leader(spec)) return forwarder_.take(client, {spec, words});
         if (spec.kind == Kind::read) return reads_.take(client, spec, words);
-        if (spec.kind == Kind::script) return writes_.take_script(client, spec, words);
         if (spec.kind == Kind::transaction) return transactions_.take(client, spec, words);
         bool is_idle = client->reads + client->writes == 0;
         if (spec.name == "raft" && Changes::is_asked(words)) {
@@ -105,6 +105,7 @@ class Dispatcher {
     const ServerOptions& options_;
     Connections& connections_;
     Writes& writes_;
+    Forwarder& forwarder_;
     Reads& reads_;
     Admin& admin_;
     RaftCommands& raft_;
@@ -113,7 +114,7 @@ class Dispatcher {
     std::string& reply_;
     TransactionCommands transactions_{
         options_,
-        writes_,
+        forwarder_,
         reads_,
         responder_,
         reply_,

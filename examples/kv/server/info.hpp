@@ -121,6 +121,7 @@ class Info {
                 {"client_tls_failures", to_text(figures_.tls_failures)},
                 {"client_buffers", to_text(figures_.buffered)},
                 {"waiting_writes", to_text(figures_.waiting_writes)},
+                {"waiting_forwarded_writes", to_text(figures_.waiting_forwarded)},
                 {"waiting_reads", to_text(figures_.waiting_reads)}};
     }
 
@@ -145,6 +146,9 @@ class Info {
                 {"writes_redirected", to_text(figures_.writes_ended[1])},
                 {"writes_overloaded", to_text(figures_.writes_ended[2])},
                 {"writes_unknown", to_text(figures_.writes_ended[3])},
+                {"writes_forwarded", to_text(figures_.writes_forwarded)},
+                {"writes_resent", to_text(figures_.writes_resent)},
+                {"writes_of_followers", to_text(figures_.writes_of_followers)},
                 {"reads_done", to_text(figures_.reads_done)},
                 {"reads_abandoned", to_text(figures_.reads_abandoned)},
                 {"peer_connects", to_text(peers.connects)},
@@ -170,6 +174,7 @@ class Info {
             fields.push_back({"master_host", known ? leader->second.host : ""});
             fields.push_back({"master_port", to_text(known ? leader->second.port : 0)});
             fields.push_back({"master_link_status", known ? "up" : "down"});
+            fields.push_back({"slave_read_only", options_.forwards_writes ? "0" : "1"});
         }
         Fields followers;
         for (const auto& peer : status.progress) {

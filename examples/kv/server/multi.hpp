@@ -2,8 +2,8 @@
 #ifndef KV_MULTI_HPP
 #define KV_MULTI_HPP
 
+#include "forwarder.hpp"
 #include "reads.hpp"
-#include "writes.hpp"
 
 namespace kv {
 
@@ -13,21 +13,24 @@ class TransactionCommands {
     using AskAdmin = std::function<void(Client&, std::string_view name, const Words&)>;
 
     /// All of these outlive it.
-    TransactionCommands(const ServerOptions& options, Writes& writes, Reads& reads,
+    TransactionCommands(const ServerOptions& options, Forwarder& forwarder, Reads& reads,
                         Responder& responder, std::string& reply, AskAdmin ask_admin)
         : options_(options),
-          writes_(writes),
+          forwarder_(forwarder),
           reads_(reads),
           responder_(responder),
           reply_(reply),
           ask_admin_(std::move(ask_admin)) {}
 
-    /// The reply goes into reply_. As in Redis Cluster, a write is sent to the leader at once.
-    void queue(Transaction& transaction, const CommandSpec& spec, const Words& words) {
+    /// The reply goes into reply_. As in Redis Cluster, a write is redirected at once.
+    void queue(Client& client, const CommandSpec& spec, const Words& words) {
+        Transaction& transaction = client.transaction;
         if (spec.name == "raft" || spec.name == "hello")
             return reply_error(reply_, "ERR Command not allowed inside a transaction");
         if (!has_room(transaction, words)) return reply_error(reply_, too_large);
-        if (needs_leader(spec) && writes_.refuses({slot_of(spec, words), spec.grows})) return;
+        if (WriteRequest::needs_leader(spec) &&
+            forwarder_.refuses_to_queue(client, {slot_of(spec, words), spec.grows}))
+            return;
         transaction.queue(spec, words);
         reply_simple(reply_, "QUEUED");
     }
@@ -76,10 +79,6 @@ class TransactionCommands {
         return transaction.bytes + bytes_of(words) + 5 * words.size() <= options_.request_bytes_max;
     }
 
-    static bool needs_leader(const CommandSpec& spec) {
-        return spec.kind == Kind::write || spec.kind == Kind::script;
-    }
-
     /// WATCH goes through the log, so that every replica can tell later whether EXEC succeeds.
     bool take_watch(const std::shared_ptr<Client>& client, const CommandSpec& spec,
                     const Words& words) {
@@ -88,7 +87,7 @@ class TransactionCommands {
             return responder_.answer_now(client, too_large), true;
         }
         std::uint64_t before = client->writes;
-        if (!writes_.take(client, words, writes_.needs_of(spec, words))) return false;
+        if (!forwarder_.take(client, {spec, words})) return false;
         client->transaction.begin_watch(std::span(words).subspan(1));
         if (client->writes > before) client->awaits = Client::Awaits::watch;
         return true;
@@ -108,6 +107,9 @@ class TransactionCommands {
         else if (transaction.is_spoiled)
             responder_.answer_now(client,
                                   "EXECABORT Transaction discarded because of previous errors.");
+        else if (!transaction.stamps.empty() && !transaction.is_watching)
+            // Not nil: a client that has given up on that WATCH does not look for one.
+            responder_.answer_now(client, "EXECABORT Transaction discarded because WATCH failed.");
         else if (!take_batch(client, spec))
             return false;
         if (client->reads + client->writes > before && transaction.has(Transaction::is_local))
@@ -121,19 +123,14 @@ class TransactionCommands {
     bool take_batch(const std::shared_ptr<Client>& client, const CommandSpec& exec) {
         const Transaction& transaction = client->transaction;
         std::string buffer;
-        Words words = transaction.to_batch(writes_.is_full(), buffer).words();
-        if (!transaction.has(needs_leader)) return reads_.take(client, exec, words);
-        return writes_.take(
-            client, words,
-            {.key_slot = transaction.key_slot,
-             .grows = transaction.has([](const CommandSpec& spec) { return spec.grows; }),
-             .is_new = true,
-             .runs_script = transaction.has(
-                 [](const CommandSpec& spec) { return spec.kind == Kind::script; })});
+        const Batch batch = transaction.to_batch(false, buffer);
+        return transaction.has(WriteRequest::needs_leader)
+                   ? forwarder_.take(client, {exec, WriteRequest::words_of(batch)})
+                   : reads_.take(client, exec, batch.words());
     }
 
     const ServerOptions& options_;
-    Writes& writes_;
+    Forwarder& forwarder_;
     Reads& reads_;
     Responder& responder_;
     std::string& reply_;

@@ -10,14 +10,16 @@ class Reads {
  public:
     /// All of these outlive it.
     Reads(const ServerOptions& options, const Transport& transport, Machine& machine,
-          ServerFigures& figures, Responder& responder, std::string& reply, bool& needs_poll)
+          ServerFigures& figures, Responder& responder, std::string& reply, bool& needs_poll,
+          std::function<Time()> now)
         : options_(options),
           transport_(transport),
           machine_(machine),
           figures_(figures),
           responder_(responder),
           reply_(reply),
-          needs_poll_(needs_poll) {}
+          needs_poll_(needs_poll),
+          now_(std::move(now)) {}
 
     std::size_t count() const { return reads_.waiters.size(); }
 
@@ -27,7 +29,10 @@ class Reads {
         if (client->writes > 0 || client->kept_bytes > 0 ||
             client->unread() > Connections::unread_max || reads_.has_enough(options_.raft))
             return false;
-        machine_.read(reads_.add({client, client->open_slot(), 0, bytes_of(words)}), spec, words);
+        Waiter waiter = make_waiter(client, spec, words);
+        if (is_never_redirected(*client, options_))
+            waiter.deadline = now_() + options_.write_timeout;
+        machine_.read(reads_.add(std::move(waiter)), spec, words);
         ++client->reads;
         needs_poll_ = true;
         return true;
@@ -42,14 +47,23 @@ class Reads {
         if (client.is_open && client.is_next(found->slot) &&
             client.ready() <= Connections::unread_max)
             return false;
-        Waiter waiter = *reads_.take(read.ticket);
-        if (!waiter.client->is_open) return true;
-        waiter.client->kept_bytes += waiter.bytes;
-        kept_reads_.push_back({std::move(waiter), read});
+        keep(read);
         return true;
     }
 
+    /// A read that has found no leader waits for the next one, if it has a deadline.
+    bool takes_back_abandoned(const Machine::Read& read) {
+        const Waiter* found = reads_.find(read.ticket);
+        if (!found || found->deadline <= now_() || is_out_of_cluster(transport_)) return false;
+        retry_at_ = std::min(retry_at_, now_() + std::chrono::milliseconds(50));
+        keep(read);
+        return true;
+    }
+
+    bool is_retry_due(Time now) const { return now >= retry_at_; }
+
     void take_up_kept() {
+        retry_at_ = little_raft::never;
         for (auto& [waiter, read] : std::exchange(kept_reads_, {})) {
             if (!waiter.client->is_open) continue;
             waiter.client->kept_bytes -= waiter.bytes;
@@ -69,7 +83,8 @@ class Reads {
                         transport_.was_removed()
                             ? "CLUSTERDOWN this replica was removed; nothing was read, ask another"
                             : "CLUSTERDOWN no leader is known; nothing was read, try again");
-        responder_.answer(*waiter, how == Outcome::done ? reply : reply_);
+        how == Outcome::done ? responder_.answer(*waiter, reply)
+                             : responder_.refuse(*waiter, reply_);
     }
 
     void end_all() {
@@ -82,6 +97,13 @@ class Reads {
         Machine::Read read;
     };
 
+    void keep(const Machine::Read& read) {
+        Waiter waiter = *reads_.take(read.ticket);
+        if (!waiter.client->is_open) return;
+        waiter.client->kept_bytes += waiter.bytes;
+        kept_reads_.push_back({std::move(waiter), read});
+    }
+
     const ServerOptions& options_;
     const Transport& transport_;
     Machine& machine_;
@@ -89,8 +111,10 @@ class Reads {
     Responder& responder_;
     std::string& reply_;
     bool& needs_poll_;
+    std::function<Time()> now_;
     Waiters reads_;
-    std::vector<KeptRead> kept_reads_;  // Their clients have not read enough.
+    std::vector<KeptRead> kept_reads_;  // Their clients have not read enough, or nobody leads.
+    Time retry_at_ = little_raft::never;
 };
 
 }  // namespace kv

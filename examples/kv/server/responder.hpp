@@ -7,6 +7,27 @@
 
 namespace kv {
 
+/// Its requests go to whoever leads, and wait through an election. Safety: a client in cluster mode
+/// that is redirected goes on with another connection, on which nothing is watched.
+inline bool is_never_redirected(const Client& client, const ServerOptions& options) {
+    return options.forwards_writes || client.transaction.is_watching;
+}
+
+/// No leader will serve this replica again, so there is no use in waiting for one.
+inline bool is_out_of_cluster(const Transport& transport) {
+    return transport.introduction().disk == node::Introduction::lost ||
+           (!transport.leader() && transport.was_removed());
+}
+
+/// Opens the slot for the reply.
+inline Waiter make_waiter(const std::shared_ptr<Client>& client, const CommandSpec& spec,
+                          const Words& words) {
+    Waiter waiter{client, client->open_slot(), 0, bytes_of(words)};
+    if (client->transaction.is_watching)
+        waiter.watch = spec.name == "exec" ? Waiter::Watch::ends : Waiter::Watch::goes_on;
+    return waiter;
+}
+
 class Responder {
  public:
     /// Turns the reply to a WATCH or an EXEC into what its client is told.
@@ -43,6 +64,18 @@ class Responder {
             client.fill(waiter.slot, reply);
         connections_.mark_dirty(waiter.client);
         connections_.count_bytes(client);
+    }
+
+    /// Answers with an error. Safety: not with one on which a client would leave its watched keys
+    /// behind, or repeat a transaction without its WATCH.
+    void refuse(const Waiter& waiter, std::string_view error) {
+        const bool redirects = error.starts_with("-MOVED ") || error.starts_with("-TRYAGAIN ") ||
+                               error.starts_with("-CLUSTERDOWN ");
+        if (!redirects || waiter.watch == Waiter::Watch::none) return answer(waiter, error);
+        if (waiter.watch == Waiter::Watch::ends) return answer(waiter, "*-1\r\n");
+        answer(waiter,
+               "-ERR the leader cannot take this now, and a connection that watches keys is not "
+               "redirected; nothing was done\r\n");
     }
 
  private:

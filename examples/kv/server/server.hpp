@@ -9,6 +9,7 @@
 
 #include "../legacy/raft_db.hpp"
 #include "dispatch.hpp"
+#include "forward_inbox.hpp"
 #include "little_raft/node/cluster/driver.hpp"
 #include "little_raft/node/operations/operator_ports.hpp"
 #include "metrics.hpp"
@@ -29,6 +30,7 @@ class Server {
           storage_options_(std::move(storage)),
           transport_options_(std::move(transport)) {
         if (options_.port == 0) options_.port = address().port;
+        connect_forwarding();
         if (!LuaHeap::fits_easily())
             spdlog::warn(
                 "the address space is too small for scripts (ulimit -v): this replica refuses "
@@ -54,7 +56,8 @@ class Server {
             take_what_is_ready();
             // Others that wait for this processor may be about to send something, and what is here
             // before the poll shares its sync. Where nobody waits, this returns at once.
-            if (machine_.has_pending_writes() || transport_.has_received()) {
+            if (machine_.has_pending_writes() || forwarder_.has_unsent() ||
+                transport_.has_received()) {
                 std::this_thread::yield();
                 take_what_is_ready();
             }
@@ -92,6 +95,7 @@ class Server {
             }
             spdlog::info("told to stop");
             connections_.stop_listening();
+            forwarder_.begin_to_stop();
             driver_.begin_to_stop();
             stop_at_signals();
         });
@@ -103,6 +107,36 @@ class Server {
         exit_status_ = status;
         for (int number : {SIGTERM, SIGINT, SIGALRM})
             std::signal(number, [](int) { std::_Exit(status); });
+    }
+
+    // ===== Forwarding ============================================================================
+
+    void connect_forwarding() {
+        transport_.on_note = [this](ReplicaId from, std::string_view note) {
+            on_note(from, std::string(note));
+        };
+        machine_.on_forwarded_end = [this](CommandId id, Outcome how, std::string_view reply) {
+            inbox_.end(id, how, reply);
+            if (how == Outcome::done) forwarder_.on_applied(id, reply);
+        };
+        machine_.takes_abandoned_read_back = [this](const Machine::Read& read) {
+            if (read.ticket == Forwarder::barrier_ticket) forwarder_.on_barrier(false);
+            return reads_.takes_back_abandoned(read);
+        };
+    }
+
+    void send_note(ReplicaId to, std::string note) {
+        to == id_ ? on_note(id_, std::move(note)) : transport_.send_note(to, std::move(note));
+    }
+
+    void on_note(ReplicaId from, std::string note) {
+        forwarder_.on_note(note);
+        inbox_.on_note(from, std::move(note));
+    }
+
+    void advance_forwarding(Time now) {
+        forwarder_.advance(now);
+        inbox_.advance();
     }
 
     // ===== Operators =============================================================================
@@ -159,6 +193,7 @@ class Server {
                 [this](auto ticket, auto how, auto reply) { reads_.end(ticket, how, reply); },
                 [this](const auto& read) {
                     if (read.ticket == monitor_ticket) monitor_.on_read();
+                    if (read.ticket == Forwarder::barrier_ticket) forwarder_.on_barrier(true);
                     return reads_.takes_back(read);
                 }};
     }
@@ -172,15 +207,18 @@ class Server {
         asio::post(io_, [] {});
     }
 
-    void before_poll(Time) {
+    void before_poll(Time now) {
         writes_.propose_time_if_due();
-        if (std::exchange(kept_reads_due_, false)) reads_.take_up_kept();
+        if (std::exchange(kept_reads_due_, false) || reads_.is_retry_due(now))
+            reads_.take_up_kept();
         connections_.resume_waiting();
+        advance_forwarding(now);
         if (!driver_.takes_part()) machine_.refuse_pending_reads();
         needs_poll_ = false;
     }
 
     Time after_poll(Time now) {
+        advance_forwarding(now);
         connections_.resume_waiting();
         writes_.expire(now);
         needs_poll_ |= machine_.advance();
@@ -190,8 +228,8 @@ class Server {
         return needs_poll_ ? now : now + writes_.longest_pause();
     }
 
-    void on_leader() {}
-    bool is_idle() const { return writes_.count() == 0; }
+    void on_leader() { kept_reads_due_ = needs_poll_ = true; }
+    bool is_idle() const { return writes_.count() + forwarder_.count() == 0; }
 
     /// Nobody is left without an answer: what still waits has an unknown outcome.
     void on_end(const std::string& fault) {
@@ -205,6 +243,7 @@ class Server {
         changes_.transfer.give_up();
         reads_.take_up_kept();
         writes_.end_all();
+        forwarder_.end_all();
         reads_.end_all();
         connections_.flush_all();
         fault.empty() ? exit_at_signals<0>() : exit_at_signals<1>();
@@ -240,7 +279,7 @@ class Server {
     bool needs_poll_ = false;  // Something was put where the replica looks.
     int exit_status_ = 0;
 
-    bool kept_reads_due_ = false;  // A client whose reads are kept back has read, or has left.
+    bool kept_reads_due_ = false;  // Their client has read or left, or the leader has changed.
     std::string reply_;
     ServerFigures figures_;
     Connections connections_{io_, options_, figures_,
@@ -256,7 +295,21 @@ class Server {
                          }};
     Writes writes_{options_, id_,        transport_, machine_,    storage_,
                    figures_, responder_, reply_,     needs_poll_, [this] { return driver_.now(); }};
-    Reads reads_{options_, transport_, machine_, figures_, responder_, reply_, needs_poll_};
+    Forwarder forwarder_{options_,
+                         transport_,
+                         machine_,
+                         driver_.status(),
+                         writes_,
+                         figures_,
+                         responder_,
+                         reply_,
+                         needs_poll_,
+                         [this] { return driver_.now(); },
+                         std::bind_front(&Server::send_note, this)};
+    ForwardInbox inbox_{options_, driver_.status(), writes_,
+                        figures_, reply_,           std::bind_front(&Server::send_note, this)};
+    Reads reads_{options_,   transport_, machine_,    figures_,
+                 responder_, reply_,     needs_poll_, [this] { return driver_.now(); }};
     RaftCommands raft_{id_,
                        transport_,
                        machine_,
@@ -268,8 +321,8 @@ class Server {
                        reply_,
                        needs_poll_,
                        [this] { return driver_.now(); }};
-    Dispatcher dispatcher_{options_, connections_, writes_,    reads_, admin_,
-                           raft_,    figures_,     responder_, reply_};
+    Dispatcher dispatcher_{options_, connections_, writes_,  forwarder_, reads_,
+                           admin_,   raft_,        figures_, responder_, reply_};
     ShellCommands shell_{options_, transport_, machine_, driver_.status(), changes_};
 };
 

@@ -12,6 +12,12 @@
 
 namespace kv {
 
+/// Of a write that is under way; see MemoryBudget.
+struct MemoryClaim {
+    std::uint64_t bytes = 0;
+    std::size_t scripts = 0;
+};
+
 /// What waits for the replica: a request of a client, or, without one, the server's own.
 struct Waiter {
     std::shared_ptr<Client> client;
@@ -21,6 +27,10 @@ struct Waiter {
     Time deadline = {};
     bool runs_script = false;
     bool waits = true;
+    /// Whether its client watches keys, and whether this is the EXEC that they guard.
+    enum class Watch { none, goes_on, ends } watch = Watch::none;
+    MemoryClaim memory = {};
+    std::string request = {};  // Packed, of a write that is forwarded.
 };
 
 inline std::uint64_t bytes_of(const Words& words) {

@@ -4,9 +4,16 @@
 #define KV_WRITES_HPP
 
 #include "little_raft/node/cluster/version_gate.hpp"
+#include "memory_budget.hpp"
 #include "responder.hpp"
 
 namespace kv {
+
+inline constexpr std::string_view overloaded_reply =
+    "-TRYAGAIN too many writes wait; nothing was written, try again\r\n";
+inline constexpr std::string_view unknown_reply =
+    "-UNKNOWN the outcome of this write is unknown: it may have been carried out, or may be yet, "
+    "or never\r\n";
 
 /// To a client whose write was not carried out and will not be: where to send it.
 inline void reply_not_leader(std::string& reply, ReplicaId id, const Transport& transport,
@@ -27,12 +34,8 @@ inline void reply_not_leader(std::string& reply, ReplicaId id, const Transport& 
 
 class Writes {
  public:
-    /// What decides whether a write is taken.
-    struct Needs {
-        std::size_t key_slot = 0;
-        bool grows = false, is_new = false, runs_script = false;
-        std::uint64_t growth = 0;
-    };
+    /// `refused`: the reason stands in reply_.
+    enum class Verdict { taken, later, refused };
 
     /// All of these outlive it.
     Writes(const ServerOptions& options, ReplicaId id, const Transport& transport, Machine& machine,
@@ -51,17 +54,8 @@ class Writes {
 
     std::size_t count() const { return writes_.waiters.size(); }
 
-    Needs needs_of(const CommandSpec& spec, const Words& words) const {
-        return {slot_of(spec, words), spec.grows, spec.is_new, spec.kind == Kind::script,
-                growth_of(spec, machine_.store(), words)};
-    }
-
-    bool is_full() const {
-        return options_.memory_max > 0 && machine_.store().used_bytes() > options_.memory_max;
-    }
-
     /// If so, the reason stands in reply_.
-    bool refuses(const Needs& needs) {
+    bool refuses(const WriteNeeds& needs) {
         reply_.clear();
         if (!is_leader())
             reply_not_leader(reply_, id_, transport_, needs.key_slot);
@@ -72,38 +66,38 @@ class Writes {
         else if (needs.runs_script && !machine_.prepare_scripts())
             reply_error(reply_,
                         "OOM the address space is too small for scripts; nothing was written");
-        else if (needs.grows && is_full())
+        else if (needs.grows && memory_.is_full())
             reply_error(reply_, commands::out_of_memory);
         return !reply_.empty();
     }
 
-    /// False: not yet.
-    bool take(const std::shared_ptr<Client>& client, const Words& words, const Needs& needs) {
-        if (has_to_wait(*client, needs)) return false;
-        if (refuses(needs)) return responder_.answer_now(client), true;
-        std::uint64_t wall = wall_clock();
-        if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
-        Time deadline = now_() + options_.write_timeout;
-        std::uint64_t ticket =
-            writes_.add({client, client->open_slot(), needs.key_slot,
-                         bytes_of(words) + needs.growth, deadline, needs.runs_script});
-        machine_.write(ticket, wall, words);
-        needs_poll_ = true;
-        ++client->writes;
-        return true;
+    /// Whether a write has to wait for those that are under way. The client may be null.
+    bool is_crowded(const Waiters& under_way, const Client* client, const WriteNeeds& needs) const {
+        // A client with a long pipeline leaves room for others.
+        std::size_t scripts_max =
+            machine_.batch_work().scripts_in_flight_max(storage_.cluster_version());
+        if (client && client->writes > 0) scripts_max /= 2;
+        if (needs.runs_script && under_way.scripts >= scripts_max) return true;
+        return (client && client->reads > 0) || under_way.has_enough(options_.raft);
     }
 
-    bool take_script(const std::shared_ptr<Client>& client, const CommandSpec& spec,
-                     const Words& words) {
-        Needs needs = needs_of(spec, words);
-        if (has_to_wait(*client, needs)) return false;
-        std::string packed = pack_command(0, words);
-        return take(client, Batch{false, is_full(), {}, {packed}}.words(), needs);
+    /// False: not yet.
+    bool take(const std::shared_ptr<Client>& client, const WriteRequest& request) {
+        const Verdict verdict = admit(client, {}, request).first;
+        if (verdict == Verdict::refused) responder_.answer_now(client);
+        if (verdict == Verdict::taken) ++client->writes;
+        return verdict != Verdict::later;
+    }
+
+    /// With its ticket, for end().
+    std::pair<Verdict, std::uint64_t> take_forwarded(CommandId id, const WriteRequest& request) {
+        return admit({}, id, request);
     }
 
     void end(std::uint64_t ticket, Outcome how, std::string_view reply) {
         auto waiter = writes_.take(ticket);
         if (!waiter) return;
+        memory_.release(waiter->memory, how == Outcome::done && !reply.starts_with('-'));
         if (ticket == time_proposed_) {
             time_proposed_.reset();
             if (how == Outcome::overloaded)
@@ -114,12 +108,8 @@ class Writes {
         ++figures_.writes_ended[static_cast<std::size_t>(how)];
         reply_.clear();
         if (how == Outcome::not_leader) reply_not_leader(reply_, id_, transport_, waiter->key_slot);
-        if (how == Outcome::overloaded)
-            reply_error(reply_, "TRYAGAIN too many writes wait; nothing was written, try again");
-        if (how == Outcome::unknown)
-            reply_error(reply_,
-                        "UNKNOWN the outcome of this write is unknown: it may have been "
-                        "carried out, or may be yet, or never");
+        if (how == Outcome::overloaded) reply_ = overloaded_reply;
+        if (how == Outcome::unknown) reply_ = unknown_reply;
         responder_.answer(*waiter, how == Outcome::done ? reply : reply_);
     }
 
@@ -163,19 +153,54 @@ class Writes {
         return storage_.identity().empty() && !storage_.is_marked();
     }
 
-    bool has_to_wait(const Client& client, const Needs& needs) const {
-        if (!is_leader()) return false;
+    bool has_to_wait(const Client* client, const WriteNeeds& needs) const {
         // The identity is on its way through the log.
         if (needs.is_new && may_have_old_members() && transport_.all_know_identities()) return true;
         // So is a later cluster version, by whose rules this write is to run.
         const std::uint64_t version = storage_.cluster_version();
         if (needs.is_new && node::detail::cluster_version_to_propose(version, transport_))
             return true;
-        // A client with a long pipeline leaves room for others.
-        std::size_t scripts_max = machine_.batch_work().scripts_in_flight_max(version);
-        if (client.writes > 0) scripts_max /= 2;
-        if (needs.runs_script && writes_.scripts >= scripts_max) return true;
-        return client.reads > 0 || writes_.has_enough(options_.raft);
+        return is_crowded(writes_, client, needs);
+    }
+
+    /// Either of a client, or forwarded with its id.
+    std::pair<Verdict, std::uint64_t> admit(const std::shared_ptr<Client>& client,
+                                            std::optional<CommandId> id,
+                                            const WriteRequest& request) {
+        const WriteNeeds needs = WriteNeeds::of(request);
+        if (is_leader() && has_to_wait(client.get(), needs)) return {Verdict::later, 0};
+        if (refuses(needs)) return {Verdict::refused, 0};
+        const Growth growth(machine_.store(), request);
+        if (memory_.has_to_wait(needs, growth)) return {Verdict::later, 0};
+        if (needs.grows && memory_.refuses(growth)) {
+            reply_error(reply_, commands::out_of_memory);
+            return {Verdict::refused, 0};
+        }
+        std::uint64_t wall = wall_clock();
+        if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
+        const std::uint64_t ticket = writes_.add({.client = client,
+                                                  .slot = client ? client->open_slot() : 0,
+                                                  .key_slot = needs.key_slot,
+                                                  .bytes = bytes_of(request.words) + growth.total,
+                                                  .deadline = now_() + options_.write_timeout,
+                                                  .runs_script = needs.runs_script,
+                                                  .memory = memory_.claim(request, needs, growth)});
+        propose(id.value_or(CommandId{machine_.process(), ticket}), wall, request);
+        return {Verdict::taken, ticket};
+    }
+
+    void propose(CommandId id, std::uint64_t wall, const WriteRequest& request) {
+        needs_poll_ = true;
+        if (request.is_transaction()) {
+            const Batch batch{true, memory_.is_full(), request.watched(),
+                              request.packed_commands()};
+            machine_.write(id, wall, batch.words());
+        } else if (request.spec.kind == Kind::script) {
+            const std::string packed = pack_command(0, request.words);
+            machine_.write(id, wall, Batch{false, memory_.is_full(), {}, {packed}}.words());
+        } else {
+            machine_.write(id, wall, request.words);
+        }
     }
 
     /// The leader's clock, as commands carry it.
@@ -218,6 +243,7 @@ class Writes {
     bool& needs_poll_;
     std::function<Time()> now_;
     Waiters writes_;
+    MemoryBudget memory_{machine_.store(), options_.memory_max};
     Time expire_at_ = {};
     std::optional<std::uint64_t> time_proposed_;
     Time retry_time_at_ = {};

@@ -37,15 +37,15 @@ struct Transaction {
         std::string packed;
     };
 
-    bool is_open = false;     ///< MULTI was said.
-    bool is_spoiled = false;  ///< A command was refused since then.
+    bool is_open = false;      ///< MULTI was said.
+    bool is_spoiled = false;   ///< A command was refused since then.
+    bool is_watching = false;  ///< A WATCH has succeeded.
     std::vector<Queued> queued = {};
     /// By key, what Store::watch() returned. Safety: it is 0 where WATCH has failed, so that EXEC
     /// fails, too, if the client sent it without waiting for the reply.
     std::map<std::string, std::uint64_t> stamps = {};
     std::vector<std::string> unstamped = {};  ///< The keys of the WATCH that is under way.
     std::size_t bytes = 0;                    ///< Of all this, about.
-    std::size_t key_slot = 0;                 ///< For MOVED.
 
     /// These are carried out at once, even after MULTI.
     static bool is_never_queued(std::string_view name) {
@@ -65,7 +65,6 @@ struct Transaction {
     void queue(const CommandSpec& spec, const Words& words) {
         queued.push_back({&spec, pack_command(0, words)});
         bytes += sizeof(Queued) + queued.back().packed.size();
-        if (std::size_t slot = slot_of(spec, words)) key_slot = slot;
     }
 
     void begin_watch(std::span<const std::string_view> keys) {
@@ -76,6 +75,7 @@ struct Transaction {
 
     /// A key that is watched twice counts from the first time.
     void end_watch(std::uint64_t stamp) {
+        is_watching |= stamp != 0;
         for (const std::string& key : std::exchange(unstamped, {}))
             if (stamps[key] == 0) stamps[key] = stamp;
     }

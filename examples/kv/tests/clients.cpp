@@ -137,6 +137,36 @@ TEST_CASE("clients_locks") {
     MESSAGE(count("locked"), " additions under a lock, ", count("watched"), " after WATCH");
 }
 
+/// Each client talks to one follower, without cluster mode, and fails at its first error.
+TEST_CASE("clients_forwarding") {
+    Cluster cluster({.forwards = true});
+    TemporaryDirectory files;
+    const std::size_t first = cluster.wait_for_leader();
+    const std::size_t second = (first + 1) % 3, follower = (first + 2) % 3;
+    const std::string port = std::to_string(cluster.client_address(follower).port);
+    const std::vector<Program> all{programs()[0], programs()[2]};
+    std::vector<Run> runs;
+    for (const Program& program : all)
+        runs.emplace_back(program, std::vector<std::string>{"follower", program.name, port},
+                          files.path() / program.name);
+    auto all_go_on = [&] {
+        for (std::size_t i = 0; i < all.size(); ++i) {
+            auto count = [&] { return ask(cluster, follower, {"GET", all[i].name}).text; };
+            const std::string before = count();
+            REQUIRE_MESSAGE(wait_until([&] { return count() != before; }, 20s), runs[i].text());
+        }
+    };
+    all_go_on();
+    REQUIRE(ask(cluster, first, {"RAFT", "TRANSFER", std::to_string(second + 1)}).is("+OK"));
+    REQUIRE(wait_until([&] { return cluster.leader() == second; }));
+    all_go_on();
+    cluster.process(second).kill_now();
+    cluster.wait_for_leader();
+    all_go_on();
+    REQUIRE(write(cluster, {"SET", "over", "yes"}).is("+OK"));
+    for (Run& run : runs) CHECK(run.outcome() == "works");
+}
+
 TEST_CASE("clients_tls") {
     Authority authority, stranger;
     for (const char* name : {"localhost", "client"}) authority.certify(name);

@@ -15,6 +15,7 @@ std::vector<std::string> Cluster::command_of(std::size_t i, const std::filesyste
     };
     if (std::count(command.begin(), command.end(), "--auto-join") == 0)
         by_default("--id", std::to_string(i + 1));
+    if (options_.forwards) command.emplace_back("--forward-writes");
     by_default("--bind", client_address(i).host);
     by_default("--election-timeout", std::to_string(election_timeout_max.count() / 2));
     by_default("--secret-file", secret_.string());

@@ -13,7 +13,8 @@ namespace kv_tests {
 /// Whether the server says that it did not do what was asked, and never will.
 inline bool was_refused(const Reply& reply) {
     return reply.state == Reply::not_sent || reply.starts_with("-MOVED ") ||
-           reply.starts_with("-CLUSTERDOWN ") || reply.starts_with("-TRYAGAIN ");
+           reply.starts_with("-CLUSTERDOWN ") || reply.starts_with("-TRYAGAIN ") ||
+           reply.starts_with("-ERR the leader cannot take this now");
 }
 
 /// Whether it may or may not have been done.
@@ -41,6 +42,7 @@ struct ClusterOptions {
     std::string server = settings.server;        ///< The program.
     std::string host = "127.0.0.1";              ///< Where all are, without a wire.
     std::vector<std::string> names = {};  ///< By which replicas know each other, if not by that.
+    bool forwards = false;                ///< All run with --forward-writes.
 };
 
 class Cluster {
@@ -55,6 +57,7 @@ class Cluster {
     }
 
     std::size_t size() const { return replicas_.size(); }
+    bool forwards() const { return options_.forwards; }
     const Address& client_address(std::size_t i) const { return replicas_[i]->client; }
     /// Where the other replicas reach it.
     const Address& peer_address(std::size_t i) const { return replicas_[i]->peer; }
@@ -90,8 +93,12 @@ class Cluster {
     /// The replica that takes writes, if there is one. It is asked for what changes nothing.
     std::optional<std::size_t> leader() {
         for (std::size_t i = 0; i < size(); ++i) {
-            Reply reply = Client(client_address(i), 1s).call({"DEL", "nothing"});
-            if (reply.is(":0")) return i;
+            Client client(client_address(i), 1s);
+            auto leads = [&] {
+                return client.call({"INFO", "replication"}).text.find("role:master") !=
+                       std::string::npos;
+            };
+            if ((!forwards() || leads()) && client.call({"DEL", "nothing"}).is(":0")) return i;
         }
         return std::nullopt;
     }

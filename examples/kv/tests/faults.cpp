@@ -114,10 +114,10 @@ const std::vector<std::string> by_index{"--snapshot-every", "500", "--write-time
 const std::vector<std::string> by_lease{"--lease-drift",   "100", "--snapshot-every", "500",
                                         "--write-timeout", "400"};
 
-void run_partitions(const std::vector<std::string>& arguments) {
+void run_partitions(const std::vector<std::string>& arguments, bool forwards) {
     enter_own_namespaces();
     Wire wire(3, settings.seed);
-    Cluster cluster({.wire = &wire, .arguments = arguments});
+    Cluster cluster({.wire = &wire, .arguments = arguments, .forwards = forwards});
     cluster.wait_for_leader();
     std::mt19937_64 random(settings.seed);
     Workload workload(cluster, settings.seed, Workload::with_transactions);
@@ -138,9 +138,10 @@ TEST_CASE("kills") {
     workload.finish_and_check();
 }
 
-TEST_CASE("partitions") { run_partitions(by_index); }
+TEST_CASE("partitions") { run_partitions(by_index, false); }
 
-TEST_CASE("partitions_lease") { run_partitions(by_lease); }
+/// With the options of examples/kv/run: clients write to any replica.
+TEST_CASE("partitions_lease") { run_partitions(by_lease, true); }
 
 namespace {
 
@@ -184,10 +185,11 @@ class RestlessLinks {
 
 }  // namespace
 
+/// Kills and partitions together, while clients write to any replica.
 TEST_CASE("chaos") {
     enter_own_namespaces();
     Wire wire(3, settings.seed);
-    Cluster cluster({.wire = &wire, .arguments = by_index});
+    Cluster cluster({.wire = &wire, .arguments = by_index, .forwards = true});
     cluster.wait_for_leader();
     std::mt19937_64 random(settings.seed);
     Workload workload(cluster, settings.seed, Workload::with_transactions);

@@ -70,7 +70,7 @@ PairModel::Input Workload::choose(std::mt19937_64& random, std::size_t client) {
 /// One attempt, at one server: to send a write again after a lost answer would be another write.
 Reply Workload::send(const std::function<Reply(Client&)>& call, bool is_read,
                      std::vector<Client>& servers, std::size_t& leader, std::mt19937_64& random) {
-    std::size_t to = is_read ? draw(random, servers.size()) : leader;
+    std::size_t to = is_read || cluster_.forwards() ? draw(random, servers.size()) : leader;
     Reply reply = call(servers[to]);
     for (int hops = 0; hops < 3; ++hops) {
         std::optional<std::size_t> moved = cluster_.moved_to(reply);
@@ -202,6 +202,7 @@ void Workload::finish_and_check() {
     CHECK_MESSAGE(problem_.empty(), problem_);
     CHECK(counts_.writes[acknowledged] > 0);
     read_all_back();
+    for (OrderedWriter& writer : ordered_) writer.finish_and_check();
     Linearizability result = check_linearizability(history_, {.steps = 50'000'000});
     CHECK_MESSAGE(result.verdict == Verdict::linearizable, result.text);
     MESSAGE("writes: ", counts_.writes[acknowledged], " acknowledged, ", counts_.writes[unknown],

@@ -15,7 +15,7 @@
 #include <random>
 #include <set>
 
-#include "cluster.hpp"
+#include "ordered_writer.hpp"
 
 namespace kv_tests {
 
@@ -201,14 +201,16 @@ class Workload {
         std::uint64_t reads = 0;
     };
 
-    enum Commands { plain, with_transactions };
+    enum Mix { plain, with_transactions };
 
-    Workload(Cluster& cluster, std::uint64_t seed, Commands commands = plain)
+    Workload(Cluster& cluster, std::uint64_t seed, Mix commands = plain)
         : cluster_(cluster), commands_(commands) {
         constexpr std::size_t clients = 6;
         for (std::size_t i = 0; i < clients; ++i) {
             threads_.emplace_back([this, i, seed] { run(i, seed * 1'000 + i); });
         }
+        for (std::size_t i = 0; i < cluster.size() && cluster.forwards(); ++i)
+            ordered_.emplace_back(cluster, i, 2s);
     }
     Workload(const Workload&) = delete;
     Workload& operator=(const Workload&) = delete;
@@ -218,6 +220,7 @@ class Workload {
         stop_ = true;
         for (std::thread& thread : threads_) thread.join();
         threads_.clear();
+        for (OrderedWriter& writer : ordered_) writer.stop();
     }
 
     /// How long no write was acknowledged, at most, from one moment on until now. Waits until one
@@ -269,7 +272,7 @@ class Workload {
     }
 
     Cluster& cluster_;
-    Commands commands_;
+    Mix commands_;
     const Clock::time_point begin_ = Clock::now();
     std::atomic<bool> stop_ = false;
     std::atomic<std::uint64_t> acknowledged_ = 0;  // Writes.
@@ -281,6 +284,7 @@ class Workload {
     std::uint64_t pairs_ = 0;
     std::string problem_;  // A reply that no replica may give.
     std::vector<std::thread> threads_;
+    std::deque<OrderedWriter> ordered_;
 };
 
 }  // namespace kv_tests

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "cluster.hpp"
+#include "growing_writes.hpp"
 
 namespace kv_tests {
 
@@ -299,6 +299,11 @@ TEST_CASE("limit_memory") {
     CHECK(used() >= before + key.size());
     CHECK(client.call({"PERSIST", key}).is(":1"));
     CHECK(used() == before);
+}
+
+TEST_CASE("memory_of_pipelines") {
+    Single single({"--maxmemory", std::to_string(growth_limit)});
+    check_growth_is_limited(single.cluster, single.cluster.wait_for_leader());
 }
 
 TEST_CASE("password") {

@@ -173,6 +173,40 @@ std::vector<std::string> absurd_messages() {
     return all;
 }
 
+/// Of writes that are forwarded twice, late, for another term or not as clients ask, none is
+/// logged.
+void check_forwarded_writes(Cluster& cluster) {
+    REQUIRE(wait_until([&] {
+        Client(cluster.client_address(cluster.wait_for_leader())).call({"RAFT", "TRANSFER", "1"});
+        return cluster.leader() == victim;
+    }));
+    const std::uint64_t term = std::stoull(raft_field(cluster, victim, "term")), first = 1ULL << 48;
+    auto note = [](std::uint64_t of_term, std::uint64_t number, const kv::Words& words) {
+        std::string bytes = "note " + message({0, of_term, 7, number});
+        kv::Writer(bytes).bytes(kv::pack_command(0, words));
+        return bytes;
+    };
+    auto traitor = enter(cluster);
+    traitor->send(note(term, first + 5, {"append", "forwarded", "a"}));
+    const kv::Words wrong{"append", "forwarded", "!"};
+    for (std::uint64_t number : {first + 5, first + 4, std::uint64_t{1}})
+        traitor->send(note(term, number, wrong));
+    for (std::uint64_t other : {term - 1, term + 1}) traitor->send(note(other, first + 6, wrong));
+    const std::string whole = note(term, first + 7, wrong);
+    for (std::size_t size = 5; size < whole.size(); ++size) traitor->send(whole.substr(0, size));
+    std::uint64_t number = first + 10;
+    for (const kv::Words& words : std::vector<kv::Words>{
+             {}, {"append"}, {"get", "a"}, {"set the clock"}, {"exec"}, {"exec", "", "x"}})
+        traitor->send(note(term, ++number, words));
+    traitor->send(note(term, ++number, {"append", "forwarded", "z"}));
+    Reply value;
+    CHECK(wait_until([&] {
+        return (value = ask(cluster, victim, {"GET", "forwarded"})).text.ends_with('z');
+    }));
+    CHECK(value.text == "$az");
+    CHECK(counted(cluster, victim, "writes_of_followers") == 2);
+}
+
 void check_goes_on(Cluster& cluster) {
     bool wrote = wait_until([&] {
         Client client(cluster.client_address(cluster.wait_for_leader()), 2s);
@@ -195,6 +229,7 @@ TEST_CASE("traitor") {
     cluster.wait_for_leader();
     cluster.process(place).kill_now();
     cluster.wait_for_leader();
+    check_forwarded_writes(cluster);
     std::size_t before = peak_bytes(cluster.process(victim));
     for (const std::string& bytes : no_messages()) {
         auto traitor = enter(cluster);

@@ -2,22 +2,35 @@
 // sees.
 #include <doctest/doctest.h>
 
-#include "cluster.hpp"
+#include "pipeline.hpp"
 
 namespace kv_tests {
 
 namespace {
 
-/// Sent at once, as client libraries send a transaction; a reply for each command.
-std::vector<std::string> pipeline(RawConnection& connection,
-                                  const std::vector<std::vector<std::string>>& commands) {
-    std::string bytes;
-    for (const auto& command : commands) bytes += encode(command);
-    REQUIRE(connection.send(bytes));
-    std::vector<std::string> replies;
-    for (std::size_t i = 0; i < commands.size(); ++i)
-        replies.push_back(connection.receive_reply().value_or("(no reply)"));
-    return replies;
+/// A client in cluster mode would follow a redirect, and repeat the transaction without its WATCH.
+void check_watches_outlive_the_leader(Cluster& cluster, RawConnection& was_redirected,
+                                      std::size_t next) {
+    const Address address = cluster.client_address(cluster.wait_for_leader());
+    RawConnection changed(address), unchanged(address);
+    pipeline(changed, {{"WATCH", "balance"}});
+    pipeline(unchanged, {{"WATCH", "other"}});
+    REQUIRE(wait_until([&] {
+        Client(address).call({"RAFT", "TRANSFER", std::to_string(next + 1)});
+        return cluster.leader() == next;
+    }));
+    CHECK(write(cluster, {"SET", "balance", "150"}).is("+OK"));
+    using Replies = std::vector<std::string>;
+    CHECK(pipeline(changed, {{"MULTI"}, {"SET", "balance", "90"}, {"EXEC"}}) ==
+          Replies{"+OK\r\n", "+QUEUED\r\n", "*-1\r\n"});
+    CHECK(
+        pipeline(unchanged, {{"INCR", "x"}, {"WATCH", "x"}, {"MULTI"}, {"INCR", "x"}, {"EXEC"}}) ==
+        Replies{":1\r\n", "+OK\r\n", "+OK\r\n", "+QUEUED\r\n", "*1\r\n:2\r\n"});
+    CHECK(pipeline(unchanged, {{"INCR", "x"}}).back().starts_with("-MOVED "));
+
+    const Commands unguarded{{"MULTI"}, {"INCR", "x"}, {"EXEC"}};
+    CHECK(pipeline(was_redirected, unguarded).back().starts_with("-EXECABORT "));
+    CHECK(pipeline(was_redirected, unguarded).back() == "*1\r\n:3\r\n");
 }
 
 }  // namespace
@@ -81,7 +94,7 @@ TEST_CASE("transactions_replicated") {
     CHECK(pipeline(follower, {{"MULTI"}, {"EXISTS", "a"}, {"EXEC"}}).back() == "*1\r\n:0\r\n");
     replies = pipeline(follower, {{"WATCH", "a"}, {"MULTI"}, {"EXISTS", "a"}, {"EXEC"}});
     CHECK(replies.front().starts_with("-MOVED "));
-    CHECK(replies.back() == "*-1\r\n");
+    CHECK(replies.back().starts_with("-EXECABORT "));
 
     // One replica knows only from a snapshot what is watched, what has changed, and the script.
     cluster.process(away).kill_now();
@@ -111,6 +124,12 @@ TEST_CASE("transactions_replicated") {
             CHECK(ask(cluster, i, {"MGET", "late", "lucky"}).text == expected);
     }
     CHECK(write(cluster, {"SCRIPT", "EXISTS", sha}).is("[:1]"));
+
+    const std::size_t next = (cluster.wait_for_leader() + 1) % cluster.size();
+    CHECK(ask(cluster, next, {"GET", "x"}).is("nil"));
+    RawConnection redirected(cluster.client_address(next));
+    CHECK(pipeline(redirected, {{"WATCH", "stock"}}).back().starts_with("-MOVED "));
+    check_watches_outlive_the_leader(cluster, redirected, next);
 }
 
 TEST_CASE("transactions_password") {

@@ -95,8 +95,18 @@ async function locks(key, ...ports) {
     }
 }
 
+async function follower(key, port) {
+    const client = new Redis(port);
+    client.defineCommand('add', { numberOfKeys: 1, lua: "return redis.call('incr', KEYS[1])" });
+    for (let count = 0; !(await client.get('over')); count += 3) {
+        assert.deepEqual(await Promise.all([client.incr(key), client.add(key)]), [count + 1, count + 2]);
+        await client.watch(key);
+        assert.deepEqual(await client.multi().incr(key).exec(), [[null, count + 3]]);
+    }
+}
+
 const [mode, ...words] = process.argv.slice(2);
-({ plain, cluster, failover, locks })[mode](...words).then(
+({ plain, cluster, failover, locks, follower })[mode](...words).then(
     () => process.exit(0),
     (error) => {
         console.log(error);

@@ -4,6 +4,7 @@
     redis_py.py cluster PORT...
     redis_py.py failover KEY PORT...     counts in that key until there is one called `over`; prints the longest pause
     redis_py.py locks KEY PORT...        adds under a lock and after WATCH until then; counts its rounds in that key
+    redis_py.py follower KEY PORT        counts in that key until then, without cluster mode and without an error
 
 It fails where the server does not answer as Redis does.
 """
@@ -120,5 +121,16 @@ def locks(key, *ports):
         time.sleep(0.02)
 
 
+def follower(key, port):
+    client, count = redis.Redis(HOST, port), 0
+    add = client.register_script("return redis.call('incr', KEYS[1])")
+    while not client.get("over"):
+        with client.lock(f"{key} lock", timeout=100):
+            assert client.incr(key) == count + 1
+            assert add([key]) == count + 2
+            assert client.transaction(lambda pipe: (pipe.multi(), pipe.incr(key)), key) == [count + 3]
+        count += 3
+
+
 words = [int(word) if word.isdigit() else word for word in sys.argv[2:]]
-{"plain": plain, "cluster": cluster, "failover": failover, "locks": locks}[sys.argv[1]](*words)
+{"plain": plain, "cluster": cluster, "failover": failover, "locks": locks, "follower": follower}[sys.argv[1]](*words)

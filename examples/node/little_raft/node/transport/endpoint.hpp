@@ -31,6 +31,8 @@ struct TransportOptions {
     /// With `unencrypted`: if both sides of a connection have this, it goes on with TLS after the
     /// handshake, whose proofs cover that they have it.
     bool starts_tls = false;
+    /// Announced to the other replicas. The program defines the bits, such as for kinds of notes.
+    std::uint64_t abilities = 0;
 
     bool tls() const { return !tls_ca.empty() || !unencrypted; }
 };
@@ -65,7 +67,8 @@ struct Endpoint {
     typename Network::Lookup lookup{executor};
     Introduction introduction{.process = Network::random_number(),
                               .version_max = options.cluster_version_max,
-                              .starts_tls = options.starts_tls && !options.tls()};
+                              .starts_tls = options.starts_tls && !options.tls(),
+                              .abilities = options.abilities};
     TransportCounters counters = {};
 
     std::shared_ptr<Channel> make_channel(typename Network::Socket socket) {

@@ -39,7 +39,8 @@ struct Introduction {
     /// The cluster versions with which it works: from that of its directory to that of its program.
     std::uint64_t version_min = detail::first_cluster_version;
     std::uint64_t version_max = detail::first_cluster_version;
-    bool starts_tls = false;  ///< See TransportOptions::starts_tls.
+    bool starts_tls = false;      ///< See TransportOptions::starts_tls.
+    std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
 
     std::string text() const {
         std::string out(magic);
@@ -59,6 +60,7 @@ struct Introduction {
             .number(version_min)
             .number(version_max)
             .number(starts_tls);
+        if (abilities != 0) Writer(out).number(abilities);
         return out;
     }
 
@@ -84,6 +86,7 @@ struct Introduction {
             said.version_max = reader.number();
         }
         said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
+        said.abilities = reader.remaining() > 0 ? reader.number() : 0;
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }

@@ -115,6 +115,7 @@ class Transport {
         introduction.version_min = home_.introduction.version_min;
         introduction.version_max = home_.introduction.version_max;
         introduction.starts_tls = home_.introduction.starts_tls;
+        introduction.abilities = home_.introduction.abilities;
         home_.introduction = std::move(introduction);
         on_new_introduction();
     }

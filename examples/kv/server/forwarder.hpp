@@ -1,0 +1,215 @@
+// Takes the writes of this replica's clients to whoever leads, which may be this replica.
+//
+// A write is sent for one term, and only that term's leader logs it, under this replica's
+// CommandId. So this replica meets it again in the log, and has the reply when it applies it. The
+// leader answers only if it refuses.
+//
+// - Order: within a term the leader keeps it, and terms never fall along the log. So even a write
+//   that has timed out cannot overtake a later one.
+// - At most once: after an entry of a later term is applied here, a write that has not shown up
+//   never will. Only then is it sent again, and until then nothing newer is sent.
+#ifndef KV_FORWARDER_HPP
+#define KV_FORWARDER_HPP
+
+#include "forward_notes.hpp"
+#include "writes.hpp"
+
+namespace kv {
+
+class Forwarder {
+ public:
+    using SendNote = std::function<void(ReplicaId to, std::string note)>;
+
+    /// Of the read that shows a term to be over. No client's read has it.
+    static constexpr std::uint64_t barrier_ticket = Machine::forwarded_min;
+
+    /// All of these outlive it.
+    Forwarder(const ServerOptions& options, const Transport& transport, Machine& machine,
+              const little_raft::Status& status, Writes& writes, ServerFigures& figures,
+              Responder& responder, std::string& reply, bool& needs_poll, std::function<Time()> now,
+              SendNote send_note)
+        : options_(options),
+          transport_(transport),
+          machine_(machine),
+          status_(status),
+          writes_(writes),
+          figures_(figures),
+          responder_(responder),
+          reply_(reply),
+          needs_poll_(needs_poll),
+          now_(std::move(now)),
+          send_note_(std::move(send_note)) {}
+
+    std::size_t count() const { return queue_.waiters.size(); }
+    bool has_unsent() const { return unsent() < queue_.first + count(); }
+
+    /// Any client's write. False: not yet.
+    bool take(const std::shared_ptr<Client>& client, const WriteRequest& request) {
+        if (!is_never_redirected(*client, options_))
+            return client->forwarded == 0 && writes_.take(client, request);
+        const WriteNeeds needs = WriteNeeds::of(request);
+        if (writes_.is_crowded(queue_, client.get(), needs)) return false;
+        Waiter waiter = make_waiter(client, request.spec, request.words);
+        waiter.key_slot = needs.key_slot;
+        waiter.runs_script = needs.runs_script;
+        if (is_stopping_) {
+            responder_.refuse(waiter, stopping_reply);
+            return true;
+        }
+        waiter.deadline = now_() + options_.write_timeout;
+        waiter.request = pack_command(0, request.words);
+        queue_.add(std::move(waiter));
+        ++client->writes;
+        ++client->forwarded;
+        needs_poll_ = true;
+        return true;
+    }
+
+    /// Of a write after MULTI. If so, the reason stands in reply_.
+    bool refuses_to_queue(const Client& client, const WriteNeeds& needs) {
+        const bool is_decided_here = !is_never_redirected(client, options_) ||
+                                     status_.leader == status_.id ||
+                                     (!client.transaction.is_watching && route() == Route::closed);
+        return is_decided_here && writes_.refuses(needs);
+    }
+
+    /// Call it before each poll, and after it, before the machine advances.
+    void advance(Time now) {
+        if (count() == 0) return;
+        // Safety: a snapshot may contain them.
+        while (machine_.is_loading() && has_sent()) give_up_first();
+        while (count() > 0 && queue_.waiters.front().deadline <= now) give_up_first();
+        if (has_sent() && status_.term != term_) return ask_for_barrier();
+        if (!has_unsent()) return;
+        const Route way = route();
+        if (way == Route::open) send_all();
+        while (way == Route::closed && !has_sent() && count() > 0) give_up_first();
+    }
+
+    /// Called for every forwarded write that this replica applies.
+    void on_applied(CommandId id, std::string_view reply) {
+        if (id.process != machine_.process() || !queue_.find(id.number)) return;
+        // Those before it were lost with a connection. To send them again would change the order.
+        while (queue_.first < id.number)
+            refuse(queue_.first, Outcome::overloaded,
+                   "-TRYAGAIN the write did not reach the leader; nothing was written, try "
+                   "again\r\n");
+        if (auto waiter = end(id.number, Outcome::done)) responder_.answer(*waiter, reply);
+    }
+
+    /// Notes of other kinds are dropped.
+    void on_note(std::string_view note) {
+        const auto refusal = Refusal::parse(note);
+        if (!refusal || refusal->term != term_ || refusal->id.process != machine_.process() ||
+            refusal->id.number >= unsent())
+            return;
+        const bool is_overloaded = refusal->error == overloaded_reply;
+        refuse(refusal->id.number,
+               is_overloaded ? std::optional(Outcome::overloaded) : std::nullopt, refusal->error);
+        needs_poll_ = true;  // Its client may have more.
+    }
+
+    /// The read with barrier_ticket is due, or was abandoned.
+    void on_barrier(bool is_due) {
+        if (std::exchange(barrier_after_, std::nullopt) != term_ || !is_due) return;
+        for (std::uint64_t ticket = queue_.first; ticket < unsent(); ++ticket)
+            if (queue_.find(ticket)) ++figures_.writes_resent;
+        next_ = queue_.first;
+    }
+
+    /// New writes are refused from now on, so that the replica becomes idle.
+    void begin_to_stop() { is_stopping_ = true; }
+
+    void end_all() {
+        while (count() > 0) give_up_first();
+    }
+
+ private:
+    enum class Route { open, wait, closed };
+
+    static constexpr std::size_t note_bytes = 64 * 1024;  // Then the next one begins.
+    static constexpr std::string_view stopping_reply =
+        "-TRYAGAIN this replica stops; nothing was written, ask another\r\n";
+
+    std::uint64_t unsent() const { return std::max(next_, queue_.first); }
+    bool has_sent() const { return next_ > queue_.first; }
+
+    Route route() const {
+        if (is_out_of_cluster(transport_)) return Route::closed;
+        if (!status_.leader || machine_.is_loading()) return Route::wait;
+        if (status_.leader == status_.id) return Route::open;
+        for (const Transport::Peer& peer : transport_.peers()) {
+            if (peer.id != status_.leader) continue;
+            if (!takes_forwarded_writes(peer)) return Route::closed;
+            return transport_.is_connected(peer.id) ? Route::open : Route::wait;
+        }
+        return Route::wait;
+    }
+
+    void send_all() {
+        term_ = status_.term;
+        next_ = unsent();
+        while (has_unsent()) {
+            std::string note = WritesHead{term_, machine_.process()}.text();
+            for (; has_unsent() && note.size() < note_bytes; ++next_) {
+                const Waiter* waiter = queue_.find(next_);
+                if (!waiter) continue;
+                Writer(note).number(next_).bytes(waiter->request);
+                if (status_.leader != status_.id) ++figures_.writes_forwarded;
+            }
+            send_note_(*status_.leader, std::move(note));
+        }
+    }
+
+    /// A read is due only when an entry of its leader's term is applied.
+    void ask_for_barrier() {
+        if (barrier_after_ || !status_.leader) return;
+        barrier_after_ = term_;
+        machine_.read({nullptr, barrier_ticket, {}});
+    }
+
+    void give_up_first() {
+        if (has_sent()) return refuse(queue_.first, Outcome::unknown, unknown_reply);
+        reply_.clear();
+        if (route() == Route::closed || !status_.leader)
+            reply_not_leader(reply_, status_.id, transport_, queue_.waiters.front().key_slot);
+        else
+            reply_error(reply_, "CLUSTERDOWN the leader was not reached; nothing was written");
+        refuse(queue_.first, Outcome::not_leader, reply_);
+    }
+
+    void refuse(std::uint64_t ticket, std::optional<Outcome> how, std::string_view error) {
+        if (auto waiter = end(ticket, how)) responder_.refuse(*waiter, error);
+    }
+
+    /// Nothing: nobody waits for the reply.
+    std::optional<Waiter> end(std::uint64_t ticket, std::optional<Outcome> how) {
+        auto waiter = queue_.take(ticket);
+        if (!waiter || !waiter->client->is_open) return std::nullopt;
+        --waiter->client->writes;
+        --waiter->client->forwarded;
+        if (how) ++figures_.writes_ended[static_cast<std::size_t>(*how)];
+        return waiter;
+    }
+
+    const ServerOptions& options_;
+    const Transport& transport_;
+    Machine& machine_;
+    const little_raft::Status& status_;
+    Writes& writes_;
+    ServerFigures& figures_;
+    Responder& responder_;
+    std::string& reply_;
+    bool& needs_poll_;
+    std::function<Time()> now_;
+    SendNote send_note_;
+    Waiters queue_{.waiters = {}, .first = Machine::forwarded_min};
+    std::uint64_t next_ = 0;                          // Those before this ticket were sent,
+    little_raft::Term term_;                          // ... all for this term.
+    std::optional<little_raft::Term> barrier_after_;  // Of the read that is under way.
+    bool is_stopping_ = false;
+};
+
+}  // namespace kv
+
+#endif  // KV_FORWARDER_HPP

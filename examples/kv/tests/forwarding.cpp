@@ -1,0 +1,172 @@
+// --forward-writes: what the clients of a follower see. faults.cpp checks their histories.
+#include <doctest/doctest.h>
+
+#include "growing_writes.hpp"
+#include "history.hpp"
+
+namespace kv_tests {
+
+namespace {
+
+/// Returns when that replica leads.
+void hand_over(Cluster& cluster, std::size_t to) {
+    REQUIRE(wait_until([&] {
+        Client(cluster.client_address(cluster.wait_for_leader()))
+            .call({"RAFT", "TRANSFER", std::to_string(to + 1)});
+        return cluster.leader() == to;
+    }));
+}
+
+void check_commands(Cluster& cluster, std::size_t follower) {
+    Client client(cluster.client_address(follower), patience);
+    const std::string large(3'000'000, 'x');
+    CHECK(client.call({"SET", "large", large}).is("+OK"));
+    CHECK(client.call({"GETDEL", "large"}).is("$" + large));
+    const std::string script = "return redis.call('incr', KEYS[1])";
+    CHECK(client.call({"EVAL", script, "1", "n"}).is(":1"));
+    const std::string sha = client.call({"SCRIPT", "LOAD", script}).text.substr(1);
+    CHECK(client.call({"EVALSHA", sha, "1", "n"}).is(":2"));
+    CHECK(client.call({"EVAL_RO", "return redis.call('get', 'n')", "0"}).is("$2"));
+
+    RawConnection raw(cluster.client_address(follower));
+    const Commands transaction{{"MULTI"}, {"INCR", "n"}, {"PING"}, {"EXEC"}};
+    CHECK(pipeline(raw, {{"WATCH", "n"}}).back() == "+OK\r\n");
+    CHECK(pipeline(raw, transaction).back() == "*2\r\n:3\r\n+PONG\r\n");
+    pipeline(raw, {{"WATCH", "n"}, {"HELLO", "3"}});
+    CHECK(write(cluster, {"SET", "n", "0"}).is("+OK"));
+    CHECK(pipeline(raw, transaction).back() == "_\r\n");
+    CHECK(pipeline(raw, {{"SET", "n", "5", "NX"}, {"INCR", "n"}, {"GET", "n"}, {"DEL", "n"}}) ==
+          std::vector<std::string>{"_\r\n", ":1\r\n", "$1\r\n1\r\n", ":1\r\n"});
+}
+
+void check_pipelining(Cluster& cluster, std::size_t follower) {
+    auto syncs = [&] {
+        const std::string text = info(cluster, follower, "persistence");
+        return std::stoul(text.substr(text.find("\nsyncs:") + 7));
+    };
+    const auto before = syncs();
+    RawConnection raw(cluster.client_address(follower));
+    CHECK(pipeline(raw, Commands(2'000, {"INCR", "piped"})).back() == ":2000\r\n");
+    CHECK(syncs() - before < 200);
+    CHECK(counted(cluster, follower, "writes_forwarded") > 2'000);
+    CHECK(counted(cluster, cluster.wait_for_leader(), "writes_of_followers") > 2'000);
+}
+
+}  // namespace
+
+TEST_CASE("forwarding") {
+    Cluster cluster(
+        {.arguments = {"--maxmemory", std::to_string(growth_limit), "--write-timeout", "60000"},
+         .forwards = true});
+    const std::size_t first = cluster.wait_for_leader();
+    const std::size_t second = (first + 1) % 3, third = (first + 2) % 3;
+    check_commands(cluster, second);
+    check_pipelining(cluster, second);
+    check_growth_is_limited(cluster, second);
+    const std::string replication = info(cluster, second, "replication");
+    CHECK(replication.find("role:slave") != replication.npos);
+    CHECK(replication.find("slave_read_only:0") != replication.npos);
+
+    // No replica's clients notice a planned change, whatever its role before and after.
+    {
+        std::deque<OrderedWriter> writers;
+        for (std::size_t i = 0; i < 3; ++i) writers.emplace_back(cluster, i, patience);
+        for (std::size_t to : {second, third, first}) {
+            for (OrderedWriter& writer : writers) REQUIRE(writer.goes_on());
+            hand_over(cluster, to);
+        }
+        for (OrderedWriter& writer : writers) {
+            REQUIRE(writer.goes_on());
+            writer.finish_and_check();
+            CHECK(writer.first_error() == "");
+        }
+    }
+
+    // The leader dies with writes in its socket. The log shows that it has not taken them.
+    const std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % 3;
+    RawConnection raw(cluster.client_address(follower));
+    CHECK(pipeline(raw, {{"WATCH", "kept"}}).back() == "+OK\r\n");
+    cluster.process(leader).signal(SIGSTOP);
+    RawConnection reader(cluster.client_address(follower));
+    REQUIRE(reader.send(encode({"GET", "nothing"})));
+    const auto resent = counted(cluster, follower, "writes_resent");
+    const auto replies = pipeline(raw, {{"APPEND", "text", "a"},
+                                        {"MULTI"},
+                                        {"APPEND", "text", "b"},
+                                        {"EXEC"},
+                                        {"APPEND", "text", "c"},
+                                        {"GET", "text"}});
+    cluster.process(leader).kill_now();
+    CHECK(replies == std::vector<std::string>{":1\r\n", "+OK\r\n", "+QUEUED\r\n", "*1\r\n:2\r\n",
+                                              ":3\r\n", "$3\r\nabc\r\n"});
+    CHECK(counted(cluster, follower, "writes_resent") > resent);
+    CHECK(reader.receive_reply() == "$-1\r\n");
+}
+
+TEST_CASE("forwarding_timeout") {
+    Cluster cluster({.arguments = {"--write-timeout", "200"}, .forwards = true});
+    const std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % 3;
+    CHECK(ask(cluster, follower, {"SET", "k", "first"}).is("+OK"));
+
+    // A write that has timed out reaches the old leader after a later one was acknowledged.
+    cluster.process(leader).signal(SIGSTOP);
+    Client client(cluster.client_address(follower), patience);
+    CHECK(client.call({"MSET", "k", "timed out", "late", "1"}).starts_with("-UNKNOWN "));
+    REQUIRE(wait_until([&] { return client.call({"SET", "k", "last"}).is("+OK"); }));
+    cluster.process(leader).signal(SIGCONT);
+    CHECK(ask(cluster, leader, {"SET", "back", "1"}).is("+OK"));
+    CHECK(ask(cluster, leader, {"MGET", "k", "late"}).is("[$last, nil]"));
+
+    // Without a leader nothing is sent, so the outcome is known. A watcher is not redirected.
+    Client watcher(cluster.client_address(follower), patience);
+    REQUIRE(wait_until([&] { return watcher.call({"WATCH", "k"}).is("+OK"); }));
+    for (std::size_t i : {leader, (leader + 2) % 3}) cluster.process(i).kill_now();
+    REQUIRE(wait_until([&] { return raft_field(cluster, follower, "role") == "pre_candidate"; }));
+    CHECK(client.call({"SET", "k", "never"}).starts_with("-CLUSTERDOWN "));
+    CHECK(client.call({"GET", "k"}).starts_with("-CLUSTERDOWN "));
+    CHECK(watcher.call({"GET", "k"}).starts_with("-ERR the leader cannot take this now"));
+    CHECK(watcher.call({"MULTI"}).is("+OK"));
+    CHECK(watcher.call({"SET", "k", "never"}).is("+QUEUED"));
+    CHECK(watcher.call({"EXEC"}).is("nil"));
+}
+
+TEST_CASE("upgrade_forwarding") {
+    REQUIRE(!settings.released.empty());
+    Cluster cluster({.server = settings.released});
+    constexpr std::size_t old = 0;
+    REQUIRE(write(cluster, {"SET", "n", "0"}).is("+OK"));
+    cluster.set_server(settings.server);
+    cluster.set_arguments({"--forward-writes"});
+    for (std::size_t i : {1u, 2u}) {
+        cluster.process(i).signal(SIGTERM);
+        REQUIRE(cluster.process(i).reap(patience));
+        cluster.start(i);
+        CHECK(ask(cluster, i, {"GET", "n"}).is("$0"));
+    }
+    auto lead = [&](std::size_t to) {
+        const std::string id = std::to_string(to + 1);
+        REQUIRE(wait_until([&] {
+            bool all_know = true;
+            for (std::size_t i = 0; i < 3; ++i) {
+                Client(cluster.client_address(i)).call({"RAFT", "TRANSFER", id});
+                all_know = all_know && raft_field(cluster, i, "leader") == id;
+            }
+            return all_know;
+        }));
+    };
+    Client client(cluster.client_address(1), patience);
+    lead(old);
+    CHECK(cluster.moved_to(client.call({"INCR", "n"})) == old);
+    CHECK(client.call({"MULTI"}).is("+OK"));
+    CHECK(cluster.moved_to(client.call({"INCR", "n"})) == old);
+    CHECK(client.call({"DISCARD"}).is("+OK"));
+    CHECK(counted(cluster, 1, "writes_forwarded") == 0);
+
+    // The old replica applies forwarded writes like any other.
+    lead(2);
+    CHECK(client.call({"INCR", "n"}).is(":1"));
+    CHECK(ask(cluster, old, {"GET", "n"}).is("$1"));
+    CHECK(counted(cluster, old, "peer_malformed") == 0);
+}
+
+}  // namespace kv_tests
