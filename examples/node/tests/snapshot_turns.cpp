@@ -8,6 +8,7 @@ namespace {
 
 using namespace node_tests;
 using node::detail::SnapshotTurns;
+using enum node::detail::SavePhase;
 
 constexpr Time start = Time{} + 1h;
 
@@ -42,12 +43,25 @@ struct Held {
 
 TEST_CASE("turns_only_long_saves_are_announced") {
     SnapshotTurns turns(50ms, 500ms);
-    CHECK(!turns.maybe_announce(true, start));
-    CHECK(!turns.maybe_announce(false, start + 60ms));
-    CHECK(!turns.maybe_announce(true, start + 100ms));
-    CHECK(turns.maybe_announce(true, start + 150ms).value().number == 2);
-    CHECK(!turns.maybe_announce(true, start + 199ms));
-    CHECK(turns.maybe_announce(true, start + 200ms).value().number == 2);
+    CHECK(!turns.maybe_announce(holds_state, start));
+    CHECK(!turns.maybe_announce(none, start + 60ms));
+    CHECK(!turns.maybe_announce(holds_state, start + 100ms));
+    CHECK(turns.maybe_announce(holds_state, start + 150ms).value().number == 2);
+    CHECK(!turns.maybe_announce(holds_state, start + 199ms));
+    CHECK(turns.maybe_announce(holds_state, start + 200ms).value().number == 2);
+}
+
+TEST_CASE("turns_last_until_an_announced_save_is_finished") {
+    SnapshotTurns turns(50ms, 500ms);
+    CHECK(!turns.maybe_announce(holds_state, start));
+    CHECK(turns.maybe_announce(holds_state, start + 50ms).value().number == 1);
+    CHECK(turns.maybe_announce(finishes, start + 100ms).value().number == 1);
+    CHECK(!turns.maybe_announce(none, start + 150ms));
+
+    // This one gives the state back at once.
+    CHECK(!turns.maybe_announce(holds_state, start + 200ms));
+    CHECK(!turns.maybe_announce(finishes, start + 250ms));
+    CHECK(!turns.maybe_announce(finishes, start + 300ms));
 }
 
 TEST_CASE("turns_go_by_id") {
@@ -85,11 +99,32 @@ TEST_CASE("turns_piled_up_commands_leave_in_few_batches") {
     };
     REQUIRE(batches_after_adding(5) == 1);  // It opens the session.
     reply(SessionOutcome::opened, 7);
-    commands.drain_in_few_batches();
+    commands.set_held_by_save(true);
+    commands.set_held_by_save(false);
     CHECK(batches_after_adding(0) == 4);
     reply(SessionOutcome::applied, 1);
     CHECK(batches_after_adding(0) == 1);
     CHECK(batches_after_adding(3) == 3);
+}
+
+TEST_CASE("turns_commands_go_in_full_batches_during_a_save") {
+    constexpr std::size_t per_batch = 10, cost = sizeof(node::Call) + 1;
+    node::Commands commands(1 << 20, 1s, [] { return 7; }, {.batch_bytes = per_batch * cost});
+    commands.set_cluster_version(node::detail::version_of_ordered_batches);
+    const auto batches_of_single_commands = [&](std::size_t count) {
+        int batches = 0;
+        while (count-- > 0) {
+            commands.add({node::Call::submit, "x", {}, never});
+            while (commands.next(start)) ++batches;
+        }
+        return batches;
+    };
+    REQUIRE(batches_of_single_commands(1) == 1);  // It opens the session.
+    commands.on_reply({{1}, 7, SessionOutcome::opened});
+    commands.set_held_by_save(true);
+    CHECK(batches_of_single_commands(4) == 4);
+    CHECK(batches_of_single_commands(per_batch) == 0);
+    CHECK(batches_of_single_commands(20 * per_batch) == 20);
 }
 
 TEST_CASE("turns_between_nodes") {

@@ -243,9 +243,10 @@ class BasicLoop {
 
     void take_turns(Time now) {
         machine_.defer_snapshot(turns_.must_wait(now));
-        const auto notice = turns_.maybe_announce(machine_.is_held_by_snapshot(), now);
+        const SavePhase phase = machine_.save_phase();
+        const auto notice = turns_.maybe_announce(phase, now);
+        commands_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);
         if (!notice) return;
-        commands_.drain_in_few_batches();
         for (const auto& [id, address] : transport_.members())
             if (id != options_.id) transport_.send_note(id, to_bytes(PeerMessage(*notice)));
     }

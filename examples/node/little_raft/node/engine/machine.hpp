@@ -9,6 +9,7 @@
 #include "proposal_queue.hpp"
 #include "proposer.hpp"
 #include "read_queue.hpp"
+#include "snapshot_turns.hpp"
 #include "state_digests.hpp"
 #include "watches.hpp"
 
@@ -98,10 +99,11 @@ class BasicMachine {
         return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry();
     }
 
-    /// Whether commands wait for this replica's own snapshot, unless that hangs.
-    bool is_held_by_snapshot() const {
-        return save_job_ && jobs_.is_busy() &&
-               snapshot_failures_.age(Env::now()) < std::chrono::minutes(1);
+    /// Of this replica's own snapshot. One that hangs counts as none.
+    SavePhase save_phase() const {
+        if (!save_job_ || snapshot_failures_.age(Env::now()) >= std::chrono::minutes(1))
+            return SavePhase::none;
+        return jobs_.is_busy() ? SavePhase::holds_state : SavePhase::finishes;
     }
     void defer_snapshot(bool defers) { defers_snapshot_ = defers; }
 

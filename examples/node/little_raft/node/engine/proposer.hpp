@@ -89,9 +89,13 @@ class Commands {
         return proposal;
     }
 
-    /// Until no command waits, few batches are in flight. So those that have piled up here do not
-    /// hold up the commands of other replicas.
-    void drain_in_few_batches() { drains_ = true; }
+    /// While a long save holds the state, nothing is answered here. Commands then go in full
+    /// batches, so that many fit in flight, and the others apply them meanwhile. What still piles
+    /// up leaves a few batches at a time, and so does not hold up the commands of other replicas.
+    void set_held_by_save(bool is_held) {
+        is_held_ = is_held;
+        drains_ |= is_held;
+    }
 
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
@@ -194,9 +198,10 @@ class Commands {
     }
 
     bool maybe_make_batch() {
-        drains_ &= !waiting_.empty();
-        const bool has_room = pipelines_ &&
-                              (!drains_ || in_flight_.size() < draining_batches_max) &&
+        drains_ &= is_held_ || !waiting_.empty();
+        const bool holds_back = drains_ && in_flight_.size() >= draining_batches_max &&
+                                !(is_held_ && waiting_.has_full_group());
+        const bool has_room = pipelines_ && !holds_back &&
                               in_flight_.size() < tuning_.in_flight_max &&
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
@@ -257,7 +262,7 @@ class Commands {
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
     detail::Tuning tuning_;
-    bool drains_ = false;
+    bool is_held_ = false, drains_ = false;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     detail::WaitingCommands waiting_{tuning_.batch_bytes};

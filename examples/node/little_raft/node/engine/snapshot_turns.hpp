@@ -14,14 +14,20 @@ struct SaveNotice {
     std::uint64_t number = 0;  ///< Tells the sender's saves apart.
 };
 
+/// A save that `finishes` has given the state back, and still works on its file.
+enum class SavePhase { none, holds_state, finishes };
+
 class SnapshotTurns {
  public:
     SnapshotTurns(Duration heartbeat, Duration election_timeout)
         : heartbeat_(heartbeat), election_timeout_(election_timeout) {}
 
-    /// Called in each turn of the loop. The result is for all other members.
-    std::optional<SaveNotice> maybe_announce(bool is_saving, Time now) {
-        if (!is_saving) {
+    /// Called in each turn of the loop. The result is for all other members. An announced turn
+    /// lasts while the save finishes: the replica catches up then, and the next one to save would
+    /// have to apply all of that afterwards.
+    std::optional<SaveNotice> maybe_announce(SavePhase phase, Time now) {
+        has_announced_ = has_announced_ && phase != SavePhase::none;
+        if (phase != SavePhase::holds_state && !has_announced_) {
             announce_at_ = never;
         } else if (announce_at_ == never) {
             announce_at_ = now + heartbeat_;
@@ -30,8 +36,12 @@ class SnapshotTurns {
         }
         if (now < announce_at_) return std::nullopt;
         announce_at_ = now + heartbeat_;
+        has_announced_ = true;
         return own_;
     }
+
+    /// The save that is under way.
+    bool has_announced() const { return has_announced_; }
 
     /// Liveness: a replica waits for one save of each member at most, however often they save.
     void on(ReplicaId from, SaveNotice notice, const Status& status, Time now) {
@@ -50,6 +60,7 @@ class SnapshotTurns {
 
     Duration heartbeat_, election_timeout_;
     SaveNotice own_;
+    bool has_announced_ = false;
     Time announce_at_ = never, wait_until_ = {};
     std::map<ReplicaId, std::uint64_t> waited_for_;
 };

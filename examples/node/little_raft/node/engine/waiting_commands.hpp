@@ -72,6 +72,7 @@ class WaitingCommands {
 
     bool empty() const { return groups_.empty(); }
     std::size_t cost() const { return cost_; }
+    bool has_full_group() const { return groups_.size() > 1; }
 
     void add(PendingCommand&& command, std::string_view small_command) {
         // A command with conditions may have to wait for the cluster version. Those before it need
