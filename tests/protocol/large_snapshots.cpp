@@ -49,7 +49,6 @@ struct Streaming {
         return size;
     }
     bool defers_raft_snapshot() const { return defers; }
-    bool wants_raft_snapshot() const { return wants; }
     std::optional<lr::Snapshot<File>> get_snapshot() {
         ++opened;
         if (!saved || is_missing) return std::nullopt;
@@ -83,7 +82,7 @@ struct Streaming {
     std::uint64_t read_up_to = UINT64_MAX, takes_up_to = UINT64_MAX;
     bool is_damaged = false, is_missing = false, syncs = false, fails_to_sync = false;
     bool works = false;  ///< A worker saves and loads, until the test ends `busy`.
-    bool busy = false, defers = false, wants = false;
+    bool busy = false, defers = false;
 
     std::vector<Command> pending;
     std::vector<int> reads;
@@ -407,18 +406,4 @@ TEST_CASE("a machine defers its snapshot, and goes on applying") {
     machine.defers = false;
     group.pass(100ms);
     CHECK(group.first.status().snapshot.index == group.first.status().last_applied);
-}
-
-TEST_CASE("a machine that wants a snapshot gets one, unless the last one covers all") {
-    Behind<Streamer> group;
-    Streaming& machine = group.first.machine;
-    group.write(1);
-    group.pass(100ms);
-    REQUIRE(group.first.status().snapshot.index < group.first.status().last_applied);
-    machine.wants = true;
-    group.pass(100ms);
-    CHECK(group.first.status().snapshot.index == group.first.status().last_applied);
-    machine.begun.reset();
-    group.pass(100ms);
-    CHECK(!machine.begun);
 }
