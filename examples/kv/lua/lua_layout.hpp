@@ -16,6 +16,9 @@ namespace kv::lua_layout {
 /// Types that no script sees.
 inline constexpr int prototype_type = 9, dead_key_type = 11;
 
+/// In a larger hash table, an access is priced as a miss of the processor's cache.
+inline constexpr int cached_entries_max = 1 << 15;
+
 struct String {
     const String* next;  ///< In its bucket of the string table.
     std::uint8_t type, color, keyword;
@@ -160,6 +163,7 @@ enum class Operation : std::uint8_t {
     begin_loop = 32,
     set_list = 34,
     make_closure = 36,
+    copy_arguments = 37,
 };
 
 struct Instruction {

@@ -108,7 +108,7 @@ class LibraryCost {
         for (int i = 2; i <= lua_gettop(lua_); ++i)
             if (lua_isnumber(lua_, i))
                 steps +=
-                    meter_.strings().search(0) + 2 * StringCost::from_number(lua_tonumber(lua_, i));
+                    meter_.strings().search(0) + 3 * StringCost::from_number(lua_tonumber(lua_, i));
         return steps;
     }
 

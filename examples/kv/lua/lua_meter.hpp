@@ -203,6 +203,11 @@ class LuaMeter {
             case return_values:
             case set_list:  // With 0, they take all values up to the top.
                 return (next.b() > 0 ? next.b() : values_from(next.a())) / 4;
+            case copy_arguments:  // They lie between the function and its registers.
+                return (next.b() > 0
+                            ? next.b()
+                            : static_cast<std::uint64_t>(state_.base - state_.frame->function)) /
+                       8;
             case make_closure:  // Each upvalue is searched among those of the registers.
                 return function().prototype->inner[next.wide()]->upvalues *
                        (4U + function().prototype->registers) / 16;

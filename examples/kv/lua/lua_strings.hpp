@@ -74,7 +74,7 @@ class StringCost {
     /// Lua compares up to each NUL with a call of its own.
     static std::uint64_t compare(const String& one, const String& other) {
         const std::string_view shorter = (one.size < other.size ? one : other).text();
-        return shorter.size() / (shorter.find('\0') == shorter.npos ? 128 : 2);
+        return 2 + shorter.size() / (shorter.find('\0') == shorter.npos ? 128 : 2);
     }
 
     /// Very large and very small numbers take arithmetic on many digits.
@@ -122,7 +122,7 @@ class StringCost {
         chain_ = std::max(chain_, chain);
         blocks_ = std::max(blocks_, blocks);
         longest_ = std::max<std::uint64_t>(longest_, string.size);
-        return chain / 4 + blocks;
+        return chain / 4 + blocks + (table_->size > lua_layout::cached_entries_max ? 4 : 0);
     }
 
     static std::uint64_t equal_blocks(std::string_view one, std::string_view other) {

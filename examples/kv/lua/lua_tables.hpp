@@ -131,6 +131,7 @@ class TableCost {
     /// The collector marks a key as dead once its value is nil. next() still finds it.
     const Node* find_node(const Table& table, const Value& key) {
         if (key.is_nil()) return nullptr;
+        if (table.node_count() > lua_layout::cached_entries_max) probes_ += 2 * probes_per_step;
         const Node* dead = nullptr;
         const Node* node = &table.nodes[place_of(key, table.node_count())];
         for (; node && !is_same(node->key, key); node = node->next, ++probes_)

@@ -26,18 +26,9 @@ class BatchWork {
         return std::clamp(steps_max / (recent_ + 1), least, most);
     }
 
-    /// A restart repeats the steps since the last snapshot. A step takes about as long as it takes
-    /// to save four bytes, so snapshots of a large store do not outweigh the scripts.
-    bool needs_snapshot(std::uint64_t store_bytes) const {
-        return steps_ - saved_ > std::max(4 * steps_max, store_bytes / 4);
-    }
-    void on_snapshot_begun() { saving_ = steps_; }
-    void on_snapshot_saved() { saved_ = saving_; }
-
  private:
     std::uint64_t steps_ = 0;
-    std::uint64_t saving_ = 0, saved_ = 0;  // What steps_ was when those snapshots began.
-    std::uint64_t recent_ = steps_max;      // Of the longest recent script. It decays.
+    std::uint64_t recent_ = steps_max;  // Of the longest recent script. It decays.
 };
 
 }  // namespace kv

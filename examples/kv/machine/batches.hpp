@@ -20,19 +20,19 @@ class Batches {
         return scripts_.has_value();
     }
 
-    BatchWork& work() { return work_; }
     const BatchWork& work() const { return work_; }
 
     /// For an entry of the log. Unless its reply is needed, a read-only script is only cached.
     /// Safety: within a transaction it does run, since its steps decide about the other commands.
-    void run_logged(const Batch& batch, std::uint64_t version, bool needs_reply,
-                    std::string& reply) {
+    std::uint64_t run_logged(const Batch& batch, std::uint64_t version, bool needs_reply,
+                             std::string& reply) {
         has_run_script_ = false;
         const std::uint64_t steps = run(batch, version, reply, needs_reply || batch.is_transaction);
         work_.add(steps, has_run_script_);
+        return steps;
     }
 
-    /// Returns how many steps it took.
+    /// Both return how many steps it took.
     std::uint64_t run(const Batch& batch, std::uint64_t version, std::string& reply,
                       bool runs_read_only = true) {
         if (!is_unchanged(batch.watched)) {

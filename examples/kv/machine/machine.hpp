@@ -12,6 +12,7 @@
 #include "little_raft/node/cluster/snapshot_sender.hpp"
 #include "loader.hpp"
 #include "saver.hpp"
+#include "snapshot_schedule.hpp"
 
 namespace kv {
 
@@ -96,6 +97,7 @@ class Machine {
                     &Saver::Draft::replace_target, wake_);
     }
 
+    SnapshotSchedule& snapshot_schedule() { return schedule_; }
     const node::detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
 
     /// The entry gets the highest version that this replica's log has had.
@@ -217,7 +219,7 @@ class Machine {
     void create_snapshot(little_raft::Index index, little_raft::Term term,
                          const Membership& membership) {
         snapshot_failures_.on_begin(little_raft::Clock::now());
-        batches_.work().on_snapshot_begun();
+        schedule_.on_begun();
         saver_.begin(
             store_.begin_copy(), storage_.snapshots().begin_own({{term, index}, membership}),
             [this](Saver::Draft& draft) { storage_.install(draft); }, wake_);
@@ -230,7 +232,7 @@ class Machine {
             const auto saved = saver_.take_result();
             if (!saved) return std::nullopt;
             snapshot_failures_.on_success();
-            batches_.work().on_snapshot_saved();
+            schedule_.on_saved(saved->bytes);
             spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
                          static_cast<double>(saved->bytes) / 1e6, saved->index.value,
                          saved->seconds);
@@ -240,7 +242,7 @@ class Machine {
             return std::nullopt;
         }
     }
-    bool wants_raft_snapshot() const { return batch_work().needs_snapshot(store_.used_bytes()); }
+    bool defers_raft_snapshot() const { return !schedule_.is_due(); }
     bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
 
     std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
@@ -258,8 +260,7 @@ class Machine {
         if (!started_) return load_stored(storage_.open_snapshot());
         saver_.give_up();
         snapshot_failures_ = {};
-        batches_.work().on_snapshot_begun();
-        batches_.work().on_snapshot_saved();
+        schedule_.on_loaded(snapshot.data.get_raft_size());
         const auto received = receiver_.take(snapshot.data);
         loader_.begin(received.draft->finished(), received.front);
         save_origin();  // Safety: the storage makes it durable before the snapshot.
@@ -270,6 +271,7 @@ class Machine {
     void load_stored(const Storage::OpenSnapshot& snapshot) {
         if (!snapshot) return;
         if (!load_file(store_, snapshot)) return storage_.fail(no_state_in_snapshot);
+        schedule_.on_loaded(snapshot->head().data_size);
         save_origin();
     }
     /// The constructor of Replica has returned: the next snapshot is a leader's.
@@ -291,6 +293,7 @@ class Machine {
             throw std::runtime_error(
                 needs_later_program("write " + command.id.text(), command.version));
         store_.raise_cluster_version(command.version);
+        schedule_.on_applied(command);
         reply_.clear();
         auto time = unpack_command(*command.body, words_);
         if (!time) return reply_error(reply_, "ERR the log holds what is no command");
@@ -308,7 +311,8 @@ class Machine {
     /// Only the process that proposed an entry has a use for its reply.
     void run_logged(const Batch& batch, const Command& command) {
         store_.hide_wall_clock(true);
-        batches_.run_logged(batch, command.version, command.id.process == process_, reply_);
+        schedule_.on_steps(
+            batches_.run_logged(batch, command.version, command.id.process == process_, reply_));
         store_.hide_wall_clock(false);
     }
 
@@ -358,6 +362,7 @@ class Machine {
     node::detail::SnapshotReceiver<Command, Disk> receiver_{
         storage_, {log_event}, Loader::read_outline};
     node::detail::SnapshotFailures snapshot_failures_;
+    SnapshotSchedule schedule_;
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.

@@ -30,6 +30,7 @@ class Server {
           storage_options_(std::move(storage)),
           transport_options_(std::move(transport)) {
         if (options_.port == 0) options_.port = address().port;
+        machine_.snapshot_schedule().start(options_.raft, driver_.status());
         connect_forwarding();
         if (!LuaHeap::fits_easily())
             spdlog::warn(
@@ -265,7 +266,7 @@ class Server {
                    io_,
                    io_.get_executor(),
                    {.id = id_,
-                    .raft = options_.raft,
+                    .raft = SnapshotSchedule::always_due(options_.raft),
                     .change_timeout = options_.change_timeout,
                     .program = "kv_server",
                     .members_option = "--bootstrap",

@@ -506,7 +506,7 @@ inline void incrbyfloat(Store& store, const Words& words, std::string& reply) {
     char digits[float_bytes_max];
     std::snprintf(digits, sizeof(digits), "%.17Lf", sum);
     std::string_view text = digits;
-    store.spend(4 * text.size());
+    store.spend((store.is_metered() ? 8 : 4) * text.size());
     while (text.ends_with('0')) text.remove_suffix(1);
     if (text.ends_with('.')) text.remove_suffix(1);
     if (text == "-0") text = "0";
@@ -760,6 +760,10 @@ inline void run_in_batch(const CommandSpec& spec, Store& store, const Words& wor
                          std::string& reply) {
     if (store.is_metered()) {
         store.spend(price_of_keys(spec, words));
+        // This is due anyway, and would take long to find out.
+        const std::uint64_t filling =
+            spec.run == commands::setrange && !words[3].empty() ? growth_of(spec, store, words) : 0;
+        if (filling / 32 > steps_max) store.spend_on_bytes(filling);
         if (store.steps() > steps_max) return;
     }
     std::size_t before = reply.size();
