@@ -62,10 +62,17 @@ TEST_CASE("store_undo") {
     for (int round = 0; round < 40; ++round) {
         change(store, random, 100);
         auto before = contents(store);
+        // A copy that is under way shares the keys that the batch clears.
+        const auto copy = round % 2 == 0 ? store.begin_copy() : nullptr;
         store.begin_batch(kv::latest_version);
         change(store, random, 200);
         store.undo_batch();
         CHECK(contents(store) == before);
+        if (!copy) continue;
+        change(store, random, 10);
+        kv::Store loaded;
+        REQUIRE(loaded.load(copy->finish()));
+        CHECK(contents(loaded) == before);
     }
 }
 

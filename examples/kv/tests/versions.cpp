@@ -58,11 +58,12 @@ std::string send_pinned(const Address& leader, const std::string& request) {
     return reply;
 }
 
-/// For a program that may not tell its steps.
-void check_pinned_replies(Cluster& cluster, std::uint64_t version) {
+/// It does not tell its steps.
+void check_replies_of_second_release() {
+    Cluster cluster({.replicas = 1, .server = settings.released});
     const Address leader = cluster.client_address(cluster.wait_for_leader());
     for (const Pinned& pinned : read_pinned()) {
-        const std::string& result = pinned.results.at(version - 1);
+        const std::string& result = pinned.results.at(0);
         CHECK_MESSAGE(send_pinned(leader, pinned.request) == result.substr(result.find(' ') + 1),
                       pinned.request);
     }
@@ -226,8 +227,8 @@ TEST_CASE("version_recovery") {
 /// From the second release, commit de9d032, one replica at a time.
 TEST_CASE("upgrade_second_release") {
     REQUIRE(!settings.released.empty());
+    check_replies_of_second_release();
     Cluster cluster({.spares = 1, .server = settings.released});
-    check_pinned_replies(cluster, kv::first_version);
     int counter = 0;
     auto restart_with = [&](std::size_t i, const std::string& server) {
         stop(cluster, i);
