@@ -52,6 +52,39 @@ void check_pipelining(Cluster& cluster, std::size_t follower) {
     CHECK(counted(cluster, cluster.wait_for_leader(), "writes_of_followers") > 2'000);
 }
 
+/// The leader dies with one write in the followers' logs but not committed, and others in its
+/// socket.
+void check_crash(Cluster& cluster) {
+    const std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % 3;
+    auto signal_followers = [&](int number) {
+        for (std::size_t i : {leader + 1, leader + 2}) cluster.process(i % 3).signal(number);
+    };
+    RawConnection raw(cluster.client_address(follower)), reader(cluster.client_address(follower));
+    CHECK(pipeline(raw, {{"WATCH", "kept"}}).back() == "+OK\r\n");
+    const auto forwarded = counted(cluster, follower, "writes_forwarded");
+    const std::string last = raft_field(cluster, leader, "last_log_index");
+    cluster.process(leader).signal(SIGSTOP);
+    REQUIRE(raw.send(encode({"APPEND", "text", "a"})));
+    // Where an election comes between, the replies must be the same.
+    wait_until([&] { return counted(cluster, follower, "writes_forwarded") > forwarded; }, 1s);
+    signal_followers(SIGSTOP);
+    cluster.process(leader).signal(SIGCONT);
+    wait_until([&] { return raft_field(cluster, leader, "last_log_index") != last; }, 1s);
+    cluster.process(leader).signal(SIGSTOP);
+    signal_followers(SIGCONT);
+
+    REQUIRE(reader.send(encode({"GET", "nothing"})));
+    const auto replies = pipeline(
+        raw,
+        {{"MULTI"}, {"APPEND", "text", "b"}, {"EXEC"}, {"APPEND", "text", "c"}, {"GET", "text"}});
+    cluster.process(leader).kill_now();
+    CHECK(replies ==
+          std::vector<std::string>{":1\r\n", "+OK\r\n", "+QUEUED\r\n", "*1\r\n:2\r\n", ":3\r\n"});
+    CHECK(raw.receive_reply() == "$3\r\nabc\r\n");
+    CHECK(reader.receive_reply() == "$-1\r\n");
+    CHECK(counted(cluster, follower, "writes_resent") > 0);
+}
+
 }  // namespace
 
 TEST_CASE("forwarding") {
@@ -82,25 +115,7 @@ TEST_CASE("forwarding") {
         }
     }
 
-    // The leader dies with writes in its socket. The log shows that it has not taken them.
-    const std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % 3;
-    RawConnection raw(cluster.client_address(follower));
-    CHECK(pipeline(raw, {{"WATCH", "kept"}}).back() == "+OK\r\n");
-    cluster.process(leader).signal(SIGSTOP);
-    RawConnection reader(cluster.client_address(follower));
-    REQUIRE(reader.send(encode({"GET", "nothing"})));
-    const auto resent = counted(cluster, follower, "writes_resent");
-    const auto replies = pipeline(raw, {{"APPEND", "text", "a"},
-                                        {"MULTI"},
-                                        {"APPEND", "text", "b"},
-                                        {"EXEC"},
-                                        {"APPEND", "text", "c"},
-                                        {"GET", "text"}});
-    cluster.process(leader).kill_now();
-    CHECK(replies == std::vector<std::string>{":1\r\n", "+OK\r\n", "+QUEUED\r\n", "*1\r\n:2\r\n",
-                                              ":3\r\n", "$3\r\nabc\r\n"});
-    CHECK(counted(cluster, follower, "writes_resent") > resent);
-    CHECK(reader.receive_reply() == "$-1\r\n");
+    check_crash(cluster);
 }
 
 TEST_CASE("forwarding_timeout") {
