@@ -20,6 +20,7 @@ struct Explanation {
     std::string_view name, reason;
     const char* text;
     const char* source;
+    bool is_routine = false;
 };
 
 inline constexpr Explanation explanations[] = {
@@ -37,7 +38,8 @@ inline constexpr Explanation explanations[] = {
     {"vote_refused", "a leader lives", "{} ignores {}: it believes that a leader is alive.", "§6"},
     {"vote_refused", "its term is over", "{} refuses {}, whose term is out of date.", "§5.1"},
     {"vote_refused", "", "{} refuses {}: it has already voted in this term.", "§5.2"},
-    {"message_dropped", "its term is over", "{} rejects a message of {} from an old term.", "§5.1"},
+    {"message_dropped", "its term is over", "{} disregards a message of {} from an old term.",
+     "§5.1", true},
     {"change_waits", "", "{} delays the change of members until {} has caught up.",
      "thesis §4.2.1"},
 };
@@ -66,8 +68,11 @@ class Narrator {
         const raft::Status& now = simulator_.status(i_);
         for (const raft::RaftEvent& event : simulator_.take_events(i_)) tell_event(event, now);
         tell_vote(now);
+        // A leader's new entry may follow from a commit; a follower's commit, from a new entry.
+        bool leads = now.role == raft::Role::leader;
+        if (leads) tell_commit(now);
         tell_log(now);
-        tell_commit(now);
+        if (!leads) tell_commit(now);
         tell_snapshot(now);
         for (auto n = first_new_write_; n < ghost_.fates().size(); ++n) writes_.push_back(n);
         for (auto n = first_new_read_; n < ghost_.reads().size(); ++n) reads_.push_back(n);
@@ -91,7 +96,8 @@ class Narrator {
             if (known.name != event.name) continue;
             if (!known.reason.empty() && known.reason != event.reason) continue;
             std::string second = event.peer ? text_of(*event.peer) : text_of(now.term);
-            return journal_.event({fill(known.text, id_, second, event.reason), known.source});
+            Sentence sentence{fill(known.text, id_, second, event.reason), known.source};
+            return known.is_routine ? journal_.detail(sentence) : journal_.event(sentence);
         }
     }
 
@@ -99,6 +105,10 @@ class Narrator {
         if (now.term == before_.term && now.voted_for == before_.voted_for) return;
         if (!now.voted_for)
             journal_.detail({fill("{} sees term {} and adopts it.", id_, now.term), "§5.1"});
+        else if (now.term == before_.term && before_.voted_for)
+            journal_.event({fill("{} votes for {} in term {}, although it has voted for {}.", id_,
+                                 *now.voted_for, now.term, *before_.voted_for),
+                            "§5.2"});
         else if (now.voted_for != id_)
             journal_.event(
                 {fill("{} votes for {} in term {}.", id_, *now.voted_for, now.term), "§5.2"});
@@ -162,6 +172,10 @@ class Narrator {
     }
 
     void tell_write(std::size_t number) {
+        if (number >= first_new_write_ && !ghost_.fate_of(number).taken)
+            journal_.event(
+                {fill("{} lets x={} wait, because it is about to hand over.", id_, number),
+                 "thesis §3.10"});
         if (!ghost_.fate_of(number).is_final()) return;
         using State = raft::TransitionState;
         State state = *ghost_.fate_of(number).last;
@@ -179,11 +193,16 @@ class Narrator {
     /// The reads that end in one poll end in the same way.
     void tell_read(std::size_t number) {
         if (!ghost_.read_fate(number).ended) return;
-        const char* pattern =
-            happened(kit::Event::read_abandoned)
-                ? "{} refuses the read: no leader can confirm that its x={} is current."
-                : "{} answers the read: x={}.";
-        journal_.event({fill(pattern, id_, simulator_.machine(i_).x), "§8"});
+        auto tell = [&](const char* pattern, const char* source) {
+            journal_.event({fill(pattern, id_, simulator_.machine(i_).x), source});
+        };
+        if (happened(kit::Event::read_abandoned))
+            tell("{} refuses the read: no leader can confirm that its x={} is current.", "§8");
+        else if (happened(kit::Event::read_on_follower))
+            tell("{} answers the read: x={}. It first asked the leader for the commit index.",
+                 "thesis §6.4");
+        else
+            tell("{} answers the read: x={}.", "§8");
     }
 
     Simulator& simulator_;

@@ -62,23 +62,26 @@ inline void figure_8(Director& d) {
     d.until([&] { return d.on_disk(s2) == 2; }, Do::drop,
             [](const Message& m) { return carries_entry(2)(m) && m.to != kit::id_of(s2); });
     d.say(
-        "(a) S1 leads term 2, and its entry at index 2 has reached only S2. Next, S1 crashes and "
-        "S5 runs for leader.");
+        "(a) S1 leads term 2, and its entry at index 2 has reached only S2: the other copies were "
+        "dropped. Next, S1 crashes and S5 is made to time out. So that the paper's candidates win, "
+        "their rivals' vote requests are dropped.");
     d.act(Do::crash, s1);
     d.wait(leader_forgotten);
     d.elect(s5);
     d.until([&] { return d.on_disk(s5) == 2; }, Do::drop, carries_entry(2));
     d.say(
-        "(b) S5 won term 3 with the votes of S3 and S4, and has a different entry at index 2. It "
-        "crashes before anybody gets that, and S1 returns.");
+        "(b) S5 won term 3 with the votes of S3 and S4, and has a different entry at index 2, "
+        "whose copies were dropped. Next, S5 crashes, and S1 returns and is made to time out. A "
+        "rival's vote requests are dropped.");
     d.act(Do::crash, s5);
     d.act(Do::restart, s1);
     d.elect(s1);
     d.act(Do::toggle_link, link_between(s1, s2));
     d.act(Do::toggle_link, link_between(s1, s4));
     d.say(
-        "S1 leads again, in term 4. It will copy its old entry 2 to S3, and then hear that S2 has "
-        "it too. Every message with its new entry 3 will be dropped.");
+        "S1 leads again, in term 4. Cut off from S2 and S4, it will copy its old entry 2 to S3. "
+        "Then the link to S2 returns, and S1 hears that S2 has it too. Every message with its new "
+        "entry 3 is dropped.");
     auto acknowledged = [&](std::size_t i) {
         return d.status(s1).progress[i].match_index.value == 2;
     };
@@ -88,7 +91,8 @@ inline void figure_8(Director& d) {
     d.until([&] { return acknowledged(s2); }, Do::drop, carries_entry(3));
     d.say(
         "(c) S1 knows that a majority has entry 2, yet does not commit it, because it is from an "
-        "earlier term. To see why, let S1 crash and S5 return.");
+        "earlier term. To see why, S1 crashes, and S5 returns and is made to time out. A rival's "
+        "vote requests are dropped.");
     d.act(Do::crash, s1);
     d.act(Do::heal);
     d.act(Do::restart, s5);
@@ -98,7 +102,8 @@ inline void figure_8(Director& d) {
     d.until([&] { return d.all_applied(3); });
     d.say(
         "(d) S5 won term 5 and overwrote entry 2, although a majority had it. So a leader counts "
-        "replicas only for entries of its own term (§5.4.2).");
+        "replicas only for entries of its own term (§5.4.2). Had S1's entry 3 reached a majority, "
+        "as in (e), S5 could not have won.");
 }
 
 inline void isolated_leader(Director& d) {
@@ -114,7 +119,8 @@ inline void isolated_leader(Director& d) {
     d.wait(until_caption);
     d.say(
         "S1 has x=2 on its disk, but cannot commit it without a majority. The others hear no "
-        "heartbeats, so their election timers run down.");
+        "heartbeats. Next, S3 is made to time out first, a rival's vote requests are dropped, and "
+        "a client asks S3 to write x=3.");
     d.wait(leader_forgotten - until_caption - latency);
     d.elect(s3);
     d.act(Do::write, s3);

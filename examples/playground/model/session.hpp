@@ -83,9 +83,14 @@ class Session {
         return false;
     }
 
+    /// It stays if nothing will happen any more, as when all replicas are down.
     void step_forward() {
         Position end = position_after(time_max, actions_), from = world_->position();
+        Millis visited = visited_;
         while (world_->journal().last_step <= from && advance(end)) continue;
+        if (world_->journal().last_step > from) return;
+        seek(from);
+        visited_ = visited;
     }
 
     void step_back() {

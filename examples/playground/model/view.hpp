@@ -113,9 +113,14 @@ inline Json checks_view(const kit::Coverage& counts) {
 inline Json failure_view(const Simulator& simulator) {
     const auto& failure = simulator.failure();
     if (!failure) return {};
-    return object({{"law", law_view(failure->law)},
-                   {"detail", failure->detail},
-                   {"replica", failure->replica}});
+    // The kit's own words are about leases, which nothing else on the page mentions.
+    constexpr auto unconfirmed =
+        "a leader answers a read without asking a majority, which only a lease allows, and it has "
+        "none. This value happens to be current";
+    return object(
+        {{"law", law_view(failure->law)},
+         {"detail", failure->law == kit::Law::leases_exclude ? unconfirmed : failure->detail},
+         {"replica", failure->replica}});
 }
 
 /// Null once the visitor has taken over.
@@ -123,8 +128,10 @@ inline Json caption_view(const Session& session) {
     std::size_t number = session.world().caption(), count = session.captions().size();
     const Actions& actions = session.actions();
     bool is_scripted = !actions.empty() && actions.back().what == Do::caption;
-    if (!is_scripted || number == 0 || number > count) return {};
-    return object({{"number", number}, {"count", count}, {"text", session.captions()[number - 1]}});
+    if (!is_scripted || count == 0 || number > count) return {};
+    std::string text = number == 0 ? "Scripted actions lead to the scenario's first state."
+                                   : session.captions()[number - 1];
+    return object({{"number", number}, {"count", count}, {"text", text}});
 }
 
 inline Json view_of(const Session& session) {

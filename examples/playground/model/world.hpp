@@ -223,6 +223,7 @@ class World {
             tell("A client asks {} for x.", "§8");
             poll(i, Step::read, i, 4);  // One read, on exactly this replica.
         } else if (what == Do::time_out) {
+            tell("The timer of {} is made to run out.", "§5.2");
             fire_timer(i);
         }
     }

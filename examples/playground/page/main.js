@@ -15,22 +15,32 @@ function showNotice(text, link = "") {
 async function share(player) {
   player.setPlaying(false);
   const link = `${location.href.split("#")[0]}#${player.model.link()}`;
-  showNotice("This link opens the present state:", link);
+  const text = `This link opens the state at ${seconds(player.view.time)}:`;
+  showNotice(text, link);
   elementOf("link", HTMLInputElement).select();
   try {
     await navigator.clipboard.writeText(link);
-    showNotice("Copied. This link opens the present state:", link);
+    showNotice(`Copied. ${text}`, link);
   } catch (error) {
     // Without access to the clipboard, the visitor copies the selected text.
   }
 }
 
-/** @param {Player} player */
-function openAddress(player) {
-  player.jump(() => {
-    const link = location.hash.slice(1), error = link && player.model.open(link);
+/**
+ * The address without a link stands for the visitor's own run, to which the browser's Back returns.
+ * @param {Player} player
+ */
+function connectAddress(player) {
+  let own = player.model.link();
+  const open = () => player.jump(() => {
+    const error = player.model.open(location.hash.slice(1) || own);
     showNotice(error && `${error} It was not opened.`);
   });
+  window.onhashchange = ({oldURL}) => {
+    if (new URL(oldURL).hash === "") own = player.model.link();
+    open();
+  };
+  open();
 }
 
 /** @param {Player} player */
@@ -44,7 +54,6 @@ function connectSetup(player) {
   bug.onchange = () => player.plant(Number(bug.value));
   byId("share").onclick = () => share(player);
   byId("dismiss").onclick = () => showNotice("");
-  window.onhashchange = () => openAddress(player);
 }
 
 /** @param {Player} player */
@@ -89,7 +98,7 @@ const started = createModel().then(wasm => {
   connectTime(player);
   connectSelection(player);
   document.onkeydown = onKey;
-  openAddress(player);
+  connectAddress(player);
   if (location.hash === "" && !player.reducedMotion.matches) player.setPlaying(true);
   return player;
 });

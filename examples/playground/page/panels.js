@@ -7,7 +7,7 @@ function logCell(log, index) {
   const entry = log.entries[index - log.base - 1];
   if (!entry) return html("td", "", html("div", "cell empty"));
   const cell = html("div", `cell ${entry.state} ${termClass(entry.term)}`, html("b", "", entry.label), `term ${entry.term}`);
-  cell.title = {memory: "in memory", durable: "on disk", committed: "committed"}[entry.state];
+  cell.title = {memory: "in memory", durable: "on disk", committed: "this replica knows that it is committed"}[entry.state];
   return html("td", "", cell);
 }
 
@@ -37,7 +37,9 @@ function drawEvents(view, paused) {
   /** @param {Line} line */
   const item = line => html("li", details.includes(line) ? "detail" : "",
     html("time", "", seconds(line.time)), html("span", "", `${line.text} `, html("cite", "", line.source)));
-  redraw(byId("events"), [view.events, details], () => [...details, ...view.events].sort((a, b) => a.time - b.time).reverse().map(item));
+  const lines = [...details, ...view.events].sort((a, b) => a.time - b.time).reverse();
+  redraw(byId("events"), [view.events, details], () => lines.map(item));
+  setText(byId("latest"), lines.length > 0 ? lines[0].text : "");
 }
 
 /**

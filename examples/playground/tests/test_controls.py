@@ -136,3 +136,47 @@ def test_it_fits_the_width_and_follows_the_colour_scheme(page):
         assert page.run("document.documentElement.scrollWidth") <= size[0]
         backgrounds.add(page.run("getComputedStyle(document.body).backgroundColor"))
     assert len(backgrounds) == 2
+
+
+def test_the_new_configuration_is_told_after_the_commit_of_the_joint_one(page):
+    elect(page)
+    page.button("Add replica")
+    page.play(700)
+    story = told(page.view())
+    assert story.index("joint consensus") < story.index("commits up to index 2") < story.index("new configuration")
+
+
+def test_an_action_that_changes_nothing_yet_gets_a_sentence(page):
+    select_replica(page, elect(page))
+    page.button("Remove")
+    page.play(250)
+    page.button("Write here")
+    assert "lets x=1 wait" in page.view()["events"][-1]["text"]
+    page.play(1000)
+    page.button("Time out")
+    assert "is made to run out" in page.view()["events"][-1]["text"]
+
+
+def test_a_read_on_a_follower_cites_the_thesis(page):
+    select_replica(page, (elect(page) + 1) % 5)
+    page.button("Read here")
+    page.play(300)
+    answer = page.view()["events"][-1]
+    assert "answers the read" in answer["text"] and answer["source"] == "thesis §6.4"
+
+
+def test_a_step_forward_stays_if_nothing_will_happen(page):
+    page.run("for (let i = 0; i < 5; ++i) model.act(Do.crash, i)")
+    before = page.view()
+    page.click("#forward")
+    assert page.view() == before
+
+
+def test_a_phone_shows_the_answer_to_a_read_without_scrolling(page):
+    page.load(size=PHONE)
+    elect(page)
+    page.button("Read")
+    page.play(200)
+    assert page.run("""[...document.querySelectorAll('p, li')].some(line => {
+        const box = line.getBoundingClientRect();
+        return line.textContent.includes('answers the read') && box.height > 0 && box.bottom <= innerHeight; })""")

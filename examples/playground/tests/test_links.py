@@ -91,3 +91,21 @@ def test_a_run_ends_at_its_limits_and_still_has_a_link(page):
     assert page.view()["time"] == 120_000 and "limit" in page.text("#guide")
     page.click("#back")
     assert "limit" not in page.text("#guide")
+
+
+def test_the_back_button_returns_from_a_link_to_the_own_run(page):
+    page.button("Figure 8")
+    link = page.run("model.link()")
+    page.button("Slow follower")
+    own = page.run(STATE)
+    page.run(f"location.hash = '{link}'")
+    wait_until(lambda: "Figure 8" in page.text("#guide"), "the link is opened")
+    page.run("history.back()")
+    wait_until(lambda: page.run(STATE) == own, "the own run is back")
+
+
+def test_a_copied_link_says_which_moment_it_opens(page):
+    page.play(1234)
+    page.button("Copy link")
+    page.play(100)
+    assert "1.234 s" in page.text("#notice-text")

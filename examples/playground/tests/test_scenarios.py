@@ -77,6 +77,38 @@ def test_each_bug_breaks_its_invariant_and_the_same_steps_without_it_do_not(page
         assert page.view()["bug"] == 0 and not page.view()["failure"] and page.view()["time"] > broken["time"]
 
 
+def test_captions_announce_dropped_messages(page):
+    for scenario in "Split vote", "Figure 8", "Isolated leader", "Slow follower":
+        views = play(page, scenario)
+        for before, after in zip(views, views[1:]):
+            news = told({"events": [line for line in after["events"] if line["time"] > before["time"]]})
+            assert "is dropped" not in news or "dropped" in before["caption"]["text"]
+            assert "Vote) is dropped" not in news or "vote requests are dropped" in before["caption"]["text"]
+
+
+def test_the_guide_knows_the_steps_before_the_first_caption(page):
+    page.button("Figure 8")
+    page.run("model.seek(500); player.draw()")
+    assert "Figure 8" in page.text("#guide") and page.next_caption()["caption"]["number"] == 1
+
+
+def test_a_second_vote_is_called_one(page):
+    page.choose("#bug", 1)
+    assert "S1 votes for S3 in term 1, although it has voted for S1" in told(play(page, "Split vote")[-1])
+
+
+def test_an_unconfirmed_read_of_a_current_value_is_explained(page):
+    page.choose("#bug", 3)
+    page.play(1500)
+    page.button("Read")
+    assert "without asking a majority" in page.text("#guide") and "happens to be current" in page.text("#guide")
+
+
+def test_late_replies_are_no_news(page):
+    page.button("Slow follower")
+    assert "old term" not in told(page.view())
+
+
 RANDOM_VISITOR = """
     function visit(seed, bug, actions) {
         const below = bound => (seed = seed * 48271 % 2147483647) % bound;
