@@ -17,6 +17,14 @@ inline constexpr std::uint64_t first_version = 1;
 inline constexpr std::uint64_t version_of_metering = 2;
 inline constexpr std::uint64_t latest_version = version_of_metering;
 
+/// What a transaction or a script may take. The second version has higher prices, and more steps
+/// to make up for that. They must end well within an election timeout.
+constexpr std::uint64_t steps_max_of(std::uint64_t version) {
+    return version == first_version ? 5'000'000 : 8'000'000;
+}
+/// No version has more.
+inline constexpr std::uint64_t steps_max = steps_max_of(latest_version);
+
 /// `what` is, for example, "the snapshot".
 inline std::string needs_later_program(const std::string& what, std::uint64_t version) {
     return what + " needs cluster version " + std::to_string(version) +

@@ -116,6 +116,14 @@ struct StringTable {
     std::uint32_t count;
     int size;
 
+    static std::uint32_t hash_of(std::string_view text) {
+        auto hash = static_cast<std::uint32_t>(text.size());
+        const std::size_t stride = text.size() / 32 + 1;
+        for (std::size_t end = text.size(); end >= stride; end -= stride)
+            hash ^= (hash << 5) + (hash >> 2) + static_cast<unsigned char>(text[end - 1]);
+        return hash;
+    }
+
     const String* bucket_of(std::uint32_t hash) const {
         return buckets[hash & static_cast<std::uint32_t>(size - 1)];
     }
@@ -185,7 +193,8 @@ inline void check(lua_State* lua) {
                            state.top[-2].table() == lua_topointer(lua, -2);
     const bool fits = has_stack && state.top[-2].table()->array_size == 3 &&
                       state.top[-2].table()->node_count() == 4 && state.top[-1].string() &&
-                      state.top[-1].string()->text() == "probe";
+                      state.top[-1].string()->text() == "probe" &&
+                      state.top[-1].string()->hash == StringTable::hash_of("probe");
     if (!fits)
         throw std::runtime_error("scripts need the library of Lua 5.1.5, and this is another");
     lua_pop(lua, 2);

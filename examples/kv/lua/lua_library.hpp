@@ -29,6 +29,12 @@ class LibraryCost {
         add("string.format", &LibraryCost::format);
         add("string.len", &LibraryCost::text_argument);
         add("math.fmod", &LibraryCost::remainder);
+        for (const char* name : {"next", "ipairs({})", "rawget", "rawset", "unpack", "table.getn",
+                                 "table.insert", "table.remove", "math.floor"})
+            makes_no_string_.push_back(function_of(name));
+        for (const char* name :
+             {"string.byte", "string.find", "string.len", "string.match", "string.sub", "tonumber"})
+            reads_text_.push_back(function_of(name));
         protected_calls_ = {function_of("pcall"), function_of("xpcall")};
     }
 
@@ -37,13 +43,15 @@ class LibraryCost {
         const lua_layout::Function& called = *state_.frame->function->function();
         if (!called.is_c) return 0;
         limit_ = limit;
-        // Those with upvalues are wrappers, or take no numbers.
-        return price_of(called.c_function) + (called.upvalues == 0 ? numbers_from(1) : 0);
+        // Those with upvalues are wrappers, or take no numbers and pay for their own strings.
+        if (called.upvalues > 0) return price_of(called.c_function);
+        return price_of(called.c_function) + numbers_from(1) + hidden_strings(called.c_function);
     }
 
     /// Of one that a wrapper calls, which has checked its numbers and paid for their range.
     std::uint64_t wrapped_call(lua_CFunction function) {
-        std::uint64_t steps = price_of(function) + text_argument() + numbers_from(2);
+        std::uint64_t steps =
+            price_of(function) + text_argument() + numbers_from(2) + hidden_strings(function);
         for (int i = 2; i <= lua_gettop(lua_); ++i) {
             const Value value = state_.argument(i);
             if (value.string()) steps += value.string()->size / 64;
@@ -56,10 +64,13 @@ class LibraryCost {
     /// Of what it has left on the stack.
     std::uint64_t results(lua_CFunction function, int count) {
         std::uint64_t steps = meter_.strings().examine_new_block();
-        if (std::ranges::find(protected_calls_, function) != protected_calls_.end())
+        if (is_among(makes_no_string_, function)) return steps;
+        if (is_among(protected_calls_, function))
             return steps + (lua_toboolean(lua_, -count) ? 0 : meter_.error());
         for (const Value& value : std::span(state_.top - count, state_.top))
-            if (value.string()) steps += meter_.strings().build(value.string()->size);
+            if (const auto* string = value.string())
+                steps += meter_.strings().search_text(string->text()) +
+                         meter_.strings().search_pieces(string->size);
         return steps;
     }
 
@@ -87,10 +98,28 @@ class LibraryCost {
         return 0;
     }
 
-    /// Any string may be taken for a number.
+    static bool is_among(std::span<const lua_CFunction> functions, lua_CFunction function) {
+        return std::ranges::find(functions, function) != functions.end();
+    }
+
+    /// Those that it makes besides its results: names of metamethods and types, or of arguments.
+    std::uint64_t hidden_strings(lua_CFunction function) {
+        const StringCost& strings = meter_.strings();
+        if (!strings.is_crowded()) return strings.search(0);
+        if (is_among(makes_no_string_, function)) return 0;
+        if (!is_among(reads_text_, function)) return strings.search(0);
+        std::uint64_t steps = 0;
+        for (const Value& value : {state_.argument(1), state_.argument(2)})
+            if (value.type == LUA_TNUMBER) steps += strings.search_number(value.number);
+        return steps;
+    }
+
+    /// Any string may be taken for a number. Finding the price reads it, too, and thousands of
+    /// arguments can be the same long string.
     std::uint64_t numbers_from(int first) const {
         std::uint64_t steps = 0;
-        for (const Value* value = state_.base + first - 1; value < state_.top; ++value)
+        for (const Value* value = state_.base + first - 1; value < state_.top && steps <= limit_;
+             ++value)
             if (value->string()) steps += StringCost::to_number(*value->string());
         return steps;
     }
@@ -177,17 +206,21 @@ class LibraryCost {
                });
     }
 
+    /// It copies byte by byte, and may fail at the last element without having made a new string.
     std::uint64_t concat() {
-        std::uint64_t steps = length();
+        const Value separator = state_.argument(2);
+        std::uint64_t steps = length(), bytes = 0;
         const std::uint64_t lookups = with_table([&](TableCost& cost, const Table& table) {
             const std::int64_t last = index_at(4, last_index());
             for (std::int64_t i = index_at(3, 1); i <= last && !cost.is_excessive(); ++i) {
                 const Value value = cost.find(table, Value::of(static_cast<double>(i)));
                 if (value.type == LUA_TNUMBER)
                     steps += StringCost::from_number(value.number) + meter_.strings().search(0);
+                if (value.string()) bytes += value.string()->size / 2;
+                if (separator.string()) bytes += separator.string()->size;
             }
         });
-        return steps + lookups;
+        return steps + lookups + bytes / 16;
     }
 
     /// With fewer arguments than these, the function works at the end of the table.
@@ -206,7 +239,9 @@ class LibraryCost {
     LuaMeter& meter_;
     const lua_layout::State& state_;
     std::vector<std::pair<lua_CFunction, Price>> prices_;
-    std::array<lua_CFunction, 2> protected_calls_ = {};
+    std::vector<lua_CFunction> protected_calls_;
+    std::vector<lua_CFunction> makes_no_string_;
+    std::vector<lua_CFunction> reads_text_;  // These convert their first two arguments at most.
     std::uint64_t limit_ = 0;
 };
 

@@ -55,12 +55,15 @@ class LuaMeter {
         written_.clear();
         const auto values = static_cast<std::uint64_t>(state_.top - state_.frame->function);
         std::uint64_t steps = strings_.examine_new_block() + 1 + values / 16;
+        // From C, as for each comparison of a sort, Lua enters its interpreter anew.
+        const lua_layout::Function* caller = state_.frame[-1].function->function();
+        if (caller && caller->is_c) steps += 2;
         // The handler of an error can cause another, and no pcall sees that.
         if (state_.c_calls > nested_c_calls_max) steps += error();
         if (!state_.frame->function->function()->is_c) return steps;
         for (const Value& argument : std::span(state_.base, state_.top))
             steps += metamethod(argument);
-        return steps + 1 + values / 4 + strings_.search(0);
+        return steps + 1 + values / 4;
     }
 
     /// Called before the allocator does anything, with its arguments.
@@ -79,7 +82,8 @@ class LuaMeter {
     std::uint64_t error() const {
         const auto depth = static_cast<std::uint64_t>(state_.frame - state_.frames);
         return 32 + source_size_ / 16 + depth / 16 + strings_.longest() / 64 +
-               4 * strings_.build(strings_.longest());
+               4 * (strings_.search(strings_.longest()) +
+                    strings_.search_pieces(strings_.longest()));
     }
 
     // ----- Tables --------------------------------------------------------------------------------
@@ -143,7 +147,8 @@ class LuaMeter {
 
  private:
     static constexpr int nested_c_calls_max = 16;
-    static constexpr int metatables_max = 100;  // Lua follows no more.
+    static constexpr int metatables_max = 100;           // Lua follows no more.
+    static constexpr std::uint64_t key_bytes_max = 128;  // Of most keys that scripts put together.
 
     static const lua_layout::StringTable& checked_strings(lua_State* lua) {
         lua_layout::check(lua);
@@ -263,17 +268,34 @@ class LuaMeter {
 
     std::uint64_t concatenation(std::span<const Value> values) const {
         std::uint64_t steps = 1 + values.size() / 4, size = 0;
+        bool has_metamethod = false;
         for (const Value& value : values) {
             if (value.string()) {
                 size += value.string()->size;
             } else if (value.type == LUA_TNUMBER) {
-                steps += StringCost::from_number(value.number) + strings_.search(0);
+                steps +=
+                    StringCost::from_number(value.number) + strings_.search_number(value.number);
             } else {  // Its metamethod may return any string.
+                has_metamethod = true;
                 size += strings_.longest();
                 steps += metamethod(value) + metamethod(values.front()) + strings_.search(size);
             }
         }
-        return steps + size / 128 + strings_.search(size);
+        steps += size / 128;
+        if (has_metamethod || size > key_bytes_max || !strings_.is_crowded())
+            return steps + strings_.search(size);
+        return steps + values.size() + strings_.search_text(joined(values));
+    }
+
+    static std::string joined(std::span<const Value> values) {
+        std::string text;
+        for (const Value& value : values) {
+            if (value.string())
+                text += value.string()->text();
+            else
+                text += StringCost::text_of(value.number);
+        }
+        return text;
     }
 
     lua_State* lua_;

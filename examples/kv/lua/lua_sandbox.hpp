@@ -90,8 +90,21 @@ class LuaSandbox {
     }
 
     void push_text(lua_State* lua, std::string_view text) {
-        if (meter_) spend(meter_->strings().search(text.size()));
+        if (meter_) spend(meter_->strings().search_text(text));
         lua_push_text(lua, text);
+    }
+
+    /// The value is on top and the table below it.
+    void set_field(lua_State* lua, const char* name) {
+        if (meter_) spend(meter_->strings().search_text(name));
+        lua_setfield(lua, -2, name);
+    }
+
+    /// Before an argument is taken for a string.
+    void spend_on_conversion(int argument) {
+        if (!meter_) return;
+        const lua_layout::Value value = meter_->state().argument(argument);
+        if (value.type == LUA_TNUMBER) spend(meter_->strings().search_number(value.number));
     }
 
     /// In these two, the key is on top and the table below it. This returns the value's type.
@@ -287,6 +300,7 @@ class LuaSandbox {
         };
         const std::uint64_t uses = count(3, '%'), size = bytes_at(lua, 1);
         spend(matches * uses * 2 + uses * size / 128);
+        spend((size + bytes_at(lua, 2) + bytes_at(lua, 3)) / 32);  // Read byte by byte.
         spend(meter_->strings().expect(matches * (1 + count(2, '(') + uses), size / (matches + 1)));
         if (lua_isfunction(lua, 3) || lua_istable(lua, 3)) spend(8 * matches);
         if (!lua_istable(lua, 3)) return;

@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdio>
 #include <cstring>
 #include <span>
+#include <string>
 #include <utility>
 
 #include "lua_layout.hpp"
@@ -17,7 +19,8 @@ namespace kv {
 /// To make a string, Lua looks for an equal one in its string table. It hashes at most 32 of the
 /// characters, so similar strings share a bucket, and each is compared with all the others there.
 ///
-/// A search that succeeds leaves no trace. So each has the price of the fullest bucket so far.
+/// A search that succeeds leaves no trace. So each has the price of the fullest bucket so far,
+/// unless the text is known and its bucket is an ordinary one.
 class StringCost {
  public:
     using String = lua_layout::String;
@@ -35,9 +38,28 @@ class StringCost {
         const std::uint64_t crowd = chain_ - std::min(chain_, ordinary_chain);
         return crowd / 4 + std::min(blocks_, chain_ * size / block_bytes);
     }
-    /// The library builds a long one from pieces, which are strings, too.
-    std::uint64_t build(std::uint64_t size) const {
-        return search(size) + size / 4096 * search(8192);
+    std::uint64_t search_text(std::string_view text) const {
+        if (!is_crowded()) return search(text.size());
+        const String* other = table_->bucket_of(lua_layout::StringTable::hash_of(text));
+        std::uint64_t chain = 0;
+        for (; other && chain < crowded_chain; other = other->next) ++chain;
+        if (other) return search(text.size());
+        return 2 + chain / 4 + std::min(blocks_, chain * text.size() / block_bytes);
+    }
+    /// Of the text that a number becomes.
+    std::uint64_t search_number(double number) const {
+        return is_crowded() ? from_number(number) + search_text(text_of(number)) : search(0);
+    }
+    /// The library builds a long string from pieces, which are strings, too.
+    std::uint64_t search_pieces(std::uint64_t size) const { return size / 4096 * search(8192); }
+
+    /// Only then is it worth finding out which text is searched.
+    bool is_crowded() const { return chain_ > crowded_chain; }
+
+    static std::string text_of(double number) {
+        char digits[32];
+        std::snprintf(digits, sizeof(digits), LUA_NUMBER_FMT, number);
+        return digits;
     }
 
     std::uint64_t longest() const { return longest_; }
@@ -102,7 +124,7 @@ class StringCost {
     Expected expected;
 
  private:
-    static constexpr std::uint64_t ordinary_chain = 8;
+    static constexpr std::uint64_t ordinary_chain = 8, crowded_chain = 64;
     static constexpr std::size_t block_bytes = 256;  // So many are compared in a step.
 
     bool is_in_table(const String* string) const {
@@ -122,7 +144,7 @@ class StringCost {
         chain_ = std::max(chain_, chain);
         blocks_ = std::max(blocks_, blocks);
         longest_ = std::max<std::uint64_t>(longest_, string.size);
-        return chain / 4 + blocks + (table_->size > lua_layout::cached_entries_max ? 4 : 0);
+        return chain / 4 + blocks + (table_->size > lua_layout::cached_entries_max ? 16 : 0);
     }
 
     static std::uint64_t equal_blocks(std::string_view one, std::string_view other) {

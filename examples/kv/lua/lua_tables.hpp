@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "../base/versions.hpp"
 #include "lua_layout.hpp"
 
 namespace kv {
@@ -22,7 +23,7 @@ class TableCost {
     /// An ordinary access is part of its instruction's step.
     std::uint64_t steps() const { return probes_ / probes_per_step; }
     /// It is more than any script may take, so counting can end.
-    bool is_excessive() const { return probes_ >= 1 << 25; }
+    bool is_excessive() const { return steps() > steps_max; }
 
     /// Nil if the key is not there.
     Value find(const Table& table, const Value& key) {
@@ -90,7 +91,7 @@ class TableCost {
     /// Lua counts all elements, and inserts the keys into new nodes, where others may collide than
     /// before. `chains` is for its memory.
     void rehash(const Table& table, std::size_t node_count, std::vector<std::uint32_t>& chains) {
-        probes_ += static_cast<std::size_t>(table.array_size) / 4;
+        probes_ += static_cast<std::size_t>(table.array_size) / 2;
         probes_ += probes_per_step * table.node_count();
         chains.assign(node_count, 0);
         for (const Node& node : std::span(table.nodes, table.node_count()))

@@ -59,8 +59,10 @@ class ScriptReply {
             reply_integer(
                 *reply_, std::abs(number) < 0x1p63 ? static_cast<std::int64_t>(number) : INT64_MIN);
         } else if (auto error = field(lua, "err")) {
+            spend_on_line(*error);
             reply_error(*reply_, *error);
         } else if (auto status = field(lua, "ok")) {
+            spend_on_line(*status);
             reply_simple(*reply_, as_line(*status));
         } else if (lua_istable(lua, -1)) {
             if (has_resp3_types_ && write_typed(lua, depth)) return lua_pop(lua, 1);
@@ -79,6 +81,11 @@ class ScriptReply {
             write_value(lua, depth + 1);
         }
         lua_pop(lua, 1);
+    }
+
+    /// It is searched for line breaks.
+    void spend_on_line(std::string_view text) {
+        if (has_resp3_types_) sandbox_.spend(text.size() / 16);
     }
 
     std::string_view as_line(std::string_view text) {
@@ -133,7 +140,7 @@ class ScriptReply {
     }
 
     void write_big_number(lua_State* lua, int) {
-        sandbox_.spend(lua_objlen(lua, -1) / 16);
+        sandbox_.spend(lua_objlen(lua, -1) / 8);
         reply_line(*reply_, '(', as_line(lua_text(lua, -1)));
     }
 

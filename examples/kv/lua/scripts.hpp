@@ -28,12 +28,14 @@ class Scripts {
 
     std::uint64_t version() const { return version_; }
 
+    static bool is_read_only(const CommandSpec& spec) { return spec.name.ends_with("_ro"); }
+
     /// Runs a command of Kind::script. Unless the command is done, its reply may be incomplete.
     End run(const CommandSpec& spec, const Words& words, Conditions conditions,
             std::string& reply) {
         reply_ = &reply;
         may_grow_ = !conditions.is_full;
-        may_write_ = !spec.name.ends_with("_ro");
+        may_write_ = !is_read_only(spec);
         only_caches_ = !may_write_ && !conditions.runs_read_only;
         return spec.name == "script" ? manage(words)
                                      : evaluate(words, spec.name.starts_with("evalsha"));
@@ -111,8 +113,8 @@ class Scripts {
         if (source.size() > script_bytes_max) return refuse("ERR a script has at most 1 MiB");
         // Safety: Lua does not check bytecode.
         if (source.starts_with(LUA_SIGNATURE[0])) return refuse("ERR a script must be source text");
-        std::uint64_t before = store_.steps();
-        End end = sandbox_.run(steps_max - std::min(before, steps_max), [&](lua_State* lua) {
+        const std::uint64_t limit = steps_max_of(version_);
+        End end = sandbox_.run(limit - std::min(store_.steps(), limit), [&](lua_State* lua) {
             sandbox_.spend(500 + 2 * source.size());
             lua_pushstring(lua, chunk_name);  // The parser does not keep it from being collected.
             if (sandbox_.load(lua, source, chunk_name) != 0) {
@@ -123,7 +125,7 @@ class Scripts {
             then(lua);
         });
         // The sandbox has counted the store's steps, too.
-        if (end == End::done) store_.spend(steps_max - sandbox_.steps_left() - store_.steps());
+        if (end == End::done) store_.spend(limit - sandbox_.steps_left() - store_.steps());
         return end;
     }
 
@@ -206,6 +208,7 @@ class Scripts {
     }
 
     int sha1_hex(lua_State* lua) {
+        sandbox_.spend_on_conversion(1);
         luaL_checkstring(lua, 1);
         sandbox_.spend(100 + lua_objlen(lua, 1) / 8);
         text_ = sha1(lua_text(lua, 1));
@@ -284,7 +287,7 @@ class Scripts {
         if (kind == '+' || kind == '-') {
             lua_newtable(lua);
             sandbox_.push_text(lua, line);
-            lua_setfield(lua, -2, kind == '+' ? "ok" : "err");
+            sandbox_.set_field(lua, kind == '+' ? "ok" : "err");
         } else if (kind == ':') {
             lua_pushnumber(lua, static_cast<double>(number));
         } else if (number < 0) {

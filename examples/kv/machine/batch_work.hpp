@@ -2,33 +2,51 @@
 #ifndef KV_BATCH_WORK_HPP
 #define KV_BATCH_WORK_HPP
 
+#include <unordered_map>
+
 #include "../store/commands.hpp"
 
 namespace kv {
 
+/// Liveness: every write waits for the scripts before it in the log. So each script has a weight,
+/// and a leader logs only so much weight ahead: 64 short scripts, or 4 that may take all steps.
+///
 /// It differs between replicas, so no entry's result depends on it.
 class BatchWork {
  public:
-    void add(std::uint64_t steps, bool has_script) {
+    static constexpr std::size_t weight_in_flight_max = 64;
+
+    /// Of a command of Kind::script. A batch is known by its first one, or by 0 if it has none.
+    static std::size_t hash_of_script(const Words& words) {
+        return std::hash<std::string_view>()(words[1]) | 1;
+    }
+
+    void add(std::uint64_t steps, std::size_t script) {
         steps_ += steps;
-        if (has_script) recent_ = std::max(steps, recent_ - recent_ / 8);
+        if (script == 0) return;
+        if (recent_steps_.size() == scripts_max) recent_steps_.clear();
+        std::uint64_t& most = recent_steps_[script];
+        most = std::max(steps, most - most / 8);
     }
 
     /// Since the process started.
     std::uint64_t steps() const { return steps_; }
 
-    /// Liveness: every write waits for the scripts before it in the log. So a leader logs only as
-    /// many ahead as take steps_max together, if they are like the recent ones. Members of the
-    /// first version may apply them all in one poll.
-    std::size_t scripts_in_flight_max(std::uint64_t version) const {
-        constexpr std::uint64_t least = 4, most = 64;
-        if (version == first_version) return least;
-        return std::clamp(steps_max / (recent_ + 1), least, most);
+    /// Only running a script shows how long it is, so a new one has the highest. So have all in the
+    /// first version, whose members may apply them in one poll.
+    std::size_t weight_of(std::size_t script, std::uint64_t version) const {
+        constexpr std::size_t highest = weight_in_flight_max / 4;
+        if (script == 0) return 0;
+        const auto known = recent_steps_.find(script);
+        if (known == recent_steps_.end() || version == first_version) return highest;
+        return std::min(1 + known->second * weight_in_flight_max / steps_max, highest);
     }
 
  private:
+    static constexpr std::size_t scripts_max = 4096;
+
     std::uint64_t steps_ = 0;
-    std::uint64_t recent_ = steps_max;  // Of the longest recent script. It decays.
+    std::unordered_map<std::size_t, std::uint64_t> recent_steps_;  // The most, which decays.
 };
 
 }  // namespace kv

@@ -24,15 +24,16 @@ class Batches {
 
     /// For an entry of the log. Unless its reply is needed, a read-only script is only cached.
     /// Safety: within a transaction it does run, since its steps decide about the other commands.
+    /// Returns the steps that a restart would repeat.
     std::uint64_t run_logged(const Batch& batch, std::uint64_t version, bool needs_reply,
                              std::string& reply) {
-        has_run_script_ = false;
+        first_script_ = 0;
         const std::uint64_t steps = run(batch, version, reply, needs_reply || batch.is_transaction);
-        work_.add(steps, has_run_script_);
-        return steps;
+        work_.add(steps, first_script_);
+        return only_reads(batch) ? 0 : steps;
     }
 
-    /// Both return how many steps it took.
+    /// Returns how many steps it took.
     std::uint64_t run(const Batch& batch, std::uint64_t version, std::string& reply,
                       bool runs_read_only = true) {
         if (!is_unchanged(batch.watched)) {
@@ -44,19 +45,26 @@ class Batches {
         End end = End::done;
         for (std::size_t i = 0; i < batch.commands.size() && end == End::done; ++i)
             end = run_command(batch.commands[i], version, {batch.is_full, runs_read_only}, reply);
-        end == End::done ? store_.end_batch() : give_up(batch, end, reply);
-        return end == End::done ? store_.steps() : steps_max;
+        end == End::done ? store_.end_batch() : give_up(batch, version, end, reply);
+        return end == End::done ? store_.steps() : steps_max_of(version);
     }
 
  private:
     using End = Scripts::End;
 
-    void give_up(const Batch& batch, End end, std::string& reply) {
+    bool only_reads(const Batch& batch) {
+        if (batch.is_transaction || batch.commands.size() != 1) return false;
+        if (!unpack_command(batch.commands[0], words_) || words_.empty()) return false;
+        const CommandSpec* spec = find_command(words_[0]);
+        return spec && Scripts::is_read_only(*spec);
+    }
+
+    void give_up(const Batch& batch, std::uint64_t version, End end, std::string& reply) {
         store_.undo_batch();
         std::string error = batch.is_transaction ? "EXECABORT the transaction" : "ERR the script";
         error +=
             end == End::out_of_steps
-                ? " takes more than " + std::to_string(steps_max) + " steps"
+                ? " takes more than " + std::to_string(steps_max_of(version)) + " steps"
                 : " takes more than " + std::to_string(LuaHeap::capacity >> 20) + " MiB of memory";
         std::string().swap(reply);
         reply_error(reply, error + "; no key was changed");
@@ -78,12 +86,12 @@ class Batches {
             reply_error(reply, "ERR the log holds what is no command");
         } else if (spec->kind == Kind::script) {
             if (!scripts_ || scripts_->version() != version) scripts_.emplace(store_, version);
-            has_run_script_ = true;
+            if (first_script_ == 0) first_script_ = BatchWork::hash_of_script(words_);
             return scripts_->run(*spec, words_, conditions, reply);
         } else {
             run_in_batch(*spec, store_, words_, reply);
         }
-        return store_.steps() > steps_max ? End::out_of_steps : End::done;
+        return store_.is_out_of_steps() ? End::out_of_steps : End::done;
     }
 
     Store& store_;
@@ -91,7 +99,7 @@ class Batches {
         scripts_;  // Made for the first one, so a server without any keeps the room.
     Words words_;
     BatchWork work_;
-    bool has_run_script_ = false;
+    std::size_t first_script_ = 0;  // Of the batch that runs.
 };
 
 }  // namespace kv

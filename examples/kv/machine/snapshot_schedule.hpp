@@ -48,10 +48,12 @@ class SnapshotSchedule {
             return true;
         // Saving four bytes takes about a step, so snapshots of a large store do not outweigh this.
         const std::uint64_t steps = (total_.steps - saved_.steps) * 100 / percent;
-        return steps > std::max(4 * steps_max, snapshot_bytes_ / 4);
+        return steps > std::max(repeated_steps_max, snapshot_bytes_ / 4);
     }
 
  private:
+    static constexpr std::uint64_t repeated_steps_max = 20'000'000;
+
     struct Limits {
         std::uint64_t snapshot_delta = 0, snapshot_growth_percent = 0, log_bytes_max = 0;
     };

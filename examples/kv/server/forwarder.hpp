@@ -51,7 +51,7 @@ class Forwarder {
         if (writes_.is_crowded(queue_, client.get(), needs)) return false;
         Waiter waiter = make_waiter(client, request.spec, request.words);
         waiter.key_slot = needs.key_slot;
-        waiter.runs_script = needs.runs_script;
+        waiter.script_weight = writes_.script_weight(needs);
         if (is_stopping_) {
             responder_.refuse(waiter, stopping_reply);
             return true;

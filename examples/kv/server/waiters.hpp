@@ -25,7 +25,7 @@ struct Waiter {
     std::size_t key_slot = 0;  // Of Redis Cluster's, which MOVED names.
     std::uint64_t bytes = 0;   // Of the request, about.
     Time deadline = {};
-    bool runs_script = false;
+    std::size_t script_weight = 0;  // See BatchWork.
     bool waits = true;
     /// Whether its client watches keys, and whether this is the EXEC that they guard.
     enum class Watch { none, goes_on, ends } watch = Watch::none;
@@ -43,12 +43,12 @@ inline std::uint64_t bytes_of(const Words& words) {
 struct Waiters {
     std::deque<Waiter> waiters;
     std::uint64_t first = 1;
-    std::uint64_t bytes = 0;  // Of all that wait.
-    std::size_t scripts = 0;  // How many of them run one.
+    std::uint64_t bytes = 0;        // Of all that wait.
+    std::size_t script_weight = 0;  // Likewise.
 
     std::uint64_t add(Waiter waiter) {
         bytes += waiter.bytes;
-        if (waiter.runs_script) ++scripts;
+        script_weight += waiter.script_weight;
         waiter.waits = true;
         waiters.push_back(std::move(waiter));
         return first + waiters.size() - 1;
@@ -63,7 +63,7 @@ struct Waiters {
         Waiter& waiter = waiters[ticket - first];
         waiter.waits = false;
         bytes -= waiter.bytes;
-        if (waiter.runs_script) --scripts;
+        script_weight -= waiter.script_weight;
         Waiter taken = std::move(waiter);
         while (!waiters.empty() && !waiters.front().waits) {
             waiters.pop_front();

@@ -2,6 +2,7 @@
 #ifndef KV_WRITE_REQUEST_HPP
 #define KV_WRITE_REQUEST_HPP
 
+#include "../machine/batch_work.hpp"
 #include "../store/transactions.hpp"
 
 namespace kv {
@@ -61,6 +62,7 @@ struct WriteRequest {
 struct WriteNeeds {
     std::size_t key_slot = 0;  ///< For MOVED.
     bool grows = false, is_new = false, runs_script = false;
+    std::size_t first_script = 0;  ///< For BatchWork.
 
     static WriteNeeds of(const WriteRequest& request) {
         WriteNeeds needs{.is_new = request.is_transaction()};
@@ -68,7 +70,8 @@ struct WriteNeeds {
             if (std::size_t slot = slot_of(spec, words)) needs.key_slot = slot;
             needs.grows |= spec.grows;
             needs.is_new |= spec.is_new;
-            needs.runs_script |= spec.kind == Kind::script;
+            if (spec.kind == Kind::script && !std::exchange(needs.runs_script, true))
+                needs.first_script = BatchWork::hash_of_script(words);
         });
         return needs;
     }

@@ -71,13 +71,16 @@ class Writes {
         return !reply_.empty();
     }
 
+    std::size_t script_weight(const WriteNeeds& needs) const {
+        return machine_.batch_work().weight_of(needs.first_script, storage_.cluster_version());
+    }
+
     /// Whether a write has to wait for those that are under way. The client may be null.
     bool is_crowded(const Waiters& under_way, const Client* client, const WriteNeeds& needs) const {
         // A client with a long pipeline leaves room for others.
-        std::size_t scripts_max =
-            machine_.batch_work().scripts_in_flight_max(storage_.cluster_version());
-        if (client && client->writes > 0) scripts_max /= 2;
-        if (needs.runs_script && under_way.scripts >= scripts_max) return true;
+        std::size_t weight_max = BatchWork::weight_in_flight_max;
+        if (client && client->writes > 0) weight_max /= 2;
+        if (needs.runs_script && under_way.script_weight >= weight_max) return true;
         return (client && client->reads > 0) || under_way.has_enough(options_.raft);
     }
 
@@ -183,7 +186,7 @@ class Writes {
                                                   .key_slot = needs.key_slot,
                                                   .bytes = bytes_of(request.words) + growth.total,
                                                   .deadline = now_() + options_.write_timeout,
-                                                  .runs_script = needs.runs_script,
+                                                  .script_weight = script_weight(needs),
                                                   .memory = memory_.claim(request, needs, growth)});
         propose(id.value_or(CommandId{machine_.process(), ticket}), wall, request);
         return {Verdict::taken, ticket};

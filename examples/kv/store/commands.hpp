@@ -39,10 +39,6 @@ struct CommandSpec {
     std::uint64_t since = first_version;
 };
 
-/// What a transaction or a script may take. Safety: it decides what the log's entries do, so it is
-/// no option; see versions.hpp.
-inline constexpr std::uint64_t steps_max = 5'000'000;
-
 // ===== Words =====================================================================================
 
 inline bool equals_nocase(std::string_view a, std::string_view b) {
@@ -586,9 +582,9 @@ inline std::size_t find_keys(Store& store, std::size_t cursor, std::size_t count
                              std::string_view pattern, std::vector<std::string_view>& found) {
     if (store.is_in_batch()) count = std::min(count, steps_max / 16 + 1);  // More is too much.
     std::size_t next = store.scan(cursor, count, [&](std::string_view key) {
-        store.spend(16 + (store.is_metered() ? (key.size() + 1) * (pattern.size() + 1) / 8
-                                             : key.size() * pattern.size() / 16));
-        bool is_given_up = store.is_in_batch() && store.steps() > steps_max;
+        store.spend(store.is_metered() ? 24 + (key.size() + 1) * (pattern.size() + 1) / 8
+                                       : 16 + key.size() * pattern.size() / 16);
+        bool is_given_up = store.is_in_batch() && store.is_out_of_steps();
         if (!is_given_up && matches(pattern, key)) found.push_back(key);
     });
     store.spend(next == 0 ? 2000 : next - cursor);  // Empty slots take time, too.
@@ -764,7 +760,7 @@ inline void run_in_batch(const CommandSpec& spec, Store& store, const Words& wor
         const std::uint64_t filling =
             spec.run == commands::setrange && !words[3].empty() ? growth_of(spec, store, words) : 0;
         if (filling / 32 > steps_max) store.spend_on_bytes(filling);
-        if (store.steps() > steps_max) return;
+        if (store.is_out_of_steps()) return;
     }
     std::size_t before = reply.size();
     spec.run(store, words, reply);

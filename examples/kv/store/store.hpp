@@ -85,6 +85,13 @@ class Store {
     /// An estimate of the memory that keys and values take.
     std::uint64_t used_bytes() const { return used_bytes_; }
 
+    /// The places for keys, empty or not, that a whole scan passes.
+    std::size_t bucket_count() const {
+        std::size_t count = 0;
+        for (const Slot& slot : slots_) count += slot.bucket_count();
+        return count;
+    }
+
     /// When the next key expires, if any does.
     std::optional<std::uint64_t> next_expiry() const {
         if (expiries_.empty()) return std::nullopt;
@@ -244,6 +251,7 @@ class Store {
 
     /// The work since the batch began, counted alike on all replicas.
     std::uint64_t steps() const { return steps_; }
+    bool is_out_of_steps() const { return steps_ > steps_max_of(batch_version_); }
     void spend(std::uint64_t steps) { steps_ += steps; }
     void spend_on_bytes(std::size_t bytes) { steps_ += bytes / 32; }
 

@@ -7,6 +7,14 @@
 #include "cluster.hpp"
 
 namespace kv_tests {
+namespace {
+
+std::uint64_t syncs_of(Cluster& cluster) {
+    const std::string text = info(cluster, 0, "persistence");
+    return std::stoull(text.substr(text.find("\nsyncs:") + 7));
+}
+
+}  // namespace
 
 TEST_CASE("script_limits") {
     Cluster cluster({.replicas = 1});
@@ -67,7 +75,7 @@ TEST_CASE("script_prices") {
          "1", "60"},
         // Numbers collide in a table, at once or when it grows.
         {"local t = {} for i = 1, 3000 do t[2^52 + i * ARGV[1]] = 1 end "
-         "for i = 1, 1e4 do local absent = t[2^52] end",
+         "for i = 1, 2e4 do local absent = t[2^52] end",
          "4095", "1"},
         {"local t, step = {}, ARGV[1] + 0 for i = 1, 16385 do rawset(t, 2^52 + i * step, 1) end",
          "32767", "1"},
@@ -79,7 +87,7 @@ TEST_CASE("script_prices") {
          "for i = 1, 1e4 do next(t, 1) end",
          "2e4", "2"},
         {"local t = {} for i = 1, ARGV[1] do t = setmetatable({}, {__index = t}) end "
-         "for i = 1, 5e4 do local absent = t.a end",
+         "for i = 1, 1e5 do local absent = t.a end",
          "99", "1"},
         {"local t = {(' '):rep(ARGV[1]) .. 1} for i = 1, 1e3 do local sum = t[1] + 1 end", "1e5",
          "1"},
@@ -89,15 +97,19 @@ TEST_CASE("script_prices") {
         {"local function f(...) for i = 1, 1e4 do select('#', ...) end end f(unpack({}, 1, "
          "ARGV[1]))",
          "7000", "1"},
-        {"local t = {('k'):rep(ARGV[1])} for i = 1, 300 do redis.call('exists', t[1]) end", "1e5",
+        {"local t = {('k'):rep(ARGV[1])} for i = 1, 500 do redis.call('exists', t[1]) end", "1e5",
          "1"},
+        // It fails at the end, and all that it has joined by then is a string that Lua still has.
+        {"local t, separator = {__mode = '', '', '', {}}, ('x'):rep(ARGV[1]) "
+         "for i = 1, 1e4 do pcall(table.concat, t, separator) end",
+         "8000", "1"},
         {"redis.call('set', '', 1) local t = {('*'):rep(ARGV[1])} "
-         "for i = 1, 500 do redis.call('keys', t[1]) end",
+         "for i = 1, 800 do redis.call('keys', t[1]) end",
          "1e5", "1"},
     };
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()), patience);
-    const std::string refusal = "-ERR the script takes more than 5000000 steps";
+    const std::string refusal = "-ERR the script takes more than 8000000 steps";
     for (const Case& one : cases) {
         CAPTURE(one.script);
         CHECK(client.call({"EVAL", one.script, "0", one.fast}).is("nil"));
@@ -108,6 +120,38 @@ TEST_CASE("script_prices") {
         std::string script = "local a = 1 return a";
         for (int i = 0; i < 20'000; ++i) script += operation;
         CHECK(client.call({"EVAL", script, "0"}).starts_with(refusal) == (operation == " and a"));
+    }
+}
+
+/// Finding the price of this call would read 300 GB if it went on past the limit.
+TEST_CASE("script_many_arguments") {
+    std::string twenty;
+    for (int i = 0; i < 20; ++i) twenty += "s, ";
+    const std::string script =
+        "local s = ARGV[1] local function f(n, ...) if n == 0 then return type(...) end "
+        "return f(n - 1, " +
+        twenty + "...) end return f(1000)";
+    Cluster cluster({.replicas = 1});
+    Client client(cluster.client_address(cluster.wait_for_leader()), patience);
+    CHECK(client.call({"EVAL", script, "0", "1"}).is("$string"));
+    CHECK(client.call({"EVAL", script, "0", std::string(15 << 20, '1')})
+              .starts_with("-ERR the script takes more than "));
+}
+
+/// Ordinary scripts that fit the first version's limit, some of them barely.
+TEST_CASE("script_headroom") {
+    const std::string records =
+        "local t, text = {}, ('x'):rep(400) for i = 1, 3000 do "
+        "redis.call('set', 'job:' .. i, '{id: ' .. 100000 + i .. ', text: ' .. text .. '}') end ";
+    for (const std::string version : {"1", "2"}) {
+        Cluster cluster({.replicas = 1, .arguments = {"--cluster-version-max", version}});
+        Client client(cluster.client_address(cluster.wait_for_leader()), patience);
+        for (const std::string& script : {
+                 std::string("for i = 1, 38000 do redis.call('incrby', 'n', i) end"),
+                 records + "for i = 1, 3000 do table.insert(t, redis.call('get', 'job:' .. i)) end "
+                           "for _, job in ipairs(t) do local id = tonumber(job:match('%d+')) end",
+             })
+            CHECK_MESSAGE(client.call({"EVAL", script, "0"}).is("nil"), version, ": ", script);
     }
 }
 
@@ -167,6 +211,10 @@ TEST_CASE("script_replay") {
     cluster.kill_and_restart_all();
     for (std::size_t i : {0u, 1u, 2u}) CHECK(number(i, "script_steps") < 10'000);
 
+    // Nothing will repeat them, so they make no snapshot due.
+    for (int i = 0; i < 20; ++i) REQUIRE(write(cluster, {"EVALSHA_RO", sha, "0"}).is(":4000000"));
+    for (std::size_t i : {0u, 1u, 2u}) CHECK(number(i, "snapshot_index") == 0);
+
     // Only running it would tell that this one does not write. So snapshots bound the repetition.
     for (int i = 0; i < 12; ++i) REQUIRE(write(cluster, {"EVALSHA", sha, "0"}).is(":4000000"));
     for (std::size_t i : {0u, 1u, 2u})
@@ -185,8 +233,25 @@ TEST_CASE("script_pipeline") {
     REQUIRE(connection.send(pipeline));
     for (std::uint64_t i = 1; i <= scripts; ++i)
         REQUIRE(connection.receive_reply().value() == ":" + std::to_string(i) + "\r\n");
-    const std::string text = info(cluster, 0, "persistence");
-    CHECK(std::stoull(text.substr(text.find("\nsyncs:") + 7)) < scripts / 4);
+    CHECK(syncs_of(cluster) < scripts / 4);
+}
+
+TEST_CASE("script_burst") {
+    Cluster cluster({.replicas = 1});
+    const Address leader = cluster.client_address(cluster.wait_for_leader());
+    RawConnection bursting(leader);
+    std::string short_ones, long_ones;
+    for (int i = 0; i < 40; ++i) {
+        short_ones += encode({"EVAL", "return 1", "0"});
+        long_ones += encode({"EVAL", "return #('x'):rep(4e6) + redis.call('incr', 'n')", "0"});
+    }
+    REQUIRE(bursting.send(short_ones));
+    for (int i = 0; i < 40; ++i) REQUIRE(bursting.receive_reply().value() == ":1\r\n");
+    // Only two are logged at a time, however short other scripts were.
+    const std::uint64_t before = syncs_of(cluster);
+    REQUIRE(bursting.send(long_ones));
+    for (int i = 0; i < 40; ++i) REQUIRE(bursting.receive_reply().value().starts_with(":"));
+    CHECK(syncs_of(cluster) - before >= 20);
 }
 
 TEST_CASE("script_sandbox") {

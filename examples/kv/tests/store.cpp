@@ -76,6 +76,39 @@ TEST_CASE("store_undo") {
     }
 }
 
+TEST_CASE("store_shrinks") {
+    // Keys of few slots, so that each of those grows large.
+    std::vector<std::string> keys;
+    for (int i = 0; keys.size() < 1'000; ++i)
+        if (kv::crc16(std::to_string(i)) % 4096 < 32) keys.push_back(std::to_string(i));
+    kv::Store store, loaded;
+    for (const std::string& key : keys) store.set(key, "value", 0);
+    const auto before = contents(store);
+    const auto copy = store.begin_copy();
+
+    // Most keys go while a scan and a copy are under way.
+    std::set<std::string> stay, seen;
+    std::size_t cursor = 0;
+    auto scan_on = [&](std::size_t count) {
+        cursor = store.scan(cursor, count, [&](std::string_view key) { seen.emplace(key); });
+    };
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        if (i % 100 != 0) {
+            store.erase(keys[i]);
+            continue;
+        }
+        stay.insert(keys[i]);
+        scan_on(1);
+        copy->advance();
+    }
+    scan_on(SIZE_MAX);
+    CHECK(std::ranges::includes(seen, stay));
+    CHECK(store.size() == stay.size());
+    CHECK(store.bucket_count() <= 8 * stay.size() + 4 * 32);
+    REQUIRE(loaded.load(copy->finish()));
+    CHECK(contents(loaded) == before);
+}
+
 TEST_CASE("store_watches") {
     kv::Store store, loaded;
     std::uint64_t used = store.watch("used"), idle = store.watch("idle");
