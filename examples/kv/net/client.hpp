@@ -35,6 +35,7 @@ class Client {
     /// client sees its own requests take effect in order.
     std::uint64_t writes = 0, reads = 0;
     std::uint64_t forwarded = 0;   ///< Of those writes.
+    bool has_stray_write = false;  ///< A forwarded one has timed out, and may still be on its way.
     std::uint64_t kept_bytes = 0;  ///< Of reads that wait for it to read, or for a leader.
     bool waits = false;            ///< Its next request has to wait; meanwhile nothing is read.
     bool closes = false;           ///< Nothing more is taken; it is hung up on when all is said.

@@ -12,6 +12,7 @@
 #define KV_FORWARDER_HPP
 
 #include "forward_notes.hpp"
+#include "leader_wait.hpp"
 #include "writes.hpp"
 
 namespace kv {
@@ -20,18 +21,19 @@ class Forwarder {
  public:
     using SendNote = std::function<void(ReplicaId to, std::string note)>;
 
-    /// Of the read that shows a term to be over. No client's read has it.
+    /// Of the read that shows that this replica has caught up. No client's read has it.
     static constexpr std::uint64_t barrier_ticket = Machine::forwarded_min;
 
     /// All of these outlive it.
     Forwarder(const ServerOptions& options, const Transport& transport, Machine& machine,
-              const little_raft::Status& status, Writes& writes, ServerFigures& figures,
-              Responder& responder, std::string& reply, bool& needs_poll, std::function<Time()> now,
-              SendNote send_note)
+              const little_raft::Status& status, const LeaderWait& leader_wait, Writes& writes,
+              ServerFigures& figures, Responder& responder, std::string& reply, bool& needs_poll,
+              std::function<Time()> now, SendNote send_note)
         : options_(options),
           transport_(transport),
           machine_(machine),
           status_(status),
+          leader_wait_(leader_wait),
           writes_(writes),
           figures_(figures),
           responder_(responder),
@@ -45,8 +47,7 @@ class Forwarder {
 
     /// Any client's write. False: not yet.
     bool take(const std::shared_ptr<Client>& client, const WriteRequest& request) {
-        if (!is_never_redirected(*client, options_))
-            return client->forwarded == 0 && writes_.take(client, request);
+        if (!forwards_for(*client)) return client->forwarded == 0 && writes_.take(client, request);
         const WriteNeeds needs = WriteNeeds::of(request);
         if (writes_.is_crowded(queue_, client.get(), needs)) return false;
         Waiter waiter = make_waiter(client, request.spec, request.words);
@@ -67,8 +68,7 @@ class Forwarder {
 
     /// Of a write after MULTI. If so, the reason stands in reply_.
     bool refuses_to_queue(const Client& client, const WriteNeeds& needs) {
-        const bool is_decided_here = !is_never_redirected(client, options_) ||
-                                     status_.leader == status_.id ||
+        const bool is_decided_here = !forwards_for(client) || status_.leader == status_.id ||
                                      (!client.transaction.is_watching && route() == Route::closed);
         return is_decided_here && writes_.refuses(needs);
     }
@@ -82,8 +82,10 @@ class Forwarder {
         if (has_sent() && status_.term != term_) return ask_for_barrier();
         if (!has_unsent()) return;
         const Route way = route();
-        if (way == Route::open) send_all();
-        while (way == Route::closed && !has_sent() && count() > 0) give_up_first();
+        // A replica that has just started may need a snapshot, which would hide their outcome.
+        if (way == Route::open) return has_caught_up_ ? send_all() : ask_for_barrier();
+        if (way == Route::wait && !leader_wait_.is_over()) return;
+        while (!has_sent() && count() > 0) give_up_first();
     }
 
     /// Called for every forwarded write that this replica applies.
@@ -111,6 +113,7 @@ class Forwarder {
 
     /// The read with barrier_ticket is due, or was abandoned.
     void on_barrier(bool is_due) {
+        has_caught_up_ |= is_due;
         if (std::exchange(barrier_after_, std::nullopt) != term_ || !is_due) return;
         for (std::uint64_t ticket = queue_.first; ticket < unsent(); ++ticket)
             if (queue_.find(ticket)) ++figures_.writes_resent;
@@ -134,15 +137,18 @@ class Forwarder {
     std::uint64_t unsent() const { return std::max(next_, queue_.first); }
     bool has_sent() const { return next_ > queue_.first; }
 
+    /// Safety: a write that went straight into this leader's log could overtake a stray one.
+    bool forwards_for(const Client& client) const {
+        return is_never_redirected(client, options_) || client.has_stray_write;
+    }
+
     Route route() const {
-        if (is_out_of_cluster(transport_)) return Route::closed;
-        if (!status_.leader || machine_.is_loading()) return Route::wait;
+        if (leader_wait_.is_out_of_cluster()) return Route::closed;
+        if (!leader_wait_.can_send()) return Route::wait;
         if (status_.leader == status_.id) return Route::open;
-        for (const Transport::Peer& peer : transport_.peers()) {
-            if (peer.id != status_.leader) continue;
-            if (!takes_forwarded_writes(peer)) return Route::closed;
-            return transport_.is_connected(peer.id) ? Route::open : Route::wait;
-        }
+        for (const Transport::Peer& peer : transport_.peers())
+            if (peer.id == status_.leader)
+                return takes_forwarded_writes(peer) ? Route::open : Route::closed;
         return Route::wait;
     }
 
@@ -188,6 +194,7 @@ class Forwarder {
         if (!waiter || !waiter->client->is_open) return std::nullopt;
         --waiter->client->writes;
         --waiter->client->forwarded;
+        waiter->client->has_stray_write |= how == Outcome::unknown;
         if (how) ++figures_.writes_ended[static_cast<std::size_t>(*how)];
         return waiter;
     }
@@ -196,6 +203,7 @@ class Forwarder {
     const Transport& transport_;
     Machine& machine_;
     const little_raft::Status& status_;
+    const LeaderWait& leader_wait_;
     Writes& writes_;
     ServerFigures& figures_;
     Responder& responder_;
@@ -207,6 +215,7 @@ class Forwarder {
     std::uint64_t next_ = 0;                          // Those before this ticket were sent,
     little_raft::Term term_;                          // ... all for this term.
     std::optional<little_raft::Term> barrier_after_;  // Of the read that is under way.
+    bool has_caught_up_ = false;                      // Once, since the process started.
     bool is_stopping_ = false;
 };
 

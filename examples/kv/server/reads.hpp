@@ -2,6 +2,7 @@
 #ifndef KV_READS_HPP
 #define KV_READS_HPP
 
+#include "leader_wait.hpp"
 #include "responder.hpp"
 
 namespace kv {
@@ -10,11 +11,12 @@ class Reads {
  public:
     /// All of these outlive it.
     Reads(const ServerOptions& options, const Transport& transport, Machine& machine,
-          ServerFigures& figures, Responder& responder, std::string& reply, bool& needs_poll,
-          std::function<Time()> now)
+          const LeaderWait& leader_wait, ServerFigures& figures, Responder& responder,
+          std::string& reply, bool& needs_poll, std::function<Time()> now)
         : options_(options),
           transport_(transport),
           machine_(machine),
+          leader_wait_(leader_wait),
           figures_(figures),
           responder_(responder),
           reply_(reply),
@@ -54,7 +56,7 @@ class Reads {
     /// A read that has found no leader waits for the next one, if it has a deadline.
     bool takes_back_abandoned(const Machine::Read& read) {
         const Waiter* found = reads_.find(read.ticket);
-        if (!found || found->deadline <= now_() || is_out_of_cluster(transport_)) return false;
+        if (!found || found->deadline <= now_() || leader_wait_.is_over()) return false;
         retry_at_ = std::min(retry_at_, now_() + std::chrono::milliseconds(50));
         keep(read);
         return true;
@@ -107,6 +109,7 @@ class Reads {
     const ServerOptions& options_;
     const Transport& transport_;
     Machine& machine_;
+    const LeaderWait& leader_wait_;
     ServerFigures& figures_;
     Responder& responder_;
     std::string& reply_;

@@ -13,12 +13,6 @@ inline bool is_never_redirected(const Client& client, const ServerOptions& optio
     return options.forwards_writes || client.transaction.is_watching;
 }
 
-/// No leader will serve this replica again, so there is no use in waiting for one.
-inline bool is_out_of_cluster(const Transport& transport) {
-    return transport.introduction().disk == node::Introduction::lost ||
-           (!transport.leader() && transport.was_removed());
-}
-
 /// Opens the slot for the reply.
 inline Waiter make_waiter(const std::shared_ptr<Client>& client, const CommandSpec& spec,
                           const Words& words) {

@@ -136,6 +136,7 @@ class Server {
     }
 
     void advance_forwarding(Time now) {
+        leader_wait_.advance(now);
         forwarder_.advance(now);
         inbox_.advance();
     }
@@ -296,10 +297,12 @@ class Server {
                          }};
     Writes writes_{options_, id_,        transport_, machine_,    storage_,
                    figures_, responder_, reply_,     needs_poll_, [this] { return driver_.now(); }};
+    LeaderWait leader_wait_{options_, transport_, machine_, driver_.status()};
     Forwarder forwarder_{options_,
                          transport_,
                          machine_,
                          driver_.status(),
+                         leader_wait_,
                          writes_,
                          figures_,
                          responder_,
@@ -309,8 +312,9 @@ class Server {
                          std::bind_front(&Server::send_note, this)};
     ForwardInbox inbox_{options_, driver_.status(), writes_,
                         figures_, reply_,           std::bind_front(&Server::send_note, this)};
-    Reads reads_{options_,   transport_, machine_,    figures_,
-                 responder_, reply_,     needs_poll_, [this] { return driver_.now(); }};
+    Reads reads_{options_,     transport_,  machine_,
+                 leader_wait_, figures_,    responder_,
+                 reply_,       needs_poll_, [this] { return driver_.now(); }};
     RaftCommands raft_{id_,
                        transport_,
                        machine_,

@@ -15,6 +15,7 @@ namespace kv {
 /// Of a write that is under way; see MemoryBudget.
 struct MemoryClaim {
     std::uint64_t bytes = 0;
+    std::uint64_t renamed = 0;
     std::size_t scripts = 0;
 };
 

@@ -48,8 +48,29 @@ void check_pipelining(Cluster& cluster, std::size_t follower) {
     RawConnection raw(cluster.client_address(follower));
     CHECK(pipeline(raw, Commands(2'000, {"INCR", "piped"})).back() == ":2000\r\n");
     CHECK(syncs() - before < 200);
+    // RENAME needs no memory, so --maxmemory does not hold it back.
+    Commands renames{{"RENAME", "piped", "0"}};
+    for (int i = 0; i < 5'000; ++i)
+        renames.push_back({"RENAME", std::to_string(i), std::to_string(i + 1)});
+    const auto before_renames = syncs();
+    CHECK(pipeline(raw, renames).back() == "+OK\r\n");
+    CHECK(syncs() - before_renames < 200);
     CHECK(counted(cluster, follower, "writes_forwarded") > 2'000);
     CHECK(counted(cluster, cluster.wait_for_leader(), "writes_of_followers") > 2'000);
+}
+
+/// The replica is down. When it starts, it gets a write before the snapshot that it needs.
+void check_write_before_snapshot(Cluster& cluster, std::size_t replica) {
+    for (int i = 0; i < 12; ++i) write(cluster, {"SET", "filler", std::string(1'000'000, 'x')});
+    Process& leader = cluster.process(cluster.wait_for_leader());
+    leader.signal(SIGSTOP);
+    cluster.start(replica);
+    REQUIRE(ask(cluster, replica, {"PING"}).is("+PONG"));
+    RawConnection raw(cluster.client_address(replica));
+    REQUIRE(raw.send(encode({"DEL", "filler"})));
+    leader.signal(SIGCONT);
+    CHECK(raw.receive_reply(patience).value_or("(no reply)") == ":1\r\n");
+    CHECK(log_says(cluster, replica, "received from"));
 }
 
 /// The leader dies with one write in the followers' logs but not committed, and others in its
@@ -95,7 +116,9 @@ TEST_CASE("forwarding") {
     const std::size_t second = (first + 1) % 3, third = (first + 2) % 3;
     check_commands(cluster, second);
     check_pipelining(cluster, second);
+    cluster.process(third).kill_now();
     check_growth_is_limited(cluster, second);
+    check_write_before_snapshot(cluster, third);
     const std::string replication = info(cluster, second, "replication");
     CHECK(replication.find("role:slave") != replication.npos);
     CHECK(replication.find("slave_read_only:0") != replication.npos);
@@ -143,6 +166,37 @@ TEST_CASE("forwarding_timeout") {
     CHECK(watcher.call({"MULTI"}).is("+OK"));
     CHECK(watcher.call({"SET", "k", "never"}).is("+QUEUED"));
     CHECK(watcher.call({"EXEC"}).is("nil"));
+
+    // The outage has lasted the timeout, so requests no longer wait for it one after the other.
+    std::string requests;
+    for (int i = 0; i < 500; ++i)
+        requests += encode({"EVAL", "return 1", "0"}) + encode({"GET", "k"});
+    RawConnection raw(cluster.client_address(follower));
+    REQUIRE(raw.send(requests));
+    CHECK(wait_until([&] { return counted(cluster, follower, "reads_abandoned") >= 500; }));
+}
+
+// Without the option, only the scripts are forwarded. Since each is new and may fill the memory,
+// they run one at a time, and most time out before their turn.
+TEST_CASE("forwarding_after_watch") {
+    Cluster cluster(
+        {.replicas = 1, .arguments = {"--write-timeout", "20", "--maxmemory", "4000000"}});
+    const Address address = cluster.client_address(cluster.wait_for_leader());
+    auto watch = [](RawConnection& raw) {
+        REQUIRE(wait_until([&] { return pipeline(raw, {{"WATCH", "w"}}).back() == "+OK\r\n"; }));
+    };
+    std::deque<RawConnection> connections;
+    for (int i = 0; i < 8; ++i) watch(connections.emplace_back(address));
+    for (std::size_t i = 0; i < connections.size(); ++i) {
+        const std::string key = std::to_string(i);
+        const std::string script = "for i = 1, 4e6 do end redis.call('set', " + key + ", 1)";
+        REQUIRE(connections[i].send(encode({"EVAL", script, "0"}) + encode({"UNWATCH"}) +
+                                    encode({"DEL", key})));
+    }
+    for (RawConnection& raw : connections)
+        for (int i = 0; i < 3; ++i) REQUIRE(raw.receive_reply());
+    watch(connections.front());  // It is logged after all the others.
+    CHECK(ask(cluster, 0, {"DBSIZE"}).is(":0"));
 }
 
 TEST_CASE("upgrade_forwarding") {

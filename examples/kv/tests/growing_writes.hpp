@@ -43,6 +43,22 @@ inline void check_growth_is_limited(Cluster& cluster, std::size_t replica) {
         CHECK(stored <= growth_limit + (1 << 20) + value_bytes);
     }
     CHECK(stored_after(one) == 0);
+
+    // A transaction fills a key anew after each RENAME.
+    Commands refills{{"MULTI"}};
+    for (std::size_t i = 0; i < copies; ++i)
+        refills.insert(refills.end(), {make, {"RENAME", "template", std::to_string(i)}});
+    refills.push_back({"EXEC"});
+    CHECK(stored_after(refills) == 0);
+
+    // A script that has added nothing so far is given a large value.
+    const std::string copy_script = "return redis.call('copy', KEYS[1], KEYS[2])";
+    Commands jumps;
+    for (std::size_t i = 0; i < copies; ++i)
+        jumps.push_back({"EVAL", copy_script, "2", "template", std::to_string(i)});
+    pipeline(connection, jumps);
+    pipeline(connection, {make});
+    CHECK(stored_after(jumps) <= growth_limit + (1 << 20) + value_bytes);
 }
 
 }  // namespace kv_tests
