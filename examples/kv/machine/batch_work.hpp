@@ -23,6 +23,7 @@ class BatchWork {
 
     void add(std::uint64_t steps, std::size_t script) {
         steps_ += steps;
+        last_steps_ = steps;
         if (script == 0) return;
         if (recent_steps_.size() == scripts_max) recent_steps_.clear();
         std::uint64_t& most = recent_steps_[script];
@@ -31,6 +32,7 @@ class BatchWork {
 
     /// Since the process started.
     std::uint64_t steps() const { return steps_; }
+    bool was_last_long() const { return last_steps_ > steps_max / 16; }
 
     /// Only running a script shows how long it is, so a new one has the highest. So have all in the
     /// first version, whose members may apply them in one poll.
@@ -45,7 +47,7 @@ class BatchWork {
  private:
     static constexpr std::size_t scripts_max = 4096;
 
-    std::uint64_t steps_ = 0;
+    std::uint64_t steps_ = 0, last_steps_ = 0;
     std::unordered_map<std::size_t, std::uint64_t> recent_steps_;  // The most, which decays.
 };
 

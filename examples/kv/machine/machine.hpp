@@ -61,6 +61,9 @@ class Machine {
     };
     /// As TakesBack, for a read that has found no leader.
     TakesBack takes_abandoned_read_back = [](const Read&) { return false; };
+    /// Liveness: called before a script or transaction that follows a long one. If heartbeats and
+    /// their responses waited for its end, a round trip would take four of them instead of two.
+    std::function<void()> send_queued_messages = [] {};
 
     /// While it is_loading(), this has no keys.
     const Store& store() const { return store_; }
@@ -310,6 +313,7 @@ class Machine {
 
     /// Only the process that proposed an entry has a use for its reply.
     void run_logged(const Batch& batch, const Command& command) {
+        if (batches_.work().was_last_long()) send_queued_messages();
         store_.hide_wall_clock(true);
         schedule_.on_steps(
             batches_.run_logged(batch, command.version, command.id.process == process_, reply_));

@@ -31,6 +31,7 @@ class Server {
           transport_options_(std::move(transport)) {
         if (options_.port == 0) options_.port = address().port;
         machine_.snapshot_schedule().start(options_.raft, driver_.status());
+        machine_.send_queued_messages = [this] { transport_.flush(); };
         connect_forwarding();
         if (!LuaHeap::fits_easily())
             spdlog::warn(

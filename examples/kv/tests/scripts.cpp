@@ -123,14 +123,14 @@ TEST_CASE("script_prices") {
     }
 }
 
-/// Finding the price of this call would read 300 GB if it went on past the limit.
+/// Finding the price of this call would read 700 GB if it went on past the limit.
 TEST_CASE("script_many_arguments") {
-    std::string twenty;
-    for (int i = 0; i < 20; ++i) twenty += "s, ";
+    std::string sixty;
+    for (int i = 0; i < 60; ++i) sixty += "s, ";
     const std::string script =
         "local s = ARGV[1] local function f(n, ...) if n == 0 then return type(...) end "
         "return f(n - 1, " +
-        twenty + "...) end return f(1000)";
+        sixty + "...) end return f(800)";
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()), patience);
     CHECK(client.call({"EVAL", script, "0", "1"}).is("$string"));
