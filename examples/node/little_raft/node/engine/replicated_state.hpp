@@ -57,7 +57,6 @@ class ReplicatedState {
             }
         }
         Answers answers = std::move(batch_->answers);
-        last_batch_size_ = answers.size();
         batch_.reset();
         if (!answers.empty()) runner_.end_entry();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
@@ -106,6 +105,15 @@ class ReplicatedState {
                 fmt::format("the data needs cluster version {}: start a later program", version));
     }
 
+    /// Exact if all commands are as large as the first.
+    static std::size_t estimate_count(std::string_view commands) {
+        constexpr std::size_t count_max = 4096;
+        if (commands.empty()) return 0;
+        std::string_view rest = commands;
+        BatchItem::take_first(rest);
+        return std::min(count_max, commands.size() / (commands.size() - rest.size()));
+    }
+
     /// Does all but the entry's commands. True: those are to be applied.
     bool begin(const Proposal& entry) {
         if (const auto* open = std::get_if<OpenSession>(&entry.command)) {
@@ -127,7 +135,7 @@ class ReplicatedState {
             batch_.emplace(BatchUnderWay{});
         }
         if (!batch_) return false;
-        batch_->answers.reserve(std::min(last_batch_size_, entry.commands().size() / 2));
+        batch_->answers.reserve(estimate_count(entry.commands()));
         runner_.begin_entry(position_, entry.time());
         return true;
     }
@@ -156,7 +164,6 @@ class ReplicatedState {
     Logger log_;
     SessionTable sessions_;
     std::optional<BatchUnderWay> batch_;
-    std::size_t last_batch_size_ = 0;  // The next one is likely the same.
     LogPosition position_;
     bool is_recovered_ = false;
     bool timer_has_thrown_ = false;  // The last time, which was logged.
