@@ -39,8 +39,8 @@ class SnapshotReceiver {
             received.size += chunk.data.size;
             return !chunk.done;
         } catch (const std::exception& failure) {
-            received = {};
             on_failure(failure);
+            received = {};  // After the last read of the exception, which the thread may free.
             return false;
         }
     }
