@@ -47,7 +47,7 @@ class Growth {
     }
 
     void add_script(const Words& words) {
-        scripts = (31 * scripts + std::hash<std::string_view>()(words[1])) | 1;
+        scripts = (31 * scripts + BatchWork::hash_of_script(words)) | 1;
         const std::int64_t keys = to_integer(words[2]).value_or(0);
         for (std::size_t i = 3; i < words.size() && std::cmp_less(i - 3, keys); ++i)
             given_to_scripts += stored_size(words[i]);

@@ -61,8 +61,10 @@ struct WriteRequest {
 /// What decides whether a write is taken.
 struct WriteNeeds {
     std::size_t key_slot = 0;  ///< For MOVED.
-    bool grows = false, is_new = false, runs_script = false;
+    bool grows = false, is_new = false;
     std::size_t first_script = 0;  ///< For BatchWork.
+
+    bool runs_script() const { return first_script != 0; }
 
     static WriteNeeds of(const WriteRequest& request) {
         WriteNeeds needs{.is_new = request.is_transaction()};
@@ -70,7 +72,7 @@ struct WriteNeeds {
             if (std::size_t slot = slot_of(spec, words)) needs.key_slot = slot;
             needs.grows |= spec.grows;
             needs.is_new |= spec.is_new;
-            if (spec.kind == Kind::script && !std::exchange(needs.runs_script, true))
+            if (spec.kind == Kind::script && !needs.runs_script())
                 needs.first_script = BatchWork::hash_of_script(words);
         });
         return needs;

@@ -63,7 +63,7 @@ class Writes {
             reply_error(reply_,
                         "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
                         "and start all members; nothing was written");
-        else if (needs.runs_script && !machine_.prepare_scripts())
+        else if (needs.runs_script() && !machine_.prepare_scripts())
             reply_error(reply_,
                         "OOM the address space is too small for scripts; nothing was written");
         else if (needs.grows && memory_.is_full())
@@ -80,7 +80,7 @@ class Writes {
         // A client with a long pipeline leaves room for others.
         std::size_t weight_max = BatchWork::weight_in_flight_max;
         if (client && client->writes > 0) weight_max /= 2;
-        if (needs.runs_script && under_way.script_weight >= weight_max) return true;
+        if (needs.runs_script() && under_way.script_weight >= weight_max) return true;
         return (client && client->reads > 0) || under_way.has_enough(options_.raft);
     }
 
