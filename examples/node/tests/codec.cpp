@@ -287,3 +287,27 @@ TEST_CASE("codec_depth") {
     CHECK_THROWS_AS(append_bytes(bytes, root), std::length_error);
     CHECK(bytes == "head");
 }
+
+TEST_CASE("codec_large_trees") {
+    for (const int size : {0, 1, 4095, 4096, 20'000}) {
+        std::multimap<int, int> map;
+        for (int i = 0; i < size; ++i) map.emplace(i * 7919 % 9001, i);
+        const std::vector<std::pair<int, int>> items(map.begin(), map.end());
+        CHECK(to_bytes(map) == to_bytes(items));
+    }
+}
+
+TEST_CASE("codec_prefetches_trees") {
+    static_assert(!detail::HasTreeNodes<std::unordered_map<int, int>>);
+#if defined(__GLIBCXX__) && !defined(_GLIBCXX_DEBUG)
+    std::set<int> set;
+    for (int i = 0; i < 20'000; ++i) set.insert(i * 7919 % 20'000);
+    auto prefetcher = detail::prefetcher_of(set);
+    for (std::size_t visited = 1; visited <= set.size(); ++visited) {
+        prefetcher.advance();
+        REQUIRE(prefetcher.fetched() >= visited);
+        REQUIRE(prefetcher.fetched() < visited + 1000);  // More would not stay in the cache.
+    }
+    CHECK(prefetcher.fetched() == set.size());
+#endif
+}

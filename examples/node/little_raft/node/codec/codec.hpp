@@ -21,6 +21,7 @@
 #include "container_check.hpp"
 #include "msgpack_io.hpp"
 #include "reflection.hpp"
+#include "tree_prefetcher.hpp"
 #include "user_codec.hpp"
 
 namespace little_raft::node {
@@ -174,7 +175,11 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
     } else if constexpr (Container<T> || (Tuple<T> && requires { value.size(); })) {
         if constexpr (Container<T>) detail::require_plain_container<T>();
         out.number(value.size());
-        for (const typename T::value_type& item : value) codec::put(out, item, depth);
+        auto prefetcher = detail::prefetcher_of(value);
+        for (const typename T::value_type& item : value) {
+            prefetcher.advance();
+            codec::put(out, item, depth);
+        }
     } else if constexpr (Tuple<T>) {
         out.number(std::tuple_size_v<T>);
         std::apply([&](const auto&... item) { (codec::put(out, item, depth), ...); }, value);
