@@ -61,10 +61,20 @@ These work on the data of a replica that does not run, and end:
   --move ID=HOST:PORT...      give members new addresses
 )";
 
+namespace detail {
+
+inline bool has_flag(const NodeProgramOptions& own, std::string_view name) {
+    return std::any_of(own.flags.begin(), own.flags.end(),
+                       [name](const NodeProgramFlag& flag) { return flag.name() == name; });
+}
+
+}  // namespace detail
+
 /// An option has the words up to the next one. Each member throws std::invalid_argument.
 class CommandLine {
  public:
-    explicit CommandLine(const std::vector<std::string>& words) {
+    explicit CommandLine(const std::vector<std::string>& words,
+                         const NodeProgramOptions& own = {}) {
         std::vector<std::string>* values = nullptr;
         for (const std::string& word : words) {
             if (!word.starts_with("--")) {
@@ -74,8 +84,8 @@ class CommandLine {
             }
             std::string name = word.substr(0, word.find('='));
             const std::size_t length = name.size();
-            if (name == "--bootstrap") name = "--members";
-            if (name == "--write-timeout") name = "--timeout";
+            if (name == "--bootstrap" && !detail::has_flag(own, name)) name = "--members";
+            if (name == "--write-timeout" && !detail::has_flag(own, name)) name = "--timeout";
             require(!given_.contains(name) || name == "--skip", name + " is given twice");
             values = &given_[name];
             if (length < word.size()) values->push_back(word.substr(length + 1));
@@ -302,6 +312,7 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
     std::vector<std::string> words;
     for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
         words.emplace_back(argv[i]);
+        if (node::detail::has_flag(own, words.back())) continue;
         if (words.back() == "--version") {
             fmt::print("little_raft {}\n", LITTLE_RAFT_VERSION);
             std::exit(0);
@@ -311,11 +322,9 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
         std::exit(0);
     }
     try {
-        node::CommandLine line(words);
-        const bool has_own_admin =
-            std::any_of(own.flags.begin(), own.flags.end(),
-                        [](const auto& flag) { return flag.name() == "--admin"; });
-        if (!has_own_admin) node::detail::maybe_run_admin(line, own, options);
+        node::CommandLine line(words, own);
+        if (!node::detail::has_flag(own, "--admin"))
+            node::detail::maybe_run_admin(line, own, options);
         line.use_environment(own.environment_prefix);
         node::detail::take_own_flags(line, own);
         node::take_options(std::move(line), options);
