@@ -297,6 +297,19 @@ TEST_CASE("codec_large_trees") {
     }
 }
 
+TEST_CASE("codec_unusual_trees") {
+    struct SignedSize : std::set<int> {
+        int size() const { return static_cast<int>(std::set<int>::size()); }
+    };
+    CHECK(to_bytes(SignedSize{{1, 2}}) == to_bytes(std::set{1, 2}));
+
+    struct Links {
+        std::shared_ptr<Links> _M_node, _M_parent, _M_left, _M_right;
+        Links end() const { return {}; }
+    };
+    static_assert(!detail::HasTreeNodes<Links>);
+}
+
 TEST_CASE("codec_prefetches_trees") {
     static_assert(!detail::HasTreeNodes<std::unordered_map<int, int>>);
 #if defined(__GLIBCXX__) && !defined(_GLIBCXX_DEBUG)

@@ -174,7 +174,7 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
         std::visit([&](const auto& held) { codec::put(out, held, depth); }, value);
     } else if constexpr (Container<T> || (Tuple<T> && requires { value.size(); })) {
         if constexpr (Container<T>) detail::require_plain_container<T>();
-        out.number(value.size());
+        out.number(static_cast<std::uint64_t>(value.size()));
         auto prefetcher = detail::prefetcher_of(value);
         for (const typename T::value_type& item : value) {
             prefetcher.advance();

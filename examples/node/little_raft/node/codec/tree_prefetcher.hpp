@@ -8,13 +8,16 @@
 #define LITTLE_RAFT_NODE_TREE_PREFETCHER_HPP
 
 #include <algorithm>
+#include <type_traits>
 #include <vector>
 
 namespace little_raft::node::detail {
 
+/// Not if an allocator's own pointer type links the nodes.
 template <class T>
 concept HasTreeNodes = requires(const T& all) {
     all.end()._M_node->_M_parent->_M_left->_M_right;
+    requires std::is_pointer_v<decltype(all.end()._M_node->_M_parent)>;
 };
 
 template <class TreeNode>
@@ -78,7 +81,8 @@ template <class T>
 auto prefetcher_of(const T& all) {
     if constexpr (HasTreeNodes<T>) {
         constexpr std::size_t items_min = 4096;  // Smaller trees are likely in the cache.
-        const auto* root = all.size() < items_min ? nullptr : all.end()._M_node->_M_parent;
+        const bool is_large = static_cast<std::size_t>(all.size()) >= items_min;
+        const auto* root = is_large ? all.end()._M_node->_M_parent : nullptr;
         return TreePrefetcher(root, sizeof(typename T::value_type));
     } else {
         return NoPrefetcher();
