@@ -145,3 +145,21 @@ TEST_CASE("turns_between_nodes") {
     CHECK(status.last_applied - status.snapshot.index > newcomer.snapshot_every);
     leaders.are_held = false;
 }
+
+TEST_CASE("turns_do_not_fill_the_log") {
+    Scratch scratch;
+    Held::Saves leaders, followers;
+    NodeOptions voter = options(scratch, 1, 1);
+    voter.log_bytes_max = 2000;
+    Node<Held> leader(voter, {&leaders});
+    Node<Held> follower(joining(scratch, 2), {&followers});
+    leader.add({{2}, own_address(2), true}).get();
+
+    followers.are_held = true;
+    while (followers.begun == 0) leader.submit(0).get();
+    std::this_thread::sleep_for(4 * voter.heartbeat);
+    int applied = 0;
+    while (applied < 1000 && !error_of(leader.submit(0, 20s))) ++applied;
+    CHECK(applied == 1000);
+    followers.are_held = false;
+}

@@ -242,7 +242,8 @@ class BasicLoop {
     }
 
     void take_turns(Time now) {
-        machine_.defer_snapshot(turns_.must_wait(now));
+        machine_.defer_snapshot(turns_.must_wait(now) &&
+                                !machine_.is_snapshot_overdue(options_.log_bytes_max));
         const SavePhase phase = machine_.save_phase();
         const auto notice = turns_.maybe_announce(phase, now);
         commands_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);

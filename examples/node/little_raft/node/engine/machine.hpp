@@ -106,6 +106,13 @@ class BasicMachine {
         return jobs_.is_busy() ? SavePhase::holds_state : SavePhase::finishes;
     }
     void defer_snapshot(bool defers) { defers_snapshot_ = defers; }
+    /// Liveness: a leader with a full log takes no commands, so it must not defer a snapshot until
+    /// then. This holds long before.
+    bool is_snapshot_overdue(std::uint64_t log_bytes_max) const {
+        const auto last = storage_.open_snapshot();
+        const std::uint64_t limit = std::max(log_bytes_max, last ? last->size() : 0);
+        return log_bytes_max > 0 && bytes_since_snapshot_ / overdue_growth > limit;
+    }
 
     void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
         if (save_job_) work.push_back({NodeSnapshotWork::saving, save_job_->bytes_done()});
@@ -171,6 +178,8 @@ class BasicMachine {
         bool is_done = true;
         attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
         if (proposal.client == ClientId{}) on_cluster_state();
+        if (is_done)
+            bytes_since_snapshot_ += sizeof(Entry<Proposal, Membership>) + proposal.get_size();
         return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }
     void register_transition_state(const Proposal::Id& id, TransitionState state) {
@@ -188,6 +197,7 @@ class BasicMachine {
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
         snapshot_failures_.on_begin(Env::now());
+        bytes_since_snapshot_ = 0;
         attempt_to_save([&] {
             save_job_ = jobs_.save(
                 Files::Target::snapshot,
@@ -224,6 +234,7 @@ class BasicMachine {
         if (save_job_) given_up_ = std::move(save_job_);
         if (given_up_) given_up_->cancel();
         snapshot_failures_ = {};
+        bytes_since_snapshot_ = 0;
         digests_.on_snapshot();
         attempt([&] {
             const auto received = receiver_.take(snapshot.data);
@@ -236,6 +247,7 @@ class BasicMachine {
 
  private:
     static constexpr std::chrono::milliseconds step_time{2};
+    static constexpr std::uint64_t overdue_growth = 3;
 
     RaftApplyStep take_digest(const Proposal& entry) {
         const Index index = state_.position().index;
@@ -289,6 +301,7 @@ class BasicMachine {
     bool proposed_identity_ = false;
     bool started_ = false;
     bool defers_snapshot_ = false;
+    std::uint64_t bytes_since_snapshot_ = 0;  // Of the entries applied since the last one began.
     std::string error_;
     SnapshotFailures snapshot_failures_;
     Files files_{state_, storage_};
