@@ -80,17 +80,23 @@ leg_workloads() {
     "$build_dir/tests/bench/little_raft_bench" --once
 }
 
+test_sanitized_node() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
+    local names
+    configure && build_targets node_tests node_service || return 1
+    mapfile -t names < <(look_up 1 node | grep -vxE "$1")
+    run_tests "${names[@]}"
+}
+
 # The node, and the present build's kv_server under the ordinary build's tests.
-test_sanitized_services() { # PATTERN_OF_KV_TESTS PATTERN_OF_TESTS_TO_LEAVE_OUT
+test_sanitized_services() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
     local status=0 names
     configure
     build_targets little_raft_kv_server node_tests node_service
-    mapfile -t names < <(look_up 1 node | grep -vxE "$2")
-    run_tests "${names[@]}" || status=1
+    test_sanitized_node "$1" || status=1
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
     compiler=g++ sanitize='' configure
     build_targets kv_tests
-    mapfile -t names < <(look_up 1 kv | grep -E "$1" | grep -vxE "$2")
+    mapfile -t names < <(look_up 1 kv | grep -vxE "$1")
     run_tests "${names[@]}" || status=1
     return "$status"
 }
@@ -98,8 +104,6 @@ test_sanitized_services() { # PATTERN_OF_KV_TESTS PATTERN_OF_TESTS_TO_LEAVE_OUT
 # These repeat at volume what shorter tests do, so only the nightly run repeats them with sanitizers.
 long_service_tests='node.(command_lines|first_start_model|interrupted_recoveries|kills|large_state_waits_for_the_log_to_grow)'
 long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_(in_proportion|kills)|wiped_(majority|voter))'
-# The server has one thread for clients and replicas. These use its others: for files, names, ports and the log.
-threaded_kv_tests='snapshot|streaming|disk|power|chaos|replace$|restart$|silent_name|metrics|admin|log_|new_'
 
 # Each of these compiles the kit for types of its own, so only the nightly run repeats them with sanitizers.
 kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug)
@@ -113,18 +117,14 @@ leg_asan-build() {
 }
 
 leg_asan() {
-    local with_rapidcheck
     leg_asan-build
     run_tests "${asan_tests[@]}"
-    stdlib=libstdc++
-    mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
-    build_and_test "${with_rapidcheck[@]}"
 }
 
 leg_asan-services() {
     compiler=clang++ sanitize=address,undefined
     build_and_test fuzz
-    test_sanitized_services kv "$long_service_tests"
+    test_sanitized_services "$long_service_tests"
 }
 
 leg_tsan() {
@@ -132,19 +132,23 @@ leg_tsan() {
     build_and_test start file_storage example_counter
 }
 
+# Apart from saving and loading, kv_server's threads run the node's code. So only the nightly run repeats this with it.
 leg_tsan-services() {
     compiler=clang++ sanitize=thread
-    test_sanitized_services "$threaded_kv_tests" "$long_service_tests"
+    test_sanitized_node "$long_service_tests"
 }
 
 leg_sanitized-services() {
-    (compiler=clang++ sanitize=address,undefined && test_sanitized_services kv '')
-    (compiler=clang++ sanitize=thread && test_sanitized_services kv '')
+    (compiler=clang++ sanitize=address,undefined && test_sanitized_services '')
+    (compiler=clang++ sanitize=thread && test_sanitized_services '')
 }
 
 leg_sanitized-kit() {
     local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # Few states, since sanitizers make each costly.
     compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${kit_tests[@]}"
+    local with_rapidcheck
+    mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
+    compiler=clang++ sanitize=address,undefined build_and_test "${with_rapidcheck[@]}"
     compiler=clang++ sanitize=thread
     LITTLE_RAFT_SEED=4 LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 build_and_test swarm swarm_members explore
     compare_traces 'g++ libstdc++' 'clang++ libstdc++ thread'
