@@ -105,8 +105,8 @@ test_sanitized_services() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
 long_service_tests='node.(command_lines|first_start_model|interrupted_recoveries|kills|large_state_waits_for_the_log_to_grow)'
 long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_(in_proportion|kills)|wiped_(majority|voter))'
 
-# Each of these compiles the kit for types of its own, so only the nightly run repeats them with sanitizers.
-kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug)
+# These compile the kit for types of their own or run it for long, so only the nightly run repeats them with sanitizers.
+kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug membership sessions soak)
 
 # Sets asan_tests. The node's simulation has its sanitizers in node-soak.
 leg_asan-build() {
