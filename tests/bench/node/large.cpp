@@ -113,8 +113,7 @@ class Observer {
         const Duration took = now - std::max(due, saved_at_);
         if (took <= seen_.longest_free) return;
         seen_.longest_free = took;
-        if (took > std::chrono::milliseconds(100))
-            log_.info("an answer took {:.0f} ms", Milliseconds(took).count());
+        seen_.longest_free_at = now;
     }
 
     void on_status(const NodeStatus& status) {
@@ -139,8 +138,11 @@ class Observer {
     }
 
     std::string report(Term term) {
-        const std::lock_guard lock(mutex_);
-        const Seen seen = std::exchange(seen_, {});
+        const Seen seen = take_seen();
+        if (seen.longest_free > std::chrono::milliseconds(100))
+            log_.info("an answer took {:.0f} ms, and came {:.0f} ms ago",
+                      Milliseconds(seen.longest_free).count(),
+                      Milliseconds(Clock::now() - seen.longest_free_at).count());
         return fmt::format(R"({{"term":{},"answers":{},"errors":{},"longest_ms":{},)"
                            R"("longest_free_ms":{},"loading_ms":{},"saves":[{}]}})",
                            term.value, seen.answers, seen.errors,
@@ -153,8 +155,14 @@ class Observer {
     struct Seen {
         std::uint64_t answers = 0, errors = 0;
         Duration longest = {}, longest_free = {}, loading = {};
+        Time longest_free_at = {};
         std::vector<std::string> saves;
     };
+
+    Seen take_seen() {
+        const std::lock_guard lock(mutex_);
+        return std::exchange(seen_, {});
+    }
 
     static double seconds(Time time) { return Milliseconds(time.time_since_epoch()).count() / 1e3; }
 

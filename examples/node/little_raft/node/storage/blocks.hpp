@@ -24,6 +24,18 @@ void for_each_block(std::uint64_t begin, std::uint64_t end, const OnBytes& on_by
     }
 }
 
+/// Call it when a pass over a snapshot's file has read or synced this range. The pass then uses the
+/// same few pages again and again. Otherwise a snapshot would take as much memory as the state, at
+/// the cost of other files, and a virtual machine stalls its disk when it returns so much to its
+/// host.
+template <class Disk>
+void drop_behind(const typename Disk::File& file, std::uint64_t begin, std::uint64_t end) {
+    const std::uint64_t from =
+        std::max(begin - begin % disk_step_bytes, Disk::tuning().cached_snapshot_bytes);
+    const std::uint64_t to = end - end % disk_step_bytes;
+    if (from < to) file.drop_from_cache(from, to - from);
+}
+
 /// SHA-256 of the first so many bytes. What was written there goes to the disk meanwhile.
 template <class Disk>
 std::string hash_file(typename Disk::File& file, const std::string& path, std::uint64_t size,

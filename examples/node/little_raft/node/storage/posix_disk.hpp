@@ -19,7 +19,7 @@
 namespace little_raft::node {
 
 namespace detail {
-/// Large files are synced and freed in steps of this size.
+/// Large files are synced, dropped from the page cache and freed in steps of this size.
 inline constexpr std::uint64_t disk_step_bytes = std::uint64_t{8} << 20;
 }  // namespace detail
 
@@ -91,9 +91,11 @@ class File {
         if (::ftruncate(fd_, static_cast<off_t>(size)) != 0)
             throw DiskError::of_errno("cannot cut " + path_);
     }
-    /// The system need not keep the first so many bytes in memory. Only a hint.
-    void drop_from_cache(std::uint64_t size) {
-        ::posix_fadvise(fd_, 0, static_cast<off_t>(size), POSIX_FADV_DONTNEED);
+    /// The system need not keep this range in memory, as far as it is synced. Only a hint.
+    /// Precondition: size > 0.
+    void drop_from_cache(std::uint64_t offset, std::uint64_t size) const {
+        ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
+                        POSIX_FADV_DONTNEED);
     }
     /// The last use of this object. If the file is deleted and nobody else has it open, this
     /// empties it in steps: to free a large one at once holds up the syncs of other files. It never

@@ -86,7 +86,7 @@ class BasicSegments {
         file_size_ = std::max(file_size_, end + batch_.size());
         // The log is read only at a start, and pages that are used again cost less than new ones.
         if (const std::uint64_t units = (end + size) / cache_unit; units > end / cache_unit)
-            file_->drop_from_cache(units * cache_unit);
+            file_->drop_from_cache(0, units * cache_unit);
         end += size;
         if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
     }

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SNAPSHOT_DRAFT_HPP
 
 #include "snapshot_reader.hpp"
+#include "write_sum.hpp"
 
 namespace little_raft::node::detail {
 
@@ -30,13 +31,15 @@ class SnapshotDraft {
 
     /// The offset counts within the data.
     void write(std::uint64_t offset, std::string_view bytes) {
-        const std::uint64_t size = std::max(head_.data_size, offset + bytes.size());
-        require_room<Disk>(path_, head_.data_size, size - head_.data_size);
-        open().seek(data_at_ + offset);
-        file_->write(bytes);
-        // A sync of the log may have to wait for all that the disk has been given.
-        if (std::exchange(head_.data_size, size) / disk_step_bytes < size / disk_step_bytes)
-            file_->sync_data();
+        const std::uint64_t old_size = head_.data_size;
+        const std::uint64_t size = std::max(old_size, offset + bytes.size());
+        require_room<Disk>(path_, old_size, size - old_size);
+        open();
+        if (offset < old_size)
+            forget(data_at_ + offset, std::min<std::uint64_t>(bytes.size(), old_size - offset));
+        put(data_at_ + offset, bytes);
+        head_.data_size = size;
+        sync_step(data_at_ + old_size, data_at_ + size);
     }
     /// This outlives the result.
     WriteAt writer(OnBytes on_bytes) {
@@ -49,12 +52,11 @@ class SnapshotDraft {
     /// Makes it whole and durable. Sizes were filled in late, so the checksum takes a pass of its
     /// own.
     void finish(const OnBytes& on_bytes = ignore_bytes) {
-        open().seek(0);
-        file_->write(head_.to_file_bytes());
+        open();
+        put(0, head_.to_file_bytes());
         const std::uint64_t size = data_at_ + head_.data_size;
-        typename Disk::File written(path_, O_RDONLY);
         file_->seek(size);
-        file_->write(hash_file<Disk>(written, path_, size, on_bytes));
+        file_->write(hash_written(size, on_bytes));
         file_->sync();
         finished_ = std::make_shared<const Open>(path_, target_);
     }
@@ -71,10 +73,46 @@ class SnapshotDraft {
     }
 
  private:
-    typename Disk::File& open() {
-        if (file_) return *file_;
+    // These offsets count within the file.
+
+    void open() {
+        if (file_) return;
         data_at_ = head_.to_file_bytes().size();
-        return file_.emplace(path_, O_WRONLY | O_CREAT | O_TRUNC);
+        file_.emplace(path_, O_RDWR | O_CREAT | O_TRUNC);
+    }
+
+    void put(std::uint64_t offset, std::string_view bytes) {
+        file_->seek(offset);
+        file_->write(bytes);
+        written_.add(offset, bytes);
+    }
+    /// For bytes that are about to be overwritten.
+    void forget(std::uint64_t offset, std::uint64_t size) {
+        std::string bytes(size, '\0');
+        read_exactly(*file_, path_, offset, bytes);
+        written_.remove(offset, bytes);
+    }
+
+    /// A sync of the log may have to wait for all that the disk has been given.
+    void sync_step(std::uint64_t old_end, std::uint64_t end) {
+        if (old_end / disk_step_bytes == end / disk_step_bytes) return;
+        file_->sync_data();
+        drop_behind<Disk>(*file_, old_end, end);
+    }
+
+    /// Safety: the bytes may come back from the disk. A checksum of wrong ones would hide the
+    /// damage for good, and the log would be cut.
+    std::string hash_written(std::uint64_t size, const OnBytes& on_bytes) const {
+        Sha256 hash;
+        WriteSum found;
+        for_each_block<Disk>(0, size, on_bytes, [&](std::uint64_t at, std::string& block) {
+            read_exactly(*file_, path_, at, block);
+            drop_behind<Disk>(*file_, at, at + block.size());
+            hash.add(block);
+            found.add(at, block);
+        });
+        if (found != written_) throw DiskError::of_damage(path_ + " differs from what was written");
+        return hash.finish();
     }
 
     std::string target_, path_;
@@ -82,6 +120,7 @@ class SnapshotDraft {
     std::shared_ptr<const std::string> checkpoint_directory_;
     std::optional<typename Disk::File> file_;
     std::uint64_t data_at_ = 0;
+    WriteSum written_;
     std::shared_ptr<const Open> finished_;
     bool is_in_place_ = false;
 };

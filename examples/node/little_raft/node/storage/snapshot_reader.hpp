@@ -68,6 +68,9 @@ class OpenSnapshot {
     mutable std::atomic<bool> is_damaged_ = false, is_replaced_ = false;
 };
 
+/// What becomes of the pages that a reader has passed; see drop_behind.
+enum class PageCache { drop, keep };
+
 /// For one thread at a time. The data consists of parts: the snapshot's own, and then each file of
 /// its checkpoint.
 template <class Config, class Disk>
@@ -75,8 +78,9 @@ class SnapshotReader {
  public:
     using Snapshot = OpenSnapshot<Config, Disk>;
 
-    explicit SnapshotReader(std::shared_ptr<const Snapshot> snapshot)
-        : snapshot_(std::move(snapshot)), ends_{snapshot_->head().data_size} {
+    explicit SnapshotReader(std::shared_ptr<const Snapshot> snapshot,
+                            PageCache cache = PageCache::drop)
+        : snapshot_(std::move(snapshot)), cache_(cache), ends_{snapshot_->head().data_size} {
         for (const CheckpointFile& file : files()) ends_.push_back(ends_.back() + file.size);
         hash_.add(snapshot_->head_bytes_);
     }
@@ -125,10 +129,15 @@ class SnapshotReader {
         return part == 0 ? snapshot_->path() : snapshot_->path_of(files()[part - 1]);
     }
 
+    void read_own_part(std::uint64_t offset, std::span<char> into) const {
+        const std::uint64_t at = snapshot_->head_bytes_.size() + offset;
+        read_exactly(snapshot_->file_, snapshot_->path(), at, into);
+        if (cache_ == PageCache::drop) drop_behind<Disk>(snapshot_->file_, at, at + into.size());
+    }
+
+    /// A checkpoint's files stay in the page cache, because the database may use them too.
     void read_part(std::size_t part, std::uint64_t offset, std::span<char> into) {
-        if (part == 0)
-            return read_exactly(snapshot_->file_, path_of(0),
-                                snapshot_->head_bytes_.size() + offset, into);
+        if (part == 0) return read_own_part(offset, into);
         if (std::exchange(open_part_, part) != part || !file_)
             file_.emplace(path_of(part), O_RDONLY);
         read_exactly(*file_, path_of(part), offset - ends_[part - 1], into);
@@ -151,6 +160,7 @@ class SnapshotReader {
     }
 
     std::shared_ptr<const Snapshot> snapshot_;
+    PageCache cache_;
     std::vector<std::uint64_t> ends_;  // Of each part within the data.
     std::optional<typename Disk::File> file_;
     std::size_t open_part_ = 0;
@@ -162,7 +172,7 @@ class SnapshotReader {
 /// How much of a snapshot is read to check it.
 enum class SnapshotCheck { own_file, with_checkpoint };
 
-/// Null if there is no such file.
+/// Null if there is no such file. It stays in the page cache for the load that follows.
 template <class Config, class Disk>
 std::shared_ptr<const OpenSnapshot<Config, Disk>> open_checked(const std::string& path,
                                                                SnapshotCheck check,
@@ -171,8 +181,8 @@ std::shared_ptr<const OpenSnapshot<Config, Disk>> open_checked(const std::string
     auto snapshot = std::make_shared<const OpenSnapshot<Config, Disk>>(path);
     const std::uint64_t size =
         check == SnapshotCheck::own_file ? snapshot->head().data_size : snapshot->size();
-    SnapshotReader<Config, Disk>(snapshot).check_up_to(
-        size, log_progress<Disk>("checks " + path, size, log));
+    SnapshotReader<Config, Disk>(snapshot, PageCache::keep)
+        .check_up_to(size, log_progress<Disk>("checks " + path, size, log));
     for (const CheckpointFile& file : snapshot->head().checkpoint.files)
         if (const std::string part = snapshot->path_of(file); !Disk::exists(part))
             throw DiskError::of_damage(part + " is missing");

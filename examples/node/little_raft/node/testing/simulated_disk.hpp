@@ -141,7 +141,7 @@ class SimulatedFile {
     }
     void sync_data() { sync(); }
     void write_back(std::uint64_t, std::uint64_t) { SimulatedHost::let_others_run(40); }
-    void drop_from_cache(std::uint64_t) {}
+    void drop_from_cache(std::uint64_t, std::uint64_t) const {}
     void free_if_deleted() const {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
     void require_in_place() const {

@@ -37,6 +37,8 @@ struct Tuning {
     std::size_t queue_bytes_max = std::size_t{64} << 20;
     /// Snapshots are written and read in blocks of this size, and sent in chunks.
     std::size_t block_bytes = std::size_t{1} << 20, chunk_bytes = std::size_t{256} << 10;
+    /// So much of a snapshot may stay in the page cache; see drop_behind.
+    std::uint64_t cached_snapshot_bytes = std::uint64_t{64} << 20;
     /// Idempotency keys. Safety: these decide what the log means, so they can never change.
     std::size_t keys_max = 250'000;
     std::chrono::microseconds key_age_min = std::chrono::minutes(1);
