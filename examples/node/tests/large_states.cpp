@@ -159,6 +159,26 @@ TEST_CASE("large_state_leader_with_a_damaged_snapshot_hands_over") {
     CHECK(eventually([&] { return third.status().raft.last_applied > Index{}; }));
 }
 
+TEST_CASE("large_state_damage_after_the_transfer_stops_the_follower") {
+    Scratch scratch;
+    Gate leaders, followers;
+    Node<Streamed> leader(sole_voter(scratch), {&leaders});
+    leader.submit(std::string(3 << 20, 'a')).get();
+    write_until_the_log_is_cut(leader, "b");
+
+    followers.is_closed = true;
+    const NodeOptions newcomer = joining(scratch, 2);
+    Node<Streamed> follower(newcomer, {&followers});
+    leader.add({{2}, own_address(2), true});
+    const std::string file = newcomer.directory + "/snapshot";
+    CHECK(eventually([&] { return followers.entered > 0 && std::filesystem::exists(file); }));
+    std::fstream(file).seekp(2 << 20).put('x');
+    followers.is_closed = false;
+    REQUIRE(error_of(follower.read(&Streamed::text)) == NodeError::not_done);
+    REQUIRE(eventually([&] { return follower.status().stopped; }));
+    CHECK(follower.status().fault.find(file + " is damaged") != std::string::npos);
+}
+
 TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     Scratch scratch;
     std::atomic<bool> is_told = false;

@@ -66,6 +66,14 @@ struct DraftFile {
 
     DraftFile() { CachingDisk::clear_cache(); }
 
+    static auto open(const std::string& path) {
+        return little_raft::node::detail::open_checked<Config, CachingDisk>(
+            path, little_raft::node::detail::SnapshotCheck::own_file);
+    }
+    void read_all() const {
+        Reader reader(draft.finished());
+        for (auto in = reader.stream(0); in.has_more();) in.raw(piece_bytes);
+    }
     void write_pieces(std::uint64_t count) {
         for (std::uint64_t i = 0; i < count; ++i)
             draft.write(i * piece_bytes, std::string(piece_bytes, static_cast<char>('a' + i)));
@@ -96,24 +104,44 @@ TEST_CASE("snapshot_files_take_a_bounded_part_of_the_page_cache") {
 
     const std::uint64_t size = file.draft.finished()->size();
     REQUIRE(size > bound + disk_step_bytes);
-    DraftFile::Reader(file.draft.finished()).check_up_to(size);
+    file.read_all();
     CHECK(CachingDisk::peak_bytes <= bound);
 
     // A start checks the file and then loads it, but reads it from the disk only once.
     CachingDisk::clear_cache();
-    DraftFile::Reader loader(
-        little_raft::node::detail::open_checked<DraftFile::Config, CachingDisk>(
-            file.path, little_raft::node::detail::SnapshotCheck::own_file));
+    DraftFile::Reader loader(DraftFile::open(file.path));
     for (auto in = loader.stream(0); in.has_more();) in.raw(DraftFile::piece_bytes);
     CHECK(CachingDisk::bytes_from_disk < size + 2 * CachingDisk::page_bytes);
     CHECK(CachingDisk::cached_pages.size() * CachingDisk::page_bytes <= bound);
+
+    // The start of a database that needs nothing of it.
+    DraftFile::open(file.path)->drop_from_cache();
+    CHECK(CachingDisk::cached_pages.size() * CachingDisk::page_bytes <= bound);
+}
+
+TEST_CASE("snapshot_files_give_out_no_wrong_byte") {
+    DraftFile file;
+    file.write_pieces(4);
+    file.draft.finish();
+    auto snapshot = file.draft.finished();
+    SUBCASE("one that was written") {}
+    SUBCASE("one that was found") { snapshot = DraftFile::open(file.path + ".new"); }
+    DraftFile::Reader repeats(snapshot);
+    std::string bytes(snapshot->size(), '\0');
+    repeats.read_checked(0, bytes);
+
+    file.damage(3 * DraftFile::piece_bytes + 1000, "x");
+    const doctest::Contains is_damaged(" is damaged");
+    CHECK_THROWS_WITH(repeats.read_checked(0, bytes), is_damaged);
+    CHECK(snapshot->is_damaged());
+    CHECK_THROWS_WITH(DraftFile::Reader(snapshot).stream(0).raw(1), is_damaged);
 }
 
 TEST_CASE("snapshot_files_stay_in_the_page_cache_if_they_are_small") {
     DraftFile file;
     file.write_pieces(CachingDisk::tuning().cached_snapshot_bytes / DraftFile::piece_bytes + 1);
     file.draft.finish();
-    DraftFile::Reader(file.draft.finished()).check_up_to(file.draft.finished()->size());
+    file.read_all();
     CHECK(CachingDisk::bytes_from_disk == 0);
 }
 

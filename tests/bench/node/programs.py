@@ -43,7 +43,7 @@ def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = ()) ->
 
 
 def large() -> Path:
-    need("rocksdb")
+    need("rocksdb", "deb:util-linux-extra")
     return node(ROOT, "large", ("-lrocksdb",))
 
 

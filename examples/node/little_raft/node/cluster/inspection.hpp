@@ -20,8 +20,8 @@ class Inspection {
             throw DiskError(directory + " is in use by another process");
         has_origin_ = attempt([&] { read_origin(directory); });
         has_read_snapshot_ = attempt([&] {
-            snapshot_ = history_of(open_checked<Membership, Disk>(directory + "/snapshot",
-                                                                  SnapshotCheck::with_checkpoint));
+            snapshot_ = history_of(open_checked<Membership, Disk>(
+                directory + "/snapshot", SnapshotCheck::with_checkpoint, {}, PageCache::drop));
         });
         attempt([&] { read_log(directory); });
     }

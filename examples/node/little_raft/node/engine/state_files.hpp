@@ -108,6 +108,7 @@ class StateFiles {
         if (database_) {
             database_->open(snapshot, checkpoint, state_.runner().cluster(), on_bytes);
             skip_up_to(database_->position(), checkpoint.position);
+            snapshot->drop_from_cache();
         } else if (service_.read_state) {
             read_state(snapshot, in.offset(), on_bytes);
         } else {

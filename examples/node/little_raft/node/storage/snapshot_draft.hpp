@@ -3,7 +3,6 @@
 #define LITTLE_RAFT_NODE_SNAPSHOT_DRAFT_HPP
 
 #include "snapshot_reader.hpp"
-#include "write_sum.hpp"
 
 namespace little_raft::node::detail {
 
@@ -34,10 +33,11 @@ class SnapshotDraft {
         const std::uint64_t old_size = head_.data_size;
         const std::uint64_t size = std::max(old_size, offset + bytes.size());
         require_room<Disk>(path_, old_size, size - old_size);
-        open();
+        open().seek(data_at_ + offset);
         if (offset < old_size)
-            forget(data_at_ + offset, std::min<std::uint64_t>(bytes.size(), old_size - offset));
-        put(data_at_ + offset, bytes);
+            forget(offset, std::min<std::uint64_t>(bytes.size(), old_size - offset));
+        file_->write(bytes);
+        sums_.add(offset, bytes);
         head_.data_size = size;
         sync_step(data_at_ + old_size, data_at_ + size);
     }
@@ -52,13 +52,13 @@ class SnapshotDraft {
     /// Makes it whole and durable. Sizes were filled in late, so the checksum takes a pass of its
     /// own.
     void finish(const OnBytes& on_bytes = ignore_bytes) {
-        open();
-        put(0, head_.to_file_bytes());
-        const std::uint64_t size = data_at_ + head_.data_size;
-        file_->seek(size);
-        file_->write(hash_written(size, on_bytes));
+        const std::string head_bytes = head_.to_file_bytes();
+        open().seek(0);
+        file_->write(head_bytes);
+        file_->seek(data_at_ + head_.data_size);
+        file_->write(hash_written(head_bytes, on_bytes));
         file_->sync();
-        finished_ = std::make_shared<const Open>(path_, target_);
+        finished_ = std::make_shared<const Open>(path_, target_, head_, sums_);
     }
     /// Null before finish().
     const std::shared_ptr<const Open>& finished() const { return finished_; }
@@ -73,24 +73,17 @@ class SnapshotDraft {
     }
 
  private:
-    // These offsets count within the file.
-
-    void open() {
-        if (file_) return;
+    typename Disk::File& open() {
+        if (file_) return *file_;
         data_at_ = head_.to_file_bytes().size();
-        file_.emplace(path_, O_RDWR | O_CREAT | O_TRUNC);
+        return file_.emplace(path_, O_WRONLY | O_CREAT | O_TRUNC);
     }
 
-    void put(std::uint64_t offset, std::string_view bytes) {
-        file_->seek(offset);
-        file_->write(bytes);
-        written_.add(offset, bytes);
-    }
-    /// For bytes that are about to be overwritten.
+    /// For data that are about to be overwritten.
     void forget(std::uint64_t offset, std::uint64_t size) {
         std::string bytes(size, '\0');
-        read_exactly(*file_, path_, offset, bytes);
-        written_.remove(offset, bytes);
+        read_exactly(typename Disk::File(path_, O_RDONLY), path_, data_at_ + offset, bytes);
+        sums_.remove(offset, bytes);
     }
 
     /// A sync of the log may have to wait for all that the disk has been given.
@@ -102,16 +95,19 @@ class SnapshotDraft {
 
     /// Safety: the bytes may come back from the disk. A checksum of wrong ones would hide the
     /// damage for good, and the log would be cut.
-    std::string hash_written(std::uint64_t size, const OnBytes& on_bytes) const {
+    std::string hash_written(std::string_view head_bytes, const OnBytes& on_bytes) const {
+        const typename Disk::File file(path_, O_RDONLY);
         Sha256 hash;
-        WriteSum found;
-        for_each_block<Disk>(0, size, on_bytes, [&](std::uint64_t at, std::string& block) {
-            read_exactly(*file_, path_, at, block);
-            drop_behind<Disk>(*file_, at, at + block.size());
-            hash.add(block);
-            found.add(at, block);
-        });
-        if (found != written_) throw DiskError::of_damage(path_ + " differs from what was written");
+        hash.add(head_bytes);
+        for_each_block<Disk>(
+            0, head_.data_size, on_bytes, [&](std::uint64_t offset, std::string& block) {
+                const std::uint64_t at = data_at_ + offset;
+                read_exactly(file, path_, at, block);
+                drop_behind<Disk>(file, at, at + block.size());
+                if (!sums_.matches(offset, block))
+                    throw DiskError(path_ + " differs from what was written: check its disk");
+                hash.add(block);
+            });
         return hash.finish();
     }
 
@@ -120,7 +116,7 @@ class SnapshotDraft {
     std::shared_ptr<const std::string> checkpoint_directory_;
     std::optional<typename Disk::File> file_;
     std::uint64_t data_at_ = 0;
-    WriteSum written_;
+    BlockSums sums_{Disk::tuning().block_bytes};
     std::shared_ptr<const Open> finished_;
     bool is_in_place_ = false;
 };

@@ -17,9 +17,9 @@ class SnapshotFile {
 
     /// Nothing if there is none. Throws DiskError if it is damaged.
     std::optional<Snapshot> read() const {
-        if (!Disk::exists(path_)) return std::nullopt;
-        return detail::read_whole(
-            std::make_shared<const detail::OpenSnapshot<Config, Disk>>(path_));
+        const auto open =
+            detail::open_checked<Config, Disk>(path_, detail::SnapshotCheck::own_file);
+        return open ? std::optional(detail::read_whole(open)) : std::nullopt;
     }
 
     /// After a crash this one is there as a whole, or the old one still is.

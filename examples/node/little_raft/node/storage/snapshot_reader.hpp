@@ -3,89 +3,25 @@
 #define LITTLE_RAFT_NODE_SNAPSHOT_READER_HPP
 
 #include "../codec/streams.hpp"
-#include "blocks.hpp"
-#include "snapshot_format.hpp"
+#include "open_snapshot.hpp"
 
 namespace little_raft::node::detail {
 
-/// It stays readable when its file is replaced. Any thread may use it.
-template <class Config, class Disk>
-class OpenSnapshot {
- public:
-    /// Opens `file`, which is at `path` or about to be moved there. It reads only the head.
-    OpenSnapshot(const std::string& file, std::string path)
-        : file_(file, O_RDONLY), path_(std::move(path)) {
-        const std::uint64_t file_size = file_.size();
-        if (file_size < sha256_size) throw damage();
-        const std::uint64_t checked_size = file_size - sha256_size;
-        read_exactly(file_, path_, checked_size, sha256_);
-        read_head(checked_size);
-        if (head_bytes_.size() + head_.data_size != checked_size) throw damage();
-        size_ = head_.data_size;
-        for (const CheckpointFile& part : head_.checkpoint.files) size_ += part.size;
-    }
-    explicit OpenSnapshot(const std::string& path) : OpenSnapshot(path, path) {}
-    OpenSnapshot(const OpenSnapshot&) = delete;
-    ~OpenSnapshot() {
-        if (is_replaced_) file_.free_if_deleted();
-    }
-
-    const std::string& path() const { return path_; }
-    const SnapshotHead<Config>& head() const { return head_; }
-    /// Of the data, with the files of its checkpoint.
-    std::uint64_t size() const { return size_; }
-    std::string path_of(const CheckpointFile& file) const {
-        return directory_of<Disk>(path_) + "/" + head_.checkpoint.directory + "/" + file.name;
-    }
-    /// A reader has found a wrong checksum.
-    bool is_damaged() const { return is_damaged_; }
-    /// Another one is durable in its place, so no crash can bring it back.
-    void on_replaced() const { is_replaced_ = true; }
-
- private:
-    template <class, class>
-    friend class SnapshotReader;
-
-    DiskError damage() const { return DiskError::of_damage(path_ + " is damaged"); }
-
-    void read_head(std::uint64_t checked_size) {
-        constexpr std::uint64_t head_bytes_max = std::uint64_t{16} << 20;
-        for (std::uint64_t tried = 4096; tried <= head_bytes_max; tried *= 16) {
-            head_bytes_.resize(std::min(tried, checked_size));
-            read_exactly(file_, path_, 0, head_bytes_);
-            if (const auto length = head_.parse(head_bytes_)) return head_bytes_.resize(*length);
-        }
-        const bool is_sound = hash_file<Disk>(file_, path_, checked_size, ignore_bytes) == sha256_;
-        if (!is_sound || head_.has_known_format(head_bytes_)) throw damage();
-        throw DiskError(path_ + " is of another version of this program");
-    }
-
-    typename Disk::File file_;
-    std::string path_;
-    std::string head_bytes_, sha256_ = std::string(sha256_size, '\0');
-    SnapshotHead<Config> head_;
-    std::uint64_t size_ = 0;
-    mutable std::atomic<bool> is_damaged_ = false, is_replaced_ = false;
-};
-
-/// What becomes of the pages that a reader has passed; see drop_behind.
-enum class PageCache { drop, keep };
-
 /// For one thread at a time. The data consists of parts: the snapshot's own, and then each file of
-/// its checkpoint.
+/// its checkpoint. Each byte of the first part is checked before it is given out. A checkpoint's
+/// file is checked at its end, and again by whoever unpacks it. It stays in the page cache, because
+/// the database may use it too.
 template <class Config, class Disk>
 class SnapshotReader {
  public:
     using Snapshot = OpenSnapshot<Config, Disk>;
 
-    explicit SnapshotReader(std::shared_ptr<const Snapshot> snapshot,
-                            PageCache cache = PageCache::drop)
-        : snapshot_(std::move(snapshot)), cache_(cache), ends_{snapshot_->head().data_size} {
+    explicit SnapshotReader(std::shared_ptr<const Snapshot> snapshot)
+        : snapshot_(std::move(snapshot)), ends_{snapshot_->head().data_size} {
         for (const CheckpointFile& file : files()) ends_.push_back(ends_.back() + file.size);
-        hash_.add(snapshot_->head_bytes_);
     }
 
-    /// Compares the checksums of all parts that end by then.
+    /// Compares the checksums of all files of the checkpoint that end by then.
     void check_up_to(std::uint64_t end, const OnBytes& on_bytes = ignore_bytes) {
         if (snapshot_->is_damaged()) throw snapshot_->damage();
         check({});
@@ -95,7 +31,7 @@ class SnapshotReader {
         });
     }
 
-    /// Checks the bytes as they pass. So the last ones come only if all were right.
+    /// Checks a checkpoint's files as they pass. So the last bytes come only if all were right.
     void read_checked(std::uint64_t offset, std::span<char> into) {
         check_up_to(offset);
         read(offset, into);
@@ -114,28 +50,33 @@ class SnapshotReader {
         }
     }
 
-    /// For the data from `begin` on. This outlives the result.
+    /// For the first part, from `begin` on. This outlives the result.
     StreamReader stream(std::uint64_t begin, OnBytes on_bytes = ignore_bytes) {
         auto read_block = [this, on_bytes](std::uint64_t offset, std::span<char> into) {
             read(offset, into);
             on_bytes(into.size());
         };
-        return {read_block, begin, snapshot_->size(), Disk::tuning().block_bytes};
+        return {read_block, begin, ends_[0], Disk::tuning().block_bytes};
     }
 
  private:
     const std::vector<CheckpointFile>& files() const { return snapshot_->head().checkpoint.files; }
-    std::string path_of(std::size_t part) const {
-        return part == 0 ? snapshot_->path() : snapshot_->path_of(files()[part - 1]);
+    std::string path_of(std::size_t part) const { return snapshot_->path_of(files()[part - 1]); }
+
+    void read_own_part(std::uint64_t offset, std::span<char> into) {
+        while (!into.empty()) {
+            const std::uint64_t begin = offset - offset % Disk::tuning().block_bytes;
+            if (block_at_ != begin) {
+                block_at_.reset();
+                snapshot_->read_block(begin, block_);
+                block_at_ = begin;
+            }
+            const std::size_t count = block_.copy(into.data(), into.size(), offset - begin);
+            offset += count;
+            into = into.subspan(count);
+        }
     }
 
-    void read_own_part(std::uint64_t offset, std::span<char> into) const {
-        const std::uint64_t at = snapshot_->head_bytes_.size() + offset;
-        read_exactly(snapshot_->file_, snapshot_->path(), at, into);
-        if (cache_ == PageCache::drop) drop_behind<Disk>(snapshot_->file_, at, at + into.size());
-    }
-
-    /// A checkpoint's files stay in the page cache, because the database may use them too.
     void read_part(std::size_t part, std::uint64_t offset, std::span<char> into) {
         if (part == 0) return read_own_part(offset, into);
         if (std::exchange(open_part_, part) != part || !file_)
@@ -152,37 +93,40 @@ class SnapshotReader {
             checked_ += in_part.size();
             bytes.remove_prefix(in_part.size());
             if (checked_ < ends_[part]) return;
-            const std::string& expected = part == 0 ? snapshot_->sha256_ : files()[part - 1].sha256;
-            if (std::exchange(hash_, {}).finish() == expected) continue;
-            snapshot_->is_damaged_ = true;
+            if (std::exchange(hash_, {}).finish() == files()[part - 1].sha256) continue;
+            snapshot_->on_damage();
             throw DiskError::of_damage(path_of(part) + " is damaged");
         }
     }
 
     std::shared_ptr<const Snapshot> snapshot_;
-    PageCache cache_;
-    std::vector<std::uint64_t> ends_;  // Of each part within the data.
+    std::vector<std::uint64_t> ends_;        // Of each part within the data.
+    std::optional<std::uint64_t> block_at_;  // If block_ holds one that was checked.
+    std::string block_;
     std::optional<typename Disk::File> file_;
     std::size_t open_part_ = 0;
     Sha256 hash_;  // Of the part in which checked_ lies.
-    std::uint64_t checked_ = 0;
-    std::size_t checked_parts_ = 0;
+    std::uint64_t checked_ = ends_[0];
+    std::size_t checked_parts_ = 1;
 };
 
 /// How much of a snapshot is read to check it.
 enum class SnapshotCheck { own_file, with_checkpoint };
 
-/// Null if there is no such file. It stays in the page cache for the load that follows.
+/// Null if there is no such file. By default it stays in the page cache for the load that follows.
 template <class Config, class Disk>
 std::shared_ptr<const OpenSnapshot<Config, Disk>> open_checked(const std::string& path,
                                                                SnapshotCheck check,
-                                                               const Logger& log = {}) {
+                                                               const Logger& log = {},
+                                                               PageCache cache = PageCache::keep) {
     if (!Disk::exists(path)) return nullptr;
-    auto snapshot = std::make_shared<const OpenSnapshot<Config, Disk>>(path);
-    const std::uint64_t size =
-        check == SnapshotCheck::own_file ? snapshot->head().data_size : snapshot->size();
-    SnapshotReader<Config, Disk>(snapshot, PageCache::keep)
-        .check_up_to(size, log_progress<Disk>("checks " + path, size, log));
+    auto snapshot = std::make_shared<const OpenSnapshot<Config, Disk>>(path, log, cache);
+    if (check == SnapshotCheck::with_checkpoint) {
+        const std::uint64_t of_files = snapshot->size() - snapshot->head().data_size;
+        SnapshotReader<Config, Disk>(snapshot).check_up_to(
+            snapshot->size(),
+            log_progress<Disk>("checks the checkpoint of " + path, of_files, log));
+    }
     for (const CheckpointFile& file : snapshot->head().checkpoint.files)
         if (const std::string part = snapshot->path_of(file); !Disk::exists(part))
             throw DiskError::of_damage(part + " is missing");
