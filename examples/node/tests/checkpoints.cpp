@@ -64,6 +64,19 @@ TEST_CASE("checkpoints_both_stay_if_the_rename_may_be_lost") {
     CHECK(CheckpointStore(scratch.path).snapshots.latest()->head().last_included.index.value == 2);
 }
 
+TEST_CASE("checkpoints_that_read_differently_are_not_confirmed") {
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    const std::string path = store.save(1);
+    const auto confirm = [&] {
+        little_raft::node::detail::confirm_checkpoint<FailingDisk>(
+            path, store.snapshots.latest()->head().checkpoint.files);
+    };
+    CHECK_NOTHROW(confirm());
+    std::ofstream(path + "/table") << 2;
+    CHECK_THROWS_WITH(confirm(), doctest::Contains("table reads differently"));
+}
+
 TEST_CASE("checkpoints_of_an_operator_stay") {
     Scratch scratch;
     const auto make = [&](const char* name) {

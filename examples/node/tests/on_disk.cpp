@@ -2,6 +2,7 @@
 #include <fstream>
 
 #include "little_raft/node/engine/command_runner.hpp"
+#include "little_raft/node/engine/state_files.hpp"
 #include "nodes.hpp"
 
 namespace {
@@ -171,6 +172,29 @@ TEST_CASE("on_disk_backup_and_recovery") {
     written.words.pop_back();
     CHECK(written.restart() == 0);
     CHECK(written.checkpoints() == 1);
+}
+
+TEST_CASE("on_disk_received_files_are_checked_before_they_replace_anything") {
+    Written written;
+    const std::string backup = written.scratch.path + "/backup";
+    Node<Journal>(written.first).backup(backup).get();
+    // A leader sends the same data.
+    const auto snapshot = node::SnapshotFile<>(backup).read().value();
+    std::string data{std::string_view(snapshot.data)};
+    const auto receive = [&] {
+        node::detail::StreamReader in(data);
+        try {
+            node::detail::StateFiles<node::detail::PosixDisk>::read_front(in);
+            return std::string("taken");
+        } catch (const std::exception& failure) {
+            CHECK(node::detail::may_pass(failure));
+            return std::string(failure.what());
+        }
+    };
+    CHECK(receive() == "taken");
+    SUBCASE("a wrong bit") { data.back() ^= 1; }
+    SUBCASE("cut short") { data.pop_back(); }
+    CHECK(receive() == "journal has arrived with wrong bytes");
 }
 
 TEST_CASE("on_disk_skip_of_a_command_that_the_database_has") {

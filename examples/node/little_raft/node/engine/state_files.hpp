@@ -78,7 +78,13 @@ class StateFiles {
                 }};
     }
 
-    static std::string read_front(StreamReader& in) { return std::string(in.bytes()); }
+    /// For a leader's snapshot, before it replaces anything.
+    static std::string read_front(StreamReader& in) {
+        std::string front(in.bytes());
+        if (front.ends_with(checkpoint_suffix))
+            check_received_files(in, checkpoint_in(front).files);
+        return front;
+    }
 
     /// For a leader's snapshot. The node's own part is loaded on return.
     Load begin_load(const OpenSnapshot& snapshot, std::string_view front) {
@@ -120,6 +126,11 @@ class StateFiles {
     /// Programs that know no databases refuse a front that ends so.
     static constexpr std::string_view checkpoint_suffix = "little_raft checkpoint 1";
 
+    static CheckpointFront checkpoint_in(std::string_view front) {
+        front.remove_suffix(checkpoint_suffix.size());
+        return decoded<CheckpointFront>(front, "the snapshot");
+    }
+
     std::string path_of(const typename Storage::Snapshots::Reservation& name) const {
         return storage_.directory() + "/" + *name;
     }
@@ -145,6 +156,8 @@ class StateFiles {
         release();
         front.files =
             seal_checkpoint<Disk>(path_of(name), storage_.snapshots().latest().get(), on_bytes);
+        // Safety: a recovery replaces what may be the last copy of the state.
+        if (scratch_) confirm_checkpoint<Disk>(path_of(name), front.files);
         if (target == Target::snapshot) draft.set_checkpoint(name, front.files);
         StreamWriter out(draft.writer(on_bytes), {Disk::tuning().block_bytes});
         out.bytes(to_bytes(front).append(checkpoint_suffix));
@@ -158,11 +171,7 @@ class StateFiles {
             throw std::runtime_error(
                 fmt::format("the snapshot is of a machine that keeps {} state on disk",
                             database_ ? "no" : "its"));
-        CheckpointFront checkpoint;
-        if (database_) {
-            front.remove_suffix(checkpoint_suffix.size());
-            checkpoint = decoded<CheckpointFront>(front, "the snapshot");
-        }
+        CheckpointFront checkpoint = database_ ? checkpoint_in(front) : CheckpointFront{};
         state_.load_own(database_ ? checkpoint.own : front);
         return checkpoint;
     }

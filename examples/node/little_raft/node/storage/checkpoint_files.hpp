@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 #define LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 
+#include "../util/printable.hpp"
 #include "snapshot_reader.hpp"
 
 namespace little_raft::node::detail {
@@ -49,6 +50,31 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
     for (const std::string& changed : {directory, directory_of<Disk>(directory)})
         typename Disk::File(changed, O_RDONLY | O_DIRECTORY).sync();
     return files;
+}
+
+/// Reads sealed files again, from the disk. A checksum of wrong bytes would make a file unusable.
+template <class Disk>
+void confirm_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files) {
+    for (const CheckpointFile& file : files) {
+        const std::string path = directory + "/" + file.name;
+        typename Disk::File opened(path, O_RDONLY);
+        if (file.size > 0) opened.drop_from_cache(0, file.size);
+        if (hash_file<Disk>(opened, path, file.size, ignore_bytes) != file.sha256)
+            throw DiskError(path + " reads differently each time: check its disk");
+    }
+}
+
+/// For the files with which a leader's snapshot ends. Its disk may have returned wrong bytes for a
+/// chunk that was sent again. This throws no DiskError, because another transfer may succeed.
+inline void check_received_files(StreamReader& in, const std::vector<CheckpointFile>& files) {
+    constexpr std::uint64_t piece_bytes = std::uint64_t{16} << 10;
+    for (const CheckpointFile& file : files) {
+        Sha256 hash;
+        for (std::uint64_t at = 0; at < file.size && in.has_more(); at += piece_bytes)
+            hash.add(in.raw(std::min(piece_bytes, file.size - at)));
+        if (hash.finish() != file.sha256)
+            throw std::runtime_error(printable(file.name) + " has arrived with wrong bytes");
+    }
 }
 
 /// Calls `copy(offset, block)` for each block of a file. That fills the block and passes it on.
