@@ -107,6 +107,13 @@ TEST_CASE("snapshot_files_take_a_bounded_part_of_the_page_cache") {
     file.read_all();
     CHECK(CachingDisk::peak_bytes <= bound);
 
+    // A leader goes back for chunks that were lost, and then continues where it was.
+    const std::size_t pages_at_rest = CachingDisk::cached_pages.size();
+    DraftFile::Reader sender(file.draft.finished());
+    std::string chunk(DraftFile::piece_bytes, '\0');
+    for (const std::uint64_t piece : {10U, 20U, 33U}) sender.read(piece * chunk.size(), chunk);
+    CHECK(CachingDisk::cached_pages.size() <= pages_at_rest);
+
     // A start checks the file and then loads it, but reads it from the disk only once.
     CachingDisk::clear_cache();
     DraftFile::Reader loader(DraftFile::open(file.path));

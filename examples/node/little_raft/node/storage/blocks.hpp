@@ -30,10 +30,10 @@ void for_each_block(std::uint64_t begin, std::uint64_t end, const OnBytes& on_by
 /// host.
 template <class Disk>
 void drop_behind(const typename Disk::File& file, std::uint64_t begin, std::uint64_t end) {
-    const std::uint64_t from =
-        std::max(begin - begin % disk_step_bytes, Disk::tuning().cached_snapshot_bytes);
+    // This includes earlier steps, of which a leader may have read parts again.
+    const std::uint64_t from = Disk::tuning().cached_snapshot_bytes;
     const std::uint64_t to = end - end % disk_step_bytes;
-    if (from < to) file.drop_from_cache(from, to - from);
+    if (std::max(begin, from) < to) file.drop_from_cache(from, to - from);
 }
 
 /// SHA-256 of the first so many bytes. What was written there goes to the disk meanwhile.
