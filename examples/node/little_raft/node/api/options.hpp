@@ -82,6 +82,10 @@ struct NodeOptions {
     /// keeps four times as much for a replica that is being sent one.
     std::uint64_t log_bytes_max = std::uint64_t{64} << 20;
 
+    /// How many log indexes the new cluster of `restore` or `alone` skips, so that it gives out no
+    /// command number of the old cluster again. Empty: estimated from the age of the data.
+    std::optional<std::uint64_t> index_gap = {};
+
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
     }
@@ -115,6 +119,9 @@ inline void check_members(std::vector<Member>& members) {
 
 namespace detail {
 
+/// Command numbers stay far below 2^64, even after several recoveries.
+inline constexpr std::uint64_t index_gap_max = 1'000'000'000'000;
+
 inline Address to_http_address(const std::string& text) {
     auto address = Address::parse(text.find(':') == text.npos ? "localhost:" + text : text);
     if (address && address->host == "localhost") address->host = "127.0.0.1";
@@ -145,6 +152,9 @@ inline void check_recovery(const NodeOptions& o) {
     require(!o.init || o.join || !o.members.empty(), "--init needs --members or --join");
     // Safety: a member of a live cluster that skipped a command would differ from the others.
     require(o.skip.empty() || o.alone || o.replay, "--skip needs --alone or --replay");
+    require(!o.index_gap || o.alone || !o.restore.empty(),
+            "--index-gap needs --restore or --alone");
+    require(o.index_gap <= index_gap_max, "--index-gap takes a number from 0 to 10^12");
     for (const std::string& name : o.skip)
         require(CommandId::parse(name).has_value(),
                 "--skip takes the name of a command, such as 3.17.1, not '" + name + "'");
