@@ -35,6 +35,7 @@ struct Settings {
     node::Start start;
     ServerOptions server;
     TransportOptions transport = default_transport_options();
+    std::optional<std::uint64_t> index_gap;
 
     /// How many of the options are given that work on the data and end.
     int offline_count() const {
@@ -167,6 +168,10 @@ inline void add_recovery(CLI::App& app, Settings& s) {
     app.add_flag("--alone", s.alone,
                  "Where a majority of the replicas is lost for good: make this one a new cluster, "
                  "print what may be lost, and end")
+        ->configurable(false);
+    add_number(app, "--index-gap", s.index_gap,
+               "With --restore or --alone: how many log indexes the new cluster skips, so that no "
+               "command number is given out twice (default: by the age of the data)")
         ->configurable(false);
     app.add_option("--skip", s.skip, "With --alone: leave out these writes, as a fault names them")
         ->type_name("WRITE")
@@ -459,6 +464,10 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
         refuse("--init, --inspect, --restore, --alone, --move and --downgrade exclude each other");
     if (s.init && !s.join && members.empty()) refuse("--init needs --bootstrap or --join");
     if (!s.restore.empty() && s.address.empty()) refuse("--restore needs --address");
+    if (s.index_gap && s.restore.empty() && !s.alone)
+        refuse("--index-gap needs --restore or --alone");
+    if (s.index_gap > 1'000'000'000'000U)
+        refuse("--index-gap takes a number from 0 to 1000000000000");
     if (!s.restore.empty()) s.start.address = Address::parse(s.address)->text();
     if (s.recovers() && !s.init) return;
     // Safety: an empty directory may be a disk that is not mounted.

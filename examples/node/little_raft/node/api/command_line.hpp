@@ -57,7 +57,9 @@ These work on the data of a replica that does not run, and end:
   --replay                    apply the log in memory, and name each command first
   --restore FILE --address HOST:PORT   begin a new cluster from a backup
   --alone                     begin a new cluster from this replica; writes may be lost
-  --skip COMMAND...           with --alone or --replay: leave these commands out
+  --index-gap N               with --restore or --alone: how many log indexes the new cluster skips,
+                              so that no command number is given out twice (by the age of the data)
+  --skip NAME...              with --alone or --replay: leave out a command or timer
   --move ID=HOST:PORT...      give members new addresses
 )";
 
@@ -129,6 +131,10 @@ class CommandLine {
             return take(name, number);
         given_.erase(option);
         number = 0;
+    }
+    void take_from_zero(const std::string& name, std::optional<std::uint64_t>& number) {
+        import_variable(name);
+        if (given_.contains(name)) take_from_zero(name, number.emplace());
     }
     void take(const std::string& name, std::uint16_t& number) {
         std::uint64_t wide = number;
@@ -261,6 +267,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--inspect", options.inspect);
     line.take("--replay", options.replay);
     line.take("--skip", options.skip);
+    line.take_from_zero("--index-gap", options.index_gap);
     line.refuse_the_rest();
     if (!secret_file.empty()) options.secret = read_secret_file(secret_file);
     if (!also_secret_file.empty()) options.also_secret = read_secret_file(also_secret_file);
