@@ -19,6 +19,17 @@ if(PROJECT_IS_TOP_LEVEL AND DEFINED BUILD_TESTING AND NOT BUILD_TESTING)
     set(LITTLE_RAFT_TESTS OFF)
 endif()
 
+# Only our own builds use ccache. Generated files name their sources from the top of the repository there, so that the
+# files are equal in all clones. A user's project gets whole paths, which its own include directories cannot shadow.
+set(little_raft_source_prefix "${PROJECT_SOURCE_DIR}/")
+if(PROJECT_IS_TOP_LEVEL)
+    set(little_raft_source_prefix "")
+    find_program(little_raft_ccache ccache NO_CACHE)
+    if(little_raft_ccache AND CMAKE_HOST_UNIX AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
+        set(CMAKE_CXX_COMPILER_LAUNCHER "${PROJECT_SOURCE_DIR}/tests/build/cached")
+    endif()
+endif()
+
 # Notifier waits on a condition variable, which is in a library of its own before glibc 2.34; where it is not, this adds
 # nothing to anybody's command line. An imported target is seen only below the directory that found it, hence global.
 if(NOT TARGET Threads::Threads)
@@ -39,7 +50,7 @@ target_link_libraries(little_raft INTERFACE "$<TARGET_NAME_IF_EXISTS:Threads::Th
 
 # Sessions have the same name in a build as in an installation.
 file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/include/little_raft_sessions.hpp"
-     CONTENT "#include \"${PROJECT_SOURCE_DIR}/examples/sessions.hpp\"\n")
+     CONTENT "#include \"${little_raft_source_prefix}examples/sessions.hpp\"\n")
 target_include_directories(little_raft INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
 
 # The test kit: <little_raft_testing.hpp>, or one part of it as <little_raft_testing/PART.hpp>. Its files lie elsewhere in
@@ -49,7 +60,7 @@ file(GLOB little_raft_testing_parts "${PROJECT_SOURCE_DIR}/tests/testing/*.hpp")
 foreach(part IN LISTS little_raft_testing_parts)
     cmake_path(GET part FILENAME part_name)
     file(CONFIGURE OUTPUT "${little_raft_testing_dir}/little_raft_testing/${part_name}"
-         CONTENT "#include \"${part}\"\n")
+         CONTENT "#include \"${little_raft_source_prefix}tests/testing/${part_name}\"\n")
 endforeach()
 file(CONFIGURE OUTPUT "${little_raft_testing_dir}/little_raft_testing.hpp"
      CONTENT "#include \"little_raft_testing/little_raft_testing.hpp\" // IWYU pragma: export\n")

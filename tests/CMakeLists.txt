@@ -90,8 +90,7 @@ if(skipped)
     message(STATUS "Tests left out without rapidcheck (Debian, Ubuntu: librapidcheck-dev): ${skipped}")
 endif()
 set_tests_properties(start PROPERTIES RUN_SERIAL TRUE) # Its waits are in real time.
-# It finds its folder by __FILE__, which ccache's base_dir makes relative to where the compiler ran.
-set_tests_properties(kit_users PROPERTIES WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
+target_link_libraries(little_raft_test_kit_users PRIVATE little_raft_test_paths)
 
 # Other scripts compile this file by itself, so it does not name the compiled kit.
 target_compile_options(little_raft_test_determinism PRIVATE

@@ -1,7 +1,11 @@
 # For the scripts beside this file: runs checks at the same time, tells which failed and counts them.
 #   check NAME COMMAND...   the check passes if the command does; its output is shown only when it fails
 #   finish WHAT             waits; prints "WHAT: N of N checks pass"; false if one failed
+#   "$cached" COMPILER ...  compiles through ccache, as CMake projects do that the script configures
 # shellcheck shell=bash
+
+cached=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/cached
+export CMAKE_CXX_COMPILER_LAUNCHER=$cached
 
 jobs_max=$(nproc)
 checks_dir=$(mktemp -d)

@@ -10,6 +10,7 @@
 #include <iterator>
 #include <string>
 
+#include "../support/paths.hpp"
 #include "kit_subjects.hpp"
 
 using namespace little_raft::testing;
@@ -192,7 +193,7 @@ TEST_CASE("the test case that a report gives compiles, and fails as the report s
     kit::Planted planted(kit::Bug::own_calls);
     Result result = check<kit::TextTest>(some(200));
     REQUIRE(!result.passed);
-    auto here = std::filesystem::absolute(__FILE__).parent_path();
+    auto here = std::filesystem::absolute(test_paths::in_sources("tests/kit"));
     auto root = here.parent_path().parent_path();
     // Other builds may run this at the same time, so it takes the first name that is free.
     std::filesystem::path directory;

@@ -27,13 +27,8 @@ list(FILTER sources EXCLUDE REGEX "/(main|cluster|faults|held_load|history|silen
 add_executable(kv_tests main.cpp cluster.cpp faults.cpp history.cpp)
 little_raft_add_unit(kv_tests kv kv_tests ${sources})
 target_compile_options(kv_tests PRIVATE -O0) # They wait for most of the time that they run.
-target_compile_definitions(kv_tests PRIVATE "KV_TESTS_DIRECTORY=\"${CMAKE_CURRENT_SOURCE_DIR}\""
-                           "KV_HELD_LOAD=\"$<TARGET_FILE:held_load>\""
-                           "KV_SILENT_NAMES=\"$<TARGET_FILE:silent_names>\""
-                           "KV_WRONG_CLOCK=\"$<TARGET_FILE:wrong_clock>\""
-                           "KV_HIREDIS_CLIENT=\"$<TARGET_FILE:hiredis_client>\"")
 target_link_libraries(kv_tests PRIVATE little_raft_test_settings little_raft::testing doctest::doctest OpenSSL::Crypto
-                      PkgConfig::hiredis fmt::fmt)
+                      PkgConfig::hiredis fmt::fmt little_raft_test_paths)
 add_dependencies(kv_tests broken_disk held_load silent_names wrong_clock hiredis_client)
 add_custom_target(kv_tests_and_server DEPENDS little_raft_kv_server kv_tests)
 target_compile_options(little_raft_kv_server PRIVATE "$<$<CONFIG:Quick>:-O1>")

@@ -2,6 +2,7 @@
 // that fails where something is not as it expects.
 #include <doctest/doctest.h>
 
+#include "../../../tests/support/paths.hpp"
 #include "certificates.hpp"
 #include "cluster.hpp"
 
@@ -15,13 +16,13 @@ struct Program {
 };
 
 std::vector<Program> programs() {
-    std::string home = KV_TESTS_DIRECTORY "/clients/";
+    std::string home = test_paths::in_sources("examples/kv/tests/clients/");
     std::vector<std::string> redis_py{"/usr/bin/python3", home + "redis_py.py"};
     return {{"redis-py", redis_py, {"WITHOUT_HIREDIS=1"}},
             {"redis-py with hiredis", redis_py},
             {"ioredis", {"node", home + "ioredis.js"}},
             {"node-redis", {"node", home + "node_redis.js"}},
-            {"hiredis", {KV_HIREDIS_CLIENT}}};
+            {"hiredis", {test_paths::in_build("tests/kv/hiredis_client")}}};
 }
 
 /// A program that runs, with its output in a file.
@@ -184,7 +185,8 @@ TEST_CASE("clients_tls") {
     CHECK(refusal().find("client.key") != std::string::npos);
     arguments.back() = authority.path("localhost.key");
 
-    std::vector<std::string> command{"/usr/bin/python3", KV_TESTS_DIRECTORY "/clients/tls.py",
+    std::vector<std::string> command{"/usr/bin/python3",
+                                     test_paths::in_sources("examples/kv/tests/clients/tls.py"),
                                      authority.path(""), stranger.path("")};
     for (std::size_t i = 0; i < cluster.size(); ++i) {
         if (i == 1)

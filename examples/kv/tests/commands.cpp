@@ -7,6 +7,7 @@
 #include <map>
 #include <random>
 
+#include "../../../tests/support/paths.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -250,7 +251,7 @@ TEST_CASE("random_commands") {
     Cluster cluster({});
     Address leader = cluster.client_address(cluster.wait_for_leader());
     std::mt19937_64 random(settings.seed);
-    Script script = read_script(KV_TESTS_DIRECTORY "/commands.txt");
+    Script script = read_script(test_paths::in_sources("examples/kv/tests/commands.txt"));
     script.lines.clear();
     for (int i = 0; i < 20'000; ++i) {
         std::vector<std::string> words = random_command(random);
@@ -278,7 +279,7 @@ TEST_CASE("random_commands") {
 }
 
 TEST_CASE("commands") {
-    Script script = read_script(KV_TESTS_DIRECTORY "/commands.txt");
+    Script script = read_script(test_paths::in_sources("examples/kv/tests/commands.txt"));
     Redis redis;
     Cluster cluster({});
     Address leader = cluster.client_address(cluster.wait_for_leader());

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "../../../tests/support/paths.hpp"
 #include "faults.hpp"
 
 namespace kv_tests {
@@ -118,7 +119,9 @@ TEST_CASE("clock_set_right") {
     TemporaryDirectory files;
     std::filesystem::path ahead = files.path() / "ahead";
     std::ofstream(ahead) << 3600;
-    Cluster cluster({.environment = {"LD_PRELOAD=" KV_WRONG_CLOCK, "KV_AHEAD=" + ahead.string()}});
+    Cluster cluster(
+        {.environment = {"LD_PRELOAD=" + test_paths::in_build("tests/kv/libwrong_clock.so"),
+                         "KV_AHEAD=" + ahead.string()}});
     REQUIRE(write(cluster, {"SET", "before", "1", "EX", "7200"}).is("+OK"));
     std::ofstream(ahead) << 0;
     REQUIRE(write(cluster, {"SET", "after", "1", "PX", "1000"}).is("+OK"));

@@ -1,6 +1,7 @@
 // How long it takes to start and to stop, and what has to be said for it.
 #include <doctest/doctest.h>
 
+#include "../../../tests/support/paths.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -59,8 +60,10 @@ TEST_CASE("lone_restart") {
 TEST_CASE("silent_name") {
     TemporaryDirectory files;
     std::filesystem::path silent = files.path() / "silent";
-    Cluster cluster({.environment = {"LD_PRELOAD=" KV_SILENT_NAMES, "KV_SILENT=" + silent.string()},
-                     .names = {"one.test", "two.test", "three.test"}});
+    Cluster cluster(
+        {.environment = {"LD_PRELOAD=" + test_paths::in_build("tests/kv/libsilent_names.so"),
+                         "KV_SILENT=" + silent.string()},
+         .names = {"one.test", "two.test", "three.test"}});
     REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
     for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).kill_now();
     std::ofstream(silent) << "one.test";

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "../../../tests/support/paths.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -134,7 +135,8 @@ TEST_CASE("streaming_load_waits") {
     const std::filesystem::path hold = cluster.files() / "hold";
     std::ofstream(hold).close();
     start_after(cluster, 1,
-                "export LD_PRELOAD='" KV_HELD_LOAD "' KV_HELD_LOAD='" + hold.string() + "'");
+                "export LD_PRELOAD='" + test_paths::in_build("tests/kv/libheld_load.so") +
+                    "' KV_HELD_LOAD='" + hold.string() + "'");
     add_learner(cluster, 1);
     REQUIRE(wait_until([&] { return contains(info(cluster, 1, "persistence"), "loading:1"); }));
     CHECK(raft_field(cluster, 1, "cluster_identity") == raft_field(cluster, 0, "cluster_identity"));

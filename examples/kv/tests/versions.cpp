@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "../../../tests/support/paths.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -29,7 +30,8 @@ struct Pinned {
 
 std::vector<Pinned> read_pinned() {
     std::vector<Pinned> cases;
-    for (const std::string& line : split(read_file(KV_TESTS_DIRECTORY "/versions.txt"), '\n')) {
+    for (const std::string& line :
+         split(read_file(test_paths::in_sources("examples/kv/tests/versions.txt")), '\n')) {
         if (line.starts_with("  "))
             cases.back().results.push_back(line.substr(2));
         else if (!line.starts_with('#'))

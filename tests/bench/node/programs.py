@@ -1,6 +1,5 @@
 """Builds the measured programs, with ccache if it is installed."""
 import hashlib
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -21,11 +20,11 @@ def need(*packages: str) -> None:
 
 def build(program: Path, sources: list[Path], flags: list[str], libraries: list[str]) -> Path:
     program.parent.mkdir(parents=True, exist_ok=True)
-    compiler = ["ccache", "g++"] if shutil.which("ccache") else ["g++"]
+    compiler = [ROOT / "tests/build/cached", "g++"]
     objects = [program.with_name(source.stem + ".o") for source in sources]
     for source, output in zip(sources, objects):
         progress(f"Compiling {source}")
-        subprocess.run([*compiler, "-std=c++20", "-O2", *flags, "-c", source, "-o", output], check=True)
+        subprocess.run([*compiler, "-std=c++20", "-O2", *flags, "-c", source, "-o", output], cwd=ROOT, check=True)
     subprocess.run(["g++", *objects, "-o", program, "-pthread", *libraries], check=True)
     return program
 
