@@ -4,6 +4,7 @@
 #define LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 
 #include "../util/printable.hpp"
+#include "permissions.hpp"
 #include "snapshot_reader.hpp"
 
 namespace little_raft::node::detail {

@@ -165,7 +165,14 @@ inline void sync_parents(const std::string& directory) {
     while (path.has_relative_path()) {
         path = path.parent_path();
         if (device_of(path) != device) return;
-        if (::access(path.c_str(), R_OK) == 0) sync_directory(path);
+        std::optional<File> parent;
+        try {
+            parent.emplace(path, O_RDONLY | O_DIRECTORY);
+        } catch (const DiskError& error) {
+            // Only an attempt tells: access() ignores the rules of Landlock and AppArmor.
+            if (error.code != EACCES && error.code != EPERM) throw;
+        }
+        if (parent) parent->sync();
     }
 }
 
@@ -237,10 +244,21 @@ struct PosixDisk : SystemHost {
                                            directory, absent);
     }
 
+    /// A new directory is private. An existing directory keeps its mode.
     static void make_directories(const std::string& directory) {
         std::error_code error;
+        const bool existed = std::filesystem::exists(directory, error);
         std::filesystem::create_directories(directory, error);
         if (error) throw DiskError("cannot make " + directory + ": " + error.message());
+        if (!existed) restrict_to_owner(directory);
+    }
+    /// Takes all rights from the group and from others. Never throws: a replica must also start on
+    /// a file system without modes, and in a directory that belongs to another user.
+    static void restrict_to_owner(const std::string& directory) {
+        namespace fs = std::filesystem;
+        std::error_code not_permitted;
+        fs::permissions(directory, fs::perms::group_all | fs::perms::others_all,
+                        fs::perm_options::remove, not_permitted);
     }
     static void sync_parents(const std::string& directory) { node::sync_parents(directory); }
     static void rename(const std::string& from, const std::string& to) {
@@ -258,6 +276,10 @@ struct PosixDisk : SystemHost {
         if (error) throw DiskError::of_code("cannot remove " + path, error.value());
     }
 };
+
+/// A Disk with users, links and special files.
+template <class D>
+concept RealDisk = std::derived_from<D, PosixDisk>;
 
 }  // namespace detail
 

@@ -9,6 +9,7 @@
 
 #include <mutex>
 
+#include "permissions.hpp"
 #include "snapshot_draft.hpp"
 
 namespace little_raft::node::detail {
@@ -31,6 +32,9 @@ class SnapshotStore {
     void open(const Logger& log) {
         if (auto found = open_checked<Config, Disk>(path_, SnapshotCheck::own_file, log))
             latest_ = with_reservation(std::move(found));
+        // Version 0.2.0 left a checkpoint with the mode that the database had given it.
+        if (latest_ && !latest_->head().checkpoint.directory.empty())
+            make_private<Disk>(directory_ + "/" + latest_->head().checkpoint.directory);
     }
 
     /// What a crash has left may fill the disk.
