@@ -508,6 +508,8 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     if (s.lease_drift_ms && *s.lease_drift_ms >= s.election_ms)
         refuse("--lease-drift must be below --election-timeout");
     using std::chrono::milliseconds;
+    s.transport.handshake_timeout =
+        node::detail::handshake_timeout_for(milliseconds(s.election_ms));
     auto& raft = s.server.raft;
     raft.seed = node::random_number();
     raft.heartbeat_timeout = milliseconds(s.heartbeat_ms);

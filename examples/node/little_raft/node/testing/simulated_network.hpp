@@ -105,6 +105,7 @@ struct NoTls {};
 struct NoTlsWatcher {
     void start(SimulatedExecutor, NoTls&) {}
     void stop() {}
+    std::optional<std::time_t> valid_until() const { return std::nullopt; }
 };
 
 class SimulatedStream {

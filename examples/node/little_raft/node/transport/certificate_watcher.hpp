@@ -42,6 +42,12 @@ class CertificateWatcher {
     }
     void stop() { timer_.reset(); }
 
+    /// When the certificate in force, or an authority above it, expires. Nothing without a
+    /// certificate, and before start().
+    std::optional<std::time_t> valid_until() const {
+        return context_ ? std::optional(facts_.valid_until) : std::nullopt;
+    }
+
  private:
     using Stamp = std::vector<std::int64_t>;
     struct Found {

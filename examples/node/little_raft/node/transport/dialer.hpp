@@ -57,6 +57,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         bool speaks = welcomed_ || !said_.acceptor_nonce.empty();
         if (speaks || !channel_) return;
         backoff_ = {};
+        why_given_up_ = "it has not answered yet, and is dialled again";
         give_up();
     }
 
@@ -82,16 +83,29 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     void connect_next() {
         const auto to = untried_.front();
         untried_.pop_front();
+        why_given_up_.clear();
         said_ = {};
         channel_ = home_.make_channel(typename Network::Socket(home_.executor));
-        timer_.expires_after(handshake_timeout);
+        timer_.expires_after(home_.options.handshake_timeout);
         timer_.async_wait([this, self = hold(), timed = channel_](std::error_code cancelled) {
-            if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) give_up();
+            if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) time_out();
         });
         channel_->stream().connect(to, [this, self = hold()](std::error_code error) {
             if (stopped_) return;
             error ? retry(error.message()) : greet();
         });
+    }
+
+    void time_out() {
+        const auto waited = home_.options.handshake_timeout / std::chrono::milliseconds(1);
+        if (channel_->is_open())
+            why_given_up_ = fmt::format(
+                "it accepts the connection, but the handshake timed out after {} ms", waited);
+        else
+            why_given_up_ = fmt::format(
+                "connecting timed out after {} ms: is the host down, or behind a firewall?",
+                waited);
+        give_up();
     }
 
     /// The handler that hears of it dials again.
@@ -198,7 +212,9 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         if (is_new) home_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
     }
 
-    void retry(const std::string& why) {
+    void retry(std::string why) {
+        // The socket only reports that it was closed.
+        if (!why_given_up_.empty()) why = std::exchange(why_given_up_, {});
         if (!untried_.empty()) return connect_next();
         if (std::exchange(welcomed_, false) || complaint_.empty()) complain(why);
         // Half of it by chance, so that replicas that lost each other do not dial in step.
@@ -225,6 +241,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     Handshake said_;
     std::optional<Introduction> other_;  // From its challenge.
     std::string told_;                   // The last introduction that was sent.
+    std::string why_given_up_;           // If this side has ended the present dial.
     bool says_removed_ = false;
     bool welcomed_ = false, stopped_ = false;
     bool waits_ = false;  // Until it is dialled again.

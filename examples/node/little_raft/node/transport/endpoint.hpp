@@ -10,6 +10,19 @@
 
 namespace little_raft::node {
 
+inline constexpr std::chrono::seconds handshake_timeout{2};  ///< The default, and the minimum.
+
+namespace detail {
+
+/// A handshake takes four round trips, and a round trip is shorter than the election timeout. It is
+/// also shorter than three seconds, after which AsioStream gives a connection up.
+inline Duration handshake_timeout_for(Duration election_timeout) {
+    const Duration round_trip_max = std::min<Duration>(election_timeout, std::chrono::seconds(3));
+    return std::max<Duration>(4 * round_trip_max, handshake_timeout);
+}
+
+}  // namespace detail
+
 template <class Address = node::Address>
 struct TransportOptions {
     ReplicaId id = {};
@@ -33,6 +46,8 @@ struct TransportOptions {
     bool starts_tls = false;
     /// Announced to the other replicas. The program defines the bits, such as for kinds of notes.
     std::uint64_t abilities = 0;
+    /// From the start of a dial until both sides have proved who they are.
+    Duration handshake_timeout = node::handshake_timeout;
 
     bool tls() const { return !tls_ca.empty() || !unencrypted; }
 };
@@ -52,7 +67,6 @@ struct TransportCounters {
 };
 
 inline constexpr std::size_t handshake_frame_max = 1024;
-inline constexpr std::chrono::seconds handshake_timeout{2};
 
 /// A Transport shares it with its links and its listener.
 template <class Address, class Network = detail::AsioNetwork>

@@ -107,7 +107,7 @@ class Listener {
                 return session->from ? hooks_.on_frame(*session, frame) : admit(*session, frame);
             },
             [this, session](std::string_view complaint) { end(session, complaint); });
-        session->timer.expires_after(handshake_timeout);
+        session->timer.expires_after(home_.options.handshake_timeout);
         session->timer.async_wait([session](std::error_code cancelled) {
             if (!cancelled && !session->from) session->channel->close();
         });
