@@ -43,6 +43,26 @@ class JoinRequester {
         };
     }
 
+    /// A successor finds its predecessor by --address, so the membership must have that address.
+    /// Throws std::invalid_argument before the first start. A replica with a log is only warned,
+    /// because its cluster may need it.
+    void check_own_address(bool has_log) const {
+        const auto own = transport_.members().find(id_);
+        if (!is_enabled_ || own == transport_.members().end()) return;
+        if (own->second.overlaps(transport_.address())) return;
+        const std::string mismatch =
+            fmt::format("--address is {}, but the membership has this replica at {}",
+                        transport_.address().text(), own->second.text());
+        if (!has_log)
+            throw std::invalid_argument(mismatch +
+                                        ": --auto-join needs the same address in both. Change "
+                                        "--address, or run --init again with that address");
+        log_.warn(
+            "{}. If it loses its disk, you may have to remove it yourself. Start it with the "
+            "address of the membership",
+            mismatch);
+    }
+
     /// Called in each turn of the loop.
     void advance() {
         if (seeds_.empty()) return;
@@ -79,6 +99,7 @@ class JoinRequester {
 
     ReplicaId id_;
     std::set<std::string> seeds_;
+    bool is_enabled_ = !seeds_.empty();  // Before its own address is taken out.
     Transport& transport_;
     Logger log_ = transport_.logger();
     std::map<std::string, std::string> hints_;  // Where each seed has last seen the leader.
