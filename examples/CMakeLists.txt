@@ -20,4 +20,5 @@ else()
 endif()
 
 add_subdirectory(rocks_store)
+add_subdirectory(sqlite_store)
 add_subdirectory(kv) # A program of several files, which needs packages.

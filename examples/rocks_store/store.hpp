@@ -2,7 +2,9 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/version.h>
 
 #include "little_raft_node.hpp"
 
@@ -16,12 +18,16 @@ class Store {
     };
 
     void open(const std::filesystem::path& directory) {
-        rocksdb::Options options;
+        rocksdb::Options options = portable_options();
         options.create_if_missing = true;
         options.write_buffer_size = 16 << 20;  // Commands wait while a checkpoint flushes this.
+#if ROCKSDB_MAJOR >= 10
+        check(rocksdb::DB::Open(options, directory, &db_));
+#else
         rocksdb::DB* opened = nullptr;
         check(rocksdb::DB::Open(options, directory, &opened));
         db_.reset(opened);
+#endif
     }
     void close() { db_.reset(); }
 
@@ -58,6 +64,18 @@ class Store {
  private:
     static constexpr const char* position_key = "position";
     static constexpr const char* user_prefix = "user/";
+
+    /// A snapshot consists of RocksDB's files, so every replica must be able to read the files of
+    /// every other. The defaults change between releases of RocksDB; 7.8 reads these formats.
+    static rocksdb::Options portable_options() {
+        rocksdb::BlockBasedTableOptions tables;
+        tables.format_version = 5;
+        tables.checksum = rocksdb::kCRC32c;
+        rocksdb::Options options;
+        options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+        options.compression = rocksdb::kSnappyCompression;
+        return options;
+    }
 
     /// From apply, an exception stops this replica, and the others go on.
     static void check(const rocksdb::Status& status) {

@@ -14,7 +14,8 @@ background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 last_legs=(asan determinism)
 ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
     playground "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring planted)
+nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring
+    kubernetes planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -47,14 +48,15 @@ leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }
 leg_monitoring() { build_and_test monitoring; }
+leg_kubernetes() { tests/build/kubernetes; }
 leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 
 leg_extended() {
     configure
-    build clients upgrade rocks_store packaging docs
-    run_tests clients upgrade rocks_store
+    build clients upgrade rocks_store sqlite_store packaging docs
+    run_tests clients upgrade rocks_store sqlite_store
     leg_examples
     run_tests packaging
 }
@@ -70,7 +72,7 @@ leg_examples() {
 
 leg_compat() {
     configure
-    build_targets little_raft_kv_server
+    build_targets little_raft_kv_server little_raft_node_compiled little_raft_node_testing
     LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run
 }
 

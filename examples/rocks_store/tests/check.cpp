@@ -1,17 +1,26 @@
-// The store alone, through restarts, checkpoints and kills.
+// The store without processes.
 #include <doctest/doctest.h>
+#include <rocksdb/convenience.h>
+#include <rocksdb/utilities/options_util.h>
 
+#include "../../../tests/stores/check_store.hpp"
 #include "../store.hpp"
-#include "little_raft_node_testing.hpp"
 
-TEST_CASE("check_node") {
-    using namespace little_raft::testing;
-    const auto draw_command = [](Random& random) {
-        const auto kind = random.one_in(4) ? Store::Command::put : Store::Command::append;
-        return Store::Command{random.one_in(8) ? Store::Command::erase : kind,
-                              std::to_string(random.below(3)),
-                              std::string(1 + random.index(9), 'x')};
-    };
-    const NodeCheck check = check_node<Store>(draw_command, {.rounds = 5});
-    CHECK_MESSAGE(check.passed, check.text);
+TEST_CASE("check_node") { store_tests::check_with_random_commands<Store>(); }
+
+TEST_CASE("the files have a format that RocksDB 7.8 reads") {
+    const store_tests::Scratch scratch;
+    Store store;
+    store.open(scratch.path);
+    store.close();
+
+    rocksdb::DBOptions options;
+    std::vector<rocksdb::ColumnFamilyDescriptor> families;
+    REQUIRE(rocksdb::LoadLatestOptions(rocksdb::ConfigOptions(), scratch.path, &options, &families)
+                .ok());
+    const rocksdb::ColumnFamilyOptions& stored = families.at(0).options;
+    const auto* tables = stored.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    CHECK(tables->format_version == 5);
+    CHECK(tables->checksum == rocksdb::kCRC32c);
+    CHECK(stored.compression == rocksdb::kSnappyCompression);
 }

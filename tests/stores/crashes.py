@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""crashes.py PROGRAM NAME runs test_NAME: three replicas of rocks_store under writes, with kills or full disks."""
+"""crashes.py PROGRAM NAME runs test_NAME: three replicas of a store under writes, with kills or full disks.
+
+PROGRAM is rocks_store or sqlite_store.
+"""
 import contextlib
 import fnmatch
 import itertools
@@ -18,8 +21,12 @@ from harness import PORT, TIMEOUT, Process, beside, reserve_network, scratch_dir
 PROGRAM = os.path.abspath(sys.argv[1])
 IDS = 1, 2, 3
 SKIPPED = 77
-# Debian builds RocksDB with assertions, and one of them ends the process after a failed write.
-FULL = re.compile(b"No space left|AssertFalseAndGetStatusForPrevError")
+# For each store: what it logs on a full disk, and a path that exists only while its database makes a checkpoint.
+FULL, WITHIN_CHECKPOINT = {
+    # Debian builds RocksDB with assertions, and one of them ends the process after a failed write.
+    "rocks_store": (re.compile(b"No space left|AssertFalseAndGetStatusForPrevError"), "checkpoint*.tmp"),
+    "sqlite_store": (re.compile(b"No space left|database or disk is full|disk I/O error"), "checkpoint*/store.db-journal"),
+}[os.path.basename(PROGRAM)]
 
 
 class Cluster:
@@ -92,7 +99,8 @@ class Cluster:
 def stops_within(process, directory, pattern):
     """Whether it could be stopped while it has such a file."""
     def has_file():
-        return bool(fnmatch.filter(os.listdir(directory), pattern))
+        paths = [f"{folder}/{name}" for folder, folders, files in os.walk(directory) for name in folders + files]
+        return bool(fnmatch.filter(paths, f"{directory}/{pattern}"))
 
     end = time.monotonic() + 2
     while time.monotonic() < end:
@@ -108,7 +116,8 @@ def stops_within(process, directory, pattern):
 def test_commands():
     store = Process([PROGRAM, "--id=1", "--dir=data", f"--members=1={reserve_network()}.1:{PORT}"])
     for line, answer in [("put position a b", "3"), ("append position c", "4"), ("get position", "a bc"),
-                         ("erase position", "0"), ("get position", ""), ("append new x", "1")]:
+                         ("erase position", "0"), ("get position", ""), ("append new x", "1"),
+                         ("put new\0key y\0z", "3"), ("get new\0key", "y\0z"), ("get new", "x"), ("get absent", "")]:
         store.write_line(line)
         assert store.read_line() == answer, line
     for line in "put key", "erase", "get two keys", "sing":
@@ -118,8 +127,8 @@ def test_commands():
 
 def test_kills():
     c = Cluster()
-    # Within RocksDB's checkpoint, the node's snapshot, a transfer, and the replacement of the database.
-    for pattern in "checkpoint-*.tmp", "snapshot.new", "snapshot.received.*", "state.incomplete":
+    # Within the database's checkpoint, the node's snapshot, a transfer, and the replacement of the database.
+    for pattern in WITHIN_CHECKPOINT, "snapshot.new", "snapshot.received.*", "state.incomplete":
         def is_caught(i=random.choice(IDS)):
             c.leave_behind(i)
             c.start(i)

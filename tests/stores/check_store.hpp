@@ -1,0 +1,37 @@
+// What the tests of the example stores share. Each store has the commands put, append and erase.
+#pragma once
+
+#include <doctest/doctest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <string>
+
+#include "little_raft_node_testing.hpp"
+
+namespace store_tests {
+
+/// The store alone, through restarts, checkpoints and kills.
+template <class Store>
+void check_with_random_commands() {
+    using namespace little_raft::testing;
+    using Command = typename Store::Command;
+    const auto draw_command = [](Random& random) {
+        const auto kind = random.one_in(4) ? Command::put : Command::append;
+        return Command{random.one_in(8) ? Command::erase : kind, std::to_string(random.below(3)),
+                       std::string(1 + random.index(9), 'x')};
+    };
+    const NodeCheck check = check_node<Store>(draw_command, {.rounds = 5});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+/// An empty directory, which is removed with this object.
+struct Scratch {
+    Scratch() { std::filesystem::create_directory(path); }
+    ~Scratch() { std::filesystem::remove_all(path); }
+
+    const std::filesystem::path path =
+        std::filesystem::temp_directory_path() / ("little_raft_store_" + std::to_string(getpid()));
+};
+
+}  // namespace store_tests
