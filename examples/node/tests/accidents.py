@@ -89,6 +89,20 @@ def test_inspect(c):
     assert "types" in inspect(1, status=1)["damage"]
 
 
+def test_missing_snapshot(c):
+    lone_replica(c, "x" * 40)
+    c[1].stop()
+    shutil.copy("data1/snapshot", "older")
+    lone_replica(c, "x" * 120)
+    c[1].stop()
+    shutil.copy("older", "data1/snapshot")
+    ends(c.start(1, []), 1, "data1/snapshot is older than the log")
+    os.unlink("data1/snapshot")
+    for how in [], ["--alone"]:
+        ends(c.start(1, how), 1, "data1/snapshot is missing")
+    assert "data1/snapshot is missing" in inspect(1, status=1)["damage"]
+
+
 def test_restore_on_full_disk(c):
     words = lone_replica(c, ["x" * 4000] * 3)
     c[1].insist("backup kept")

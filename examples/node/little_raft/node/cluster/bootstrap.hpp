@@ -91,6 +91,18 @@ class FirstStart {
     }
     bool takes_part() const { return takes_part_; }
 
+    /// Logs the commands that replace this replica. They can be run as they are, but for the
+    /// options that only the operator knows.
+    void tell_commands(const Peer& witness, bool needs_removal) const {
+        std::uint64_t free_id = std::max(next_id(witness), id_.value + 1);
+        for (const auto& member : bootstrap_) free_id = std::max(free_id, member.id.value + 1);
+        const std::string own = transport_.address().text();
+        const std::string raft = program_.command_at(witness);
+        if (needs_removal) log_.critical("    {} remove {}", raft, id_.value);
+        log_.critical("    {} --id {} --join --address {}", program_.name, free_id, own);
+        log_.critical("    {} add {} {}", raft, free_id, own);
+    }
+
  private:
     using Disk = Introduction::Disk;
     using Mark = detail::BootstrapMark;
@@ -278,12 +290,7 @@ class FirstStart {
                 {disk, identity, false, next_id, question_, 0, true, 0, founders_, own_mark()});
     }
 
-    /// In commands that can be run as they are, but for the options that only the operator knows.
     void tell_how_to_replace(const Peer& witness) const {
-        std::uint64_t free_id = std::max(next_id(witness), id_.value + 1);
-        for (const auto& member : bootstrap_) free_id = std::max(free_id, member.id.value + 1);
-        const std::string own = transport_.address().text();
-        const std::string raft = program_.command_at(witness);
         log_.critical(
             "this replica takes no part: its disk is empty, and replica {} {}. It may have voted, "
             "or acknowledged writes, and no longer knows",
@@ -293,10 +300,7 @@ class FirstStart {
             "If its disk is only not mounted, stop it, mount the disk, and start it again. If the "
             "disk is lost, remove this replica, stop it, start one with a new id in its place, "
             "with the same other options, and add that:");
-        if (!witness.said || witness.said->you_vote)
-            log_.critical("    {} remove {}", raft, id_.value);
-        log_.critical("    {} --id {} --join --address {}", program_.name, free_id, own);
-        log_.critical("    {} add {} {}", raft, free_id, own);
+        tell_commands(witness, !witness.said || witness.said->you_vote);
     }
 
     /// Says for whom it waits, when that changes.

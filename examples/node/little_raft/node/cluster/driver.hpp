@@ -15,6 +15,7 @@
 #include "environment.hpp"
 #include "health.hpp"
 #include "monitor.hpp"
+#include "rollback_guard.hpp"
 #include "version_gate.hpp"
 
 namespace little_raft::node::detail {
@@ -65,6 +66,7 @@ class Driver {
           transport_(io, program.transport_options(start_of(storage_)), executor),
           machine_(program.make_machine(storage_)) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
+        join_requester_.check_own_address(storage_.has_log());
         machine_.started();
         transport_.require_cluster_version(storage_.cluster_version());
         transport_.set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
@@ -90,7 +92,7 @@ class Driver {
 
     /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
     Time now() const { return Env::now() + skipped_; }
-    bool takes_part() const { return bootstrap_.takes_part(); }
+    bool takes_part() const { return bootstrap_.takes_part() && !rollback_.has_rolled_back(); }
     bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
 
@@ -116,7 +118,8 @@ class Driver {
         if (has_ended()) return;
         woken_ = false;
         const Time began = now();
-        const bool polls = bootstrap_.advance(began);
+        rollback_.advance();
+        const bool polls = !rollback_.has_rolled_back() && bootstrap_.advance(began);
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
         if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
@@ -126,7 +129,7 @@ class Driver {
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
-        join_requester_.advance();
+        rollback_.has_rolled_back() ? transport_.ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
@@ -154,7 +157,7 @@ class Driver {
     /// For whoever cannot wait for the loop. A leader tells a follower to take over, if that has
     /// the whole log already. The replica takes in no further message.
     void hand_over_and_end() {
-        if (!has_ended() && hand_over()) {
+        if (!has_ended() && takes_part() && hand_over()) {
             transport_.receive_messages();
             replica_.poll(now());
             transport_.flush();
@@ -165,6 +168,7 @@ class Driver {
  private:
     static const Start& start_of(const Storage& storage) {
         storage.refuse_unfinished_restore();
+        storage.refuse_missing_snapshot();
         return storage.start();
     }
 
@@ -182,6 +186,8 @@ class Driver {
         const Time began = now();
         for (Time at = began;; at = now()) {
             const Time due = replica_.poll(at);
+            polled_at_ = at;
+            rollback_.after_poll();
             if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
             if (due > at || now() - began >= repeat_within) return due;
         }
@@ -200,7 +206,22 @@ class Driver {
     /// While this replica takes no part, it promises nothing.
     Time stand_aside() {
         transport_.receive_messages();
+        if (status().leader || status().role != Role::follower) leave_role();
         return now() + std::chrono::milliseconds(20);
+    }
+
+    /// For a replica that has taken part until now. Its clock stands, so that it starts no
+    /// election.
+    void leave_role() {
+        transport_.end_term(status().term);
+        replica_.poll(polled_at_);
+    }
+
+    typename RollbackGuard<Transport, Storage>::TellCommands replacement_commands() {
+        if (!options_.auto_join.empty()) return nullptr;
+        return [this](const auto& witness) {
+            bootstrap_.tell_commands(witness, /*needs_removal=*/true);
+        };
     }
 
     /// A leader that removes itself is left to hand over, or it would never learn the outcome.
@@ -263,7 +284,7 @@ class Driver {
     /// True: it is time to end.
     bool go_on_stopping() {
         const bool is_late = now() >= *stop_asked_ + 2 * options_.raft.election_timeout_range.max;
-        if (is_late || !transport_.has_majority()) return true;
+        if (is_late || !transport_.has_majority() || rollback_.has_rolled_back()) return true;
         if (leads()) hands_over_ = hand_over(*stop_asked_);
         // The successor may still need this replica's vote.
         return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
@@ -294,6 +315,7 @@ class Driver {
     std::atomic<bool> woken_ = true;  // No turn comes before start().
     typename Network::Timer timer_;
     Duration skipped_ = {};
+    Time polled_at_ = {};
 
     Storage storage_;
     const std::vector<Member> initial_members_ =
@@ -311,6 +333,8 @@ class Driver {
         {[this] { return machine_.next_id(); }, Program::command_at, options_.program,
          options_.members_option},
         status()};
+    RollbackGuard<Transport, Storage> rollback_{transport_, storage_, status(),
+                                                replacement_commands()};
     Administration<Transport, Machine> administration_{transport_, machine_, status(),
                                                        options_.change_timeout,
                                                        options_.raft.election_timeout_range.min};

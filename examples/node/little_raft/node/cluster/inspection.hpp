@@ -32,11 +32,11 @@ class Inspection {
     std::string text() const {
         const std::string unknown = "unknown";
         return fmt::format(
-            "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}",
+            "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}{}",
             has_origin_ ? describe_replica() : unknown, has_origin_ ? describe_identity() : unknown,
             history_ ? describe(history_->membership) : unknown,
             has_read_snapshot_ ? describe(snapshot_.last) : unknown,
-            history_ ? describe(history_->last) : unknown, notes_,
+            history_ ? describe(history_->last) : unknown, describe_rollback(), notes_,
             found_damage() ? damage_ : "damage: none\n");
     }
 
@@ -53,9 +53,9 @@ class Inspection {
 
  private:
     void read_origin(const std::string& directory) {
-        const auto file = Origin::file_in<Disk>(directory);
-        auto origin = file.template read_value<Origin>();
-        if (!origin) throw DiskError::of_damage(file.path + " is missing");
+        auto origin = Origin::read_from<Disk>(directory);
+        if (!origin)
+            throw DiskError::of_damage(Origin::file_in<Disk>(directory).path + " is missing");
         origin_ = std::move(*origin);
     }
 
@@ -70,7 +70,7 @@ class Inspection {
             throw DiskError::of_damage("the log in " + directory + " is that of another replica");
         if (!has_read_snapshot_) return;
         const auto stored = log.load();
-        require_no_gap(snapshot_, stored);
+        require_snapshot_before_log(directory, snapshot_.last.index, stored.last_included);
         history_ = follow_log(snapshot_, stored);
         if (history_->last.index > Index{}) return;
         history_->membership.members = origin_.members;
@@ -84,6 +84,12 @@ class Inspection {
         const std::string& known =
             origin_.identity.empty() ? origin_.mark.identity : origin_.identity;
         return known.empty() ? "none" : to_hex(known);
+    }
+    std::string describe_rollback() const {
+        if (!origin_.forgotten) return {};
+        return fmt::format(
+            "went back in time: it had acknowledged entry {} in term {}, and takes no part\n",
+            origin_.forgotten->index.value, origin_.forgotten->term.value);
     }
     static std::string describe(LogPosition at) {
         if (at.index == Index{}) return "none";

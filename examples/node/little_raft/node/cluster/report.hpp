@@ -55,6 +55,7 @@ struct Report {
     Timings timings = {};
     std::uint64_t snapshot_failures = 0;                               ///< In a row.
     std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.
+    std::optional<std::time_t> certificate_expiry = {};
 
     // From the program.
     std::set<ReplicaId> diverged_from = {};
@@ -102,6 +103,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
     report.is_joining = transport.asks_to_join();
     report.sync_wait = storage.waited();
     report.usual_sync = storage.figures().usual;
+    report.certificate_expiry = transport.certificate_expiry();
     const auto& peers = transport.counters();
     report.refusals = {{"cluster", peers.refused_cluster},
                        {"tls", peers.refused_tls},

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "../util/acknowledgement.hpp"
 #include "../util/bootstrap_mark.hpp"
 #include "../util/limits.hpp"
 #include "files.hpp"
@@ -33,6 +34,11 @@ struct Origin {
     std::set<std::string> former_addresses = {};  ///< From which a recovery has moved this replica.
     std::uint64_t session = 0;  ///< Of the last process, if the next one is to close it.
     std::uint64_t cluster_version = detail::first_cluster_version;  ///< Needed to read the rest.
+    /// If the disk went back in time: what it has lost. See RollbackGuard.
+    std::optional<detail::Acknowledgement> forgotten = {};
+
+    /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
+    static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";
 
     /// Version 0.1.0 refuses the second format, which is written once the directory needs more
     /// than the first cluster version.
@@ -42,12 +48,21 @@ struct Origin {
     }
     template <class Disk>
     static std::optional<Origin> read_from(const std::string& directory) {
-        return file_in<Disk>(directory).template read_value<Origin>();
+        auto file = file_in<Disk>(directory);
+        try {
+            return file.template read_value<Origin>();
+        } catch (const DiskError& error) {
+            if (error.code != 0) throw;
+        }
+        // A damaged file, or a file of an unknown format, fails again in the same way.
+        file.format = format_with_forgotten;
+        return file.template read_value<Origin>();
     }
     template <class Disk>
     void write_to(const std::string& directory) const {
         auto file = file_in<Disk>(directory);
         if (cluster_version > detail::first_cluster_version) file.format = file.other_format;
+        if (forgotten) file.format = format_with_forgotten;
         file.write(to_bytes(*this));
     }
 };

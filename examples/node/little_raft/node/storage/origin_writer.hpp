@@ -45,10 +45,15 @@ class OriginWriter {
     void on_durable(const Origin& origin) {
         std::lock_guard lock(mutex_);
         mark_ = origin.marked ? std::optional(origin.mark) : std::nullopt;
+        has_forgotten_ = origin.forgotten.has_value();
     }
     std::optional<BootstrapMark> durable_mark() const {
         std::lock_guard lock(mutex_);
         return mark_;
+    }
+    bool is_forgotten_durable() const {
+        std::lock_guard lock(mutex_);
+        return has_forgotten_;
     }
 
  private:
@@ -61,6 +66,7 @@ class OriginWriter {
     Origin latest_;
     std::uint64_t saves_ = 0, saves_needed_ = 0;
     std::optional<BootstrapMark> mark_;
+    bool has_forgotten_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -21,6 +21,19 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
+/// Throws unless the directory's snapshot, which ends at `covered`, reaches the start of its log.
+inline void require_snapshot_before_log(const std::string& directory, Index covered,
+                                        LogPosition log_base) {
+    if (covered >= log_base.index) return;
+    const char* state = covered == Index{} ? "is missing" : "is older than the log";
+    throw DiskError::of_damage(
+        fmt::format("{}/snapshot {}, so the state and the log do not meet", directory, state));
+}
+
+}  // namespace detail
+
 struct StorageOptions {
     std::string directory;
     ReplicaId id = {};  ///< With `cluster`: the directory of any other replica is refused.
@@ -174,10 +187,14 @@ class DiskStorage {
 
     /// Whether there was a log, or at least a term, when the directory was opened.
     bool has_log() const { return has_log_; }
-    /// These two look at what was found there. Call them before load().
+    /// These three look at what was found there. Call them before load().
     Index found_snapshot_index() const {
         const OpenSnapshot found = snapshots_.latest();
         return found ? found->head().last_included.index : Index{};
+    }
+    void refuse_missing_snapshot() const {
+        detail::require_snapshot_before_log(directory_, found_snapshot_index(),
+                                            stored_.last_included);
     }
     History follow_found_log(const auto& on_transition) const {
         return detail::follow_log(
@@ -198,6 +215,15 @@ class DiskStorage {
         return origin_writer_.durable_mark();
     }
 
+    /// What this replica had acknowledged, if its disk went back in time; see RollbackGuard. It
+    /// stays until a recovery makes a new cluster of this directory.
+    const std::optional<detail::Acknowledgement>& forgotten() const { return origin_.forgotten; }
+    bool is_forgotten_durable() const { return origin_writer_.is_forgotten_durable(); }
+    void save_forgotten(const detail::Acknowledgement& acknowledgement) {
+        origin_.forgotten = acknowledgement;
+        save_origin();
+    }
+
     /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
     /// later.
     const std::string& identity() const { return origin_.identity; }
@@ -207,6 +233,7 @@ class DiskStorage {
         if (!origin_.identity.empty() && identity != origin_.next_identity)
             return fail(
                 DiskError::of_damage(snapshots_.path() + " belongs to another cluster").what());
+        if (identity == origin_.next_identity) origin_.forgotten.reset();
         origin_.identity = identity;
         save_origin();
     }

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "../codec/msgpack_io.hpp"
+#include "../util/acknowledgement.hpp"
 #include "../util/bootstrap_mark.hpp"
 #include "../util/host.hpp"
 #include "../util/limits.hpp"
@@ -22,7 +23,7 @@ struct Introduction {
         log,     ///< A log, or at least a term.
         marked,  ///< No log yet. It takes part in the cluster's first start.
         empty,   ///< Nothing, and it does not know yet whether there was something.
-        lost,    ///< Nothing, though the cluster has a log: it must not take part.
+        lost,    ///< Less than it once had, or may have had: it must not take part.
     };
 
     Disk disk = log;
@@ -41,6 +42,8 @@ struct Introduction {
     std::uint64_t version_max = detail::first_cluster_version;
     bool starts_tls = false;      ///< See TransportOptions::starts_tls.
     std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
+    /// What the other side has acknowledged, and has refused later. See RollbackGuard.
+    std::optional<detail::Acknowledgement> you_acknowledged = {};
 
     std::string text() const {
         std::string out(magic);
@@ -60,7 +63,12 @@ struct Introduction {
             .number(version_min)
             .number(version_max)
             .number(starts_tls);
-        if (abilities != 0) Writer(out).number(abilities);
+        if (abilities != 0 || you_acknowledged) Writer(out).number(abilities);
+        if (you_acknowledged)
+            Writer(out)
+                .number(you_acknowledged->term.value)
+                .number(you_acknowledged->index.value)
+                .number(you_acknowledged->committed.value);
         return out;
     }
 
@@ -87,6 +95,8 @@ struct Introduction {
         }
         said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         said.abilities = reader.remaining() > 0 ? reader.number() : 0;
+        if (reader.remaining() > 0)
+            said.you_acknowledged = {{reader.number()}, {reader.number()}, {reader.number()}};
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }

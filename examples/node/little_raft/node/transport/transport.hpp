@@ -107,6 +107,8 @@ class Transport {
             [this](ReplicaId id) { return id == home_.options.id || is_connected(id); });
     }
     const TransportCounters& counters() const { return home_.counters; }
+    /// When this replica's certificate expires. Nothing if it has none.
+    std::optional<std::time_t> certificate_expiry() const { return tls_watcher_.valid_until(); }
 
     /// What this replica says of itself; the transport adds what is for one of the others alone.
     const Introduction& introduction() const { return home_.introduction; }
@@ -143,9 +145,29 @@ class Transport {
             if (session->from) found.push_back({*session->from, session->address, session->said});
         return found;
     }
+    /// The --address that this replica had when it last connected. It outlasts the connection.
+    std::optional<Address> announced_address(ReplicaId id) const {
+        const auto found = announced_addresses_.find(id);
+        return found == announced_addresses_.end() ? std::nullopt : std::optional(found->second);
+    }
     bool has_lost_disk(ReplicaId id) const {
         const Session* session = listener_.find(id);
         return session && session->said && session->said->disk == Introduction::lost;
+    }
+    /// Called in a poll, when this replica leads and another has lost what it had acknowledged.
+    std::function<void(ReplicaId)> on_lost_disk = [](ReplicaId) {};
+    /// From now on, that replica is told on each connection what it has acknowledged.
+    void remind(ReplicaId id, const detail::Acknowledgement& acknowledgement) {
+        reminders_[id] = acknowledgement;
+        tell_all();
+    }
+    /// Called with each introduction that has `you_acknowledged`, before any later message.
+    std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
+    /// Makes the next poll end the replica's role and forget its leader, without an answer to
+    /// anybody. That poll receives only a message of the next term, from a sender that nobody is.
+    void end_term(Term term) {
+        received_.clear();
+        received_.push_back({nobody, home_.options.id, {term.value + 1}, TimeoutNow{}});
     }
     /// Whether each member is connected and of a version that knows of a cluster's identity.
     bool all_know_identities() const {
@@ -269,11 +291,15 @@ class Transport {
             "replica {} no longer has what it had acknowledged: its disk was lost or restored. "
             "Stop it, remove it, and add a new one under a new id",
             id.value);
+        on_lost_disk(id);
     }
-    void register_raft_event(const RaftEvent& event) { events_.add(event, Network::now()); }
+    void register_raft_event(const RaftEvent& event) {
+        if (event.peer != nobody) events_.add(event, Network::now());
+    }
 
  private:
     static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
+    static constexpr ReplicaId nobody{0};
     static constexpr std::string_view note_magic = "note ";
 
     /// About the size of a message, if that is large and transitions have a get_size().
@@ -334,6 +360,7 @@ class Transport {
     }
 
     void forget(ReplicaId id) {
+        announced_addresses_.erase(id);
         auto link = links_.find(id);
         if (link == links_.end()) return;
         link->second->stop();
@@ -350,6 +377,8 @@ class Transport {
         said.you_vote = roster_.votes(id);
         const Session* session = listener_.find(id);
         if (session && session->said) said.answer = session->said->question;
+        if (const auto reminder = reminders_.find(id); reminder != reminders_.end())
+            said.you_acknowledged = reminder->second;
         return said;
     }
 
@@ -366,12 +395,14 @@ class Transport {
 
     /// What a replica says when it connects, or later.
     void hear(const Session& session) {
+        if (session.said && session.said->you_acknowledged) on_reminder(*session.said);
         auto link = links_.find(*session.from);
         if (link == links_.end()) return;
         bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));
         if (!knew && link->second->lost)
             home_.log.error(
-                "replica {} takes no part, since its disk is empty. Its log says how to replace it",
+                "replica {} takes no part, since its disk is empty or went back in time. Its log "
+                "says how to replace it",
                 session.from->value);
         link->second->tell();  // The answer, if it asked.
     }
@@ -382,6 +413,7 @@ class Transport {
     /// heard: it adds this one, or it was added while this one was away. It must have its answers.
     void on_admitted(const Session& session) {
         const ReplicaId id = *session.from;
+        announced_addresses_.insert_or_assign(id, session.address);
         if (roster_.is_stranger(id)) {
             ++home_.counters.guests;
             home_.log.warn(
@@ -449,6 +481,8 @@ class Transport {
     typename Network::Timer removal_timer_{home_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::map<std::string, std::shared_ptr<Link>> join_links_;
+    std::map<ReplicaId, Address> announced_addresses_;
+    std::map<ReplicaId, detail::Acknowledgement> reminders_;
     std::vector<Message> received_;
     std::optional<ReplicaId> leader_, last_leader_, transfer_;
     detail::Urgency<Append> urgency_;

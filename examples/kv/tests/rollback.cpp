@@ -1,0 +1,68 @@
+// A replica whose directory is restored from an earlier copy.
+#include <doctest/doctest.h>
+
+#include "cluster.hpp"
+
+namespace kv_tests {
+
+namespace {
+
+/// A follower loses a write that it has acknowledged. The third replica is down during that write,
+/// so it lacks the write too. False: the leader's term ended before it could notice the loss.
+bool try_to_roll_back(Cluster& cluster, std::size_t follower, std::size_t third) {
+    const std::filesystem::path image = cluster.files() / "image";
+    const auto recursive = std::filesystem::copy_options::recursive;
+    cluster.process(follower).kill_now();
+    std::filesystem::remove_all(image);
+    std::filesystem::copy(cluster.directory(follower), image, recursive);
+    cluster.start(follower);
+    cluster.process(third).kill_now();
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    cluster.process(follower).kill_now();
+    std::filesystem::remove_all(cluster.directory(follower));
+    std::filesystem::copy(image, cluster.directory(follower), recursive);
+    cluster.start(follower);
+    return wait_until([&] { return raft_field(cluster, follower, "disk") == "lost"; }, 5s);
+}
+
+}  // namespace
+
+TEST_CASE("disk_goes_back_in_time") {
+    Cluster cluster({});
+    std::size_t leader = 0, follower = 0, third = 0;
+    for (int attempt = 0;; ++attempt) {
+        REQUIRE_MESSAGE(attempt < 10, cluster.logs());
+        leader = cluster.wait_for_leader();
+        follower = (leader + 1) % 3;
+        third = (leader + 2) % 3;
+        if (try_to_roll_back(cluster, follower, third)) break;
+        cluster.start(third);
+    }
+    CHECK(log_says(cluster, follower, "its disk went back in time"));
+    CHECK(log_says(cluster, follower, "raft remove " + std::to_string(follower + 1)));
+    CHECK(ask(cluster, follower, {"GET", "kept"}).starts_with("-CLUSTERDOWN"));
+
+    cluster.process(leader).kill_now();
+    cluster.process(follower).kill_now();
+    const std::vector<std::string> offline{settings.server, "--id", std::to_string(follower + 1),
+                                           "--dir", cluster.directory(follower)};
+    auto run_offline = [&](const std::string& option) {
+        std::vector<std::string> words = offline;
+        words.push_back(option);
+        return run_command(words);
+    };
+    CHECK(run_offline("--inspect").output.find("went back in time") != std::string::npos);
+    cluster.start(follower);
+    cluster.start(third);
+    CHECK_FALSE(wait_until([&] { return cluster.leader().has_value(); }, 3 * election_timeout_max));
+    CHECK(raft_field(cluster, follower, "disk") == "lost");
+    cluster.start(leader);
+    CHECK(ask(cluster, cluster.wait_for_leader(), {"EXISTS", "kept"}).is(":1"));
+
+    for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).kill_now();
+    REQUIRE(run_offline("--alone").code == 0);
+    cluster.start_again(follower);
+    CHECK(write(cluster, {"SET", "new", "1"}).is("+OK"));
+}
+
+}  // namespace kv_tests

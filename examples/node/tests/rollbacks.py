@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Replicas whose directories are restored from earlier copies, with real processes."""
+import pathlib
+import shutil
+
+from accidents import inspect
+from cluster import Replica
+from harness import wait_until
+from processes import ends, main, offline
+
+TOLD = "this replica takes no part: its disk went back in time"
+
+
+def copy_directory(i):
+    shutil.copytree(f"data{i}", "image", ignore=shutil.ignore_patterns("admin.sock"))
+
+
+def restore_directory(i):
+    shutil.rmtree(f"data{i}")
+    shutil.copytree("image", f"data{i}")
+
+
+def lead_for_good(c):
+    """Replica 1 leads, and no other replica starts an election however slow the machine is."""
+    c.election_timeout = "600000"
+    for i in 2, 3:
+        c.start(i)
+    c.election_timeout = "1000"
+    c.start(1).insist("append first")
+    c.election_timeout = "600000"
+    for i in 2, 3:
+        c[i].insist("length")
+
+
+def roll_back(c, start):
+    """Replica 2 loses an entry that it has acknowledged. Returns all words."""
+    c[2].kill()
+    copy_directory(2)
+    start().insist("append second")
+    words = c[2].insist("list")
+    c[2].insist("append third")  # The leader has its acknowledgement of the second word by now.
+    c[2].kill()
+    restore_directory(2)
+    start().says(TOLD)
+    return words
+
+
+def test_rolled_back_replica_does_not_vote(c):
+    lead_for_good(c)
+    words = roll_back(c, lambda: c.start(2))
+    assert "has lost its disk" in c[2].ask("append never")
+    c[3].says("replica 2 takes no part")
+    c[2].kill()
+    restore_directory(2)  # That removes the mark, but the leader remembers.
+    c.start(2).says(TOLD)
+
+    c.election_timeout = "100"
+    for i in c:
+        c[i].kill()
+    assert "it had acknowledged entry" in inspect(2)["went back in time"]
+    assert "went back in time" not in inspect(3)
+    assert pathlib.Path("data2/replica").read_bytes().startswith(b"little_raft replica 3\n"), "0.2.0 refuses it"
+    c.start(2).says(TOLD)
+    c.start(3).says("replica 2 takes no part")
+    c[3].says("election_lost")
+    assert c[3].ask("append never").startswith("error no")
+    c.election_timeout = "1000"
+    assert c.start(1).insist("list").startswith(words)
+
+
+def test_rolled_back_replica_is_replaced(c):
+    lead_for_good(c)
+    words = roll_back(c, lambda: c.start(2))
+    for command in "remove 2", f"--id 4 --join --address {c.address(2)}", f"add 4 {c.address(2)}":
+        c[2].says(command)
+    c[1].insist("remove 2")
+    c[2].stop()
+    joining = ["--join", "--address", c.address(2)]
+    ends(c.start(4, joining, directory="data2"), 1, "belongs to replica 2")
+    shutil.rmtree("data2")
+    c.start(4, joining, directory="data2")
+    c[1].insist(f"add 4 {c.address(2)}")
+    assert c[4].insist("list").startswith(words)
+
+
+def test_rolled_back_replica_joins_by_itself(c):
+    def start():
+        c[2] = Replica(["--dir", "data2", *c.trust, "--address", c.address(2), "--auto-join", c.address(1),
+                        "--timeout", "1500", "--election-timeout", c.election_timeout])
+        c.all.append(c[2])
+        return c[2]
+
+    lead_for_good(c)
+    words = roll_back(c, start)
+    c[2].says("It then joins with a new id")
+    c[2].stop()
+    shutil.rmtree("data2")
+    successor = start().status("replica")
+    wanted = sorted([f"1={c.address(1)}", f"3={c.address(3)}", f"{successor}={c.address(2)}"])
+    wait_until(lambda: sorted(c[1].status("members").split()) == wanted, "the successor votes")
+    assert c[2].insist("list").startswith(words)
+
+
+def test_rolled_back_replica_goes_on_alone(c):
+    lead_for_good(c)
+    roll_back(c, lambda: c.start(2))
+    for i in c:
+        c[i].kill()
+    offline(2, "--move", f"2={c.address(12)}")
+    assert "The log applies" in offline(2, "--replay")
+    assert "went back in time" in inspect(2)
+    assert "MAY BE LOST" in offline(2, "--alone")
+    assert "went back in time" not in inspect(2)
+    assert pathlib.Path("data2/replica").read_bytes().startswith(b"little_raft replica 2\n")
+    c.election_timeout = "300"
+    assert set(c.start(2, []).insist("list").split()) == {"first"}
+
+
+if __name__ == "__main__":
+    main(globals())
