@@ -234,6 +234,17 @@ TEST_CASE("schedules_reach_rare_things") {
     CHECK(missing.empty());
 }
 
+TEST_CASE("disks_that_go_back_in_time") {
+    std::size_t told = 0;
+    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+        const Schedule schedule = draw_rollback_schedule(seed);
+        const RunResult result = run_schedule(locks(), schedule);
+        if (!result.law.empty()) FAIL(shrink_and_describe(locks(), schedule, result, 10s));
+        told += result.reached.count("a disk that went back in time");
+    }
+    CHECK(told >= 10);
+}
+
 TEST_CASE("same_seed_same_trace") {
     std::set<std::uint64_t> traces;
     for (std::uint64_t seed = 1; seed <= 12; ++seed) {

@@ -2,15 +2,29 @@
 //
 //     node_soak FIRST_SEED SCHEDULES [SECONDS]    ends after so many schedules or seconds
 //
+// Each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <iostream>
 
 #include "little_raft/node/util/numbers.hpp"
 #include "locks.hpp"
 
+using namespace little_raft;
+using namespace node::detail::simulation;
+
+/// The schedule that breaks a law, or else the first, with what both have reached.
+static std::pair<Schedule, RunResult> run_seed(const Subject& subject, std::uint64_t seed) {
+    const Schedule first = draw_schedule(seed);
+    RunResult result = run_schedule(subject, first);
+    if (!result.law.empty() || seed % 4 != 1) return {first, result};
+    const Schedule second = draw_rollback_schedule(seed);
+    const RunResult with_rollback = run_schedule(subject, second);
+    if (!with_rollback.law.empty()) return {second, with_rollback};
+    result.reached.insert(with_rollback.reached.begin(), with_rollback.reached.end());
+    return {first, result};
+}
+
 int main(int argc, char** argv) {
-    using namespace little_raft;
-    using namespace node::detail::simulation;
     auto argument = [&](int place) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
@@ -25,8 +39,7 @@ int main(int argc, char** argv) {
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
-        const Schedule schedule = draw_schedule(*argument(1) + count++);
-        const RunResult result = run_schedule(subject, schedule);
+        const auto [schedule, result] = run_seed(subject, *argument(1) + count++);
         if (!result.law.empty()) {
             const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
             std::cout << shrink_and_describe(subject, schedule, result, shrink_time) << result.law

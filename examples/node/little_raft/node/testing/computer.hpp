@@ -3,6 +3,8 @@
 #ifndef LITTLE_RAFT_NODE_COMPUTER_HPP
 #define LITTLE_RAFT_NODE_COMPUTER_HPP
 
+#include <numeric>
+
 #include "../engine/loop.hpp"
 #include "../engine/offline.hpp"
 #include "observed_machine.hpp"
@@ -25,6 +27,7 @@ struct Run {
     Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
     bool has_ended = false;
     bool has_lost_directory = false;
+    std::uint64_t sent_until_told = 0;  ///< See Computer::on_told.
 };
 
 class Computer {
@@ -44,7 +47,9 @@ class Computer {
     const ReplicaId id;  ///< Also that of its replica, unless --auto-join has drawn one.
     std::string address = address_of(id);
     Volume volume;
-    bool is_wiped = false, has_crashed = false;
+    bool is_wiped = false;  ///< Its disk was emptied, or went back in time.
+    bool was_told = false;  ///< That its disk went back in time, since the last wipe.
+    bool has_crashed = false;
     bool runs_old_program = false, has_run_new_program = false;
     bool repeats_first_command_line = true;
 
@@ -62,6 +67,17 @@ class Computer {
     }
     /// The last that a replica here has published.
     NodeStatus status() const { return run() ? run_->loop->status() : last_status_; }
+
+    /// The Raft messages of its last process: votes, acknowledgements and all others.
+    std::uint64_t messages_sent() const {
+        const Counters counters = status().raft.counters;
+        return std::accumulate(std::begin(counters.sent), std::end(counters.sent), std::uint64_t{});
+    }
+    /// Precondition: a replica runs. Neither that process nor a later one may send any more.
+    void on_told() {
+        was_told = true;
+        run_->sent_until_told = messages_sent();
+    }
 
     WallTime wall_time() const { return wall_time_at(world_.scheduler.now() + wall_offset_); }
     void step_wall_clock(Duration by) {
@@ -203,10 +219,10 @@ class Computer {
             runs_old_program && fault.find("needs cluster version") != fault.npos;
         const bool disk_has_failed = volume.errors_injected > errors_at_start_;
         const bool could_not_open = !run_->loop && volume.shortages > shortages_at_start_;
-        world_.verdict.require(
-            is_excused || is_wiped || is_too_old || disk_has_failed || could_not_open,
-            "a replica on a working disk starts and runs",
-            [&] { return fmt::format("replica {} says: {}", id.value, fault); });
+        world_.verdict.require(is_excused || (is_wiped && !was_told) || is_too_old ||
+                                   disk_has_failed || could_not_open,
+                               "a replica on a working disk starts and runs",
+                               [&] { return fmt::format("replica {} says: {}", id.value, fault); });
     }
 
     World& world_;

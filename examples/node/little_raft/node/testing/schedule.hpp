@@ -60,6 +60,9 @@ struct Step {
         replay,
         go_on_alone,
         restore,
+        // Only in schedules of draw_rollback_schedule().
+        take_images,
+        roll_back,
     } kind;
     Duration wait;       ///< Since the step before.
     std::size_t who;     ///< Counts round the computers from 1. 0: the leader.
@@ -118,8 +121,10 @@ inline constexpr StepKind step_kinds[] = {
     {"isolate, submit and --replay", 2},
     {"go on alone", 1},
     {"restore", 2},
+    {"take images of all disks", 0},
+    {"end all faults, and restore an image", 0},
 };
-static_assert(std::size(step_kinds) == Step::restore + 1);
+static_assert(std::size(step_kinds) == Step::roll_back + 1);
 
 /// How the machines keep their state.
 enum class Keeping { bytes, streams_on_loop, streams_off_loop, database };
@@ -184,7 +189,7 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     }
     std::vector<Step::Kind> kinds;
     const std::uint64_t used_of_eight = 1 + random.below(5);
-    for (std::size_t kind = 0; kind < std::size(step_kinds); ++kind) {
+    for (std::size_t kind = 0; kind <= Step::restore; ++kind) {
         const bool breaks_leases = kind == Step::clock_jump && schedule.setup.uses_leases;
         if (kind == Step::submit || (random.below(8) < used_of_eight && !breaks_leases))
             kinds.insert(kinds.end(), step_kinds[kind].weight, static_cast<Step::Kind>(kind));
@@ -198,6 +203,25 @@ inline Schedule draw_schedule(std::uint64_t seed) {
             {kinds[random.index(kinds.size())], draw_time({2ms, 20ms, 200ms, 1500ms}),
              random.one_in(3) ? 0 : 1 + random.index(60), draw_time({30ms, 1s, 4s, 4s, 12s}),
              1 + random.index(draw_one_of<std::size_t>(random, {3, 30})), random.next()});
+    return schedule;
+}
+
+/// A schedule in which one disk goes back in time. Until then the cluster has at least three voters
+/// and loses no other disk, so that the replica is no majority in any membership of its image.
+inline Schedule draw_rollback_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 2));
+    Schedule schedule = draw_schedule(random.next());
+    schedule.seed = seed;
+    schedule.setup.uses_auto_join = false;
+    schedule.setup.initial_members = std::max<std::size_t>(schedule.setup.initial_members, 3);
+    std::vector<Step>& steps = schedule.steps;
+    const std::size_t rollback = steps.size() / 2;
+    for (std::size_t i = 0; i < rollback; ++i)
+        if (Step::Kind& kind = steps[i].kind;
+            kind == Step::add_learner || kind == Step::remove || kind >= Step::wipe)
+            kind = Step::submit;
+    steps[random.index(rollback)].kind = Step::take_images;
+    steps[rollback].kind = Step::roll_back;
     return schedule;
 }
 

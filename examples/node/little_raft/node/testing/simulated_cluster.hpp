@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 
 #include "clients.hpp"
+#include "rollback_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -62,6 +63,7 @@ class SimulatedCluster {
         if (!computer.is_wiped && computer.is_initial_member())
             lost_identities_[computer.id] = computer.status().identity;
         computer.is_wiped = true;
+        computer.was_told = false;
         computer.volume.wipe();
     }
 
@@ -110,6 +112,7 @@ class SimulatedCluster {
                 return fmt::format("{} events wait for replica {}", events, computer->id.value);
             });
             check_wiped(*computer, status);
+            rollback_laws_.check(*computer, status);
             check_cluster_version(*computer, status);
             check_drafts(*computer);
             check_services(*computer, status);
@@ -174,6 +177,7 @@ class SimulatedCluster {
     }
 
     std::map<ReplicaId, std::string> lost_identities_;  // Of wiped initial members.
+    RollbackLaws rollback_laws_{world.verdict};
     Time next_check_ = {};
 };
 

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_STEPS_HPP
 
 #include "recoveries.hpp"
+#include "rollbacks.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -18,6 +19,8 @@ class Steps {
         if (step.kind <= Step::slow_network) return disturb_network(step, at);
         if (step.kind <= Step::delete_directory) return disturb_disk(step, at);
         if (step.kind == Step::replay) return replay(step, at);
+        if (step.kind == Step::take_images) return rollbacks_.take_images();
+        if (step.kind == Step::roll_back) return roll_back(step);
         if (step.kind == Step::go_on_alone) return Recoveries(cluster_).go_on_alone(step);
         if (cluster_.computers.size() < computers_max) Recoveries(cluster_).restore(step);
     }
@@ -138,6 +141,12 @@ class Steps {
         at.run_offline(options);
     }
 
+    void roll_back(const Step& step) {
+        while (!world_.verdict.has_failed() && world_.scheduler.now() <= faults_end_)
+            cluster_.run_for(100ms);
+        rollbacks_.roll_back(step);
+    }
+
     void fill_disk(const Step& step, Volume& volume) {
         volume.faults.capacity = volume.bytes_used() + 40 * step.count;
         at_its_end(step, [&volume] { volume.faults.capacity.reset(); });
@@ -256,6 +265,7 @@ class Steps {
     SimulatedCluster& cluster_;
     World& world_ = cluster_.world;
     Clients& clients_ = cluster_.clients;
+    Rollbacks rollbacks_{cluster_};
     Time faults_end_ = {};
 };
 

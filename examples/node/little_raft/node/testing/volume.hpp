@@ -155,6 +155,16 @@ class Volume {
     void lose_power(Random& random) { root_->lose_power(random); }
     /// Files that are open stay so.
     void wipe() { *root_ = {true}; }
+    /// A copy of a directory, as a killed process would leave it.
+    std::shared_ptr<Inode> take_image(const std::string& directory) const {
+        Copies copies;
+        return copy_durably(*find(directory), copies);
+    }
+    void restore_image(const std::string& directory, const Inode& image) {
+        Copies copies;
+        directory_of(directory).change_names({{name_of(directory), copy_durably(image, copies)}});
+        directory_of(directory).sync();
+    }
     /// As an operator copies it.
     void copy_file(const Volume& from, const std::string& path) {
         const std::shared_ptr<Inode> original = from.find(path);
@@ -166,6 +176,20 @@ class Volume {
     }
 
  private:
+    /// By their originals, so that hard links stay links.
+    using Copies = std::map<const Inode*, std::shared_ptr<Inode>>;
+
+    static std::shared_ptr<Inode> copy_durably(const Inode& original, Copies& copies) {
+        std::shared_ptr<Inode>& copy = copies[&original];
+        if (copy) return copy;
+        copy = std::make_shared<Inode>(
+            Inode{original.is_directory, false, original.visible, original.visible});
+        for (const auto& [name, inner] : original.visible_names)
+            copy->visible_names[name] = copy_durably(*inner, copies);
+        copy->durable_names = copy->visible_names;
+        return copy;
+    }
+
     static bool count_down(std::uint64_t& count) { return count > 0 && --count == 0; }
     static std::string name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 

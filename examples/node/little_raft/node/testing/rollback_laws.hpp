@@ -1,0 +1,56 @@
+// The laws about replicas that are told that their disks went back in time.
+#ifndef LITTLE_RAFT_NODE_ROLLBACK_LAWS_HPP
+#define LITTLE_RAFT_NODE_ROLLBACK_LAWS_HPP
+
+#include "computer.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class RollbackLaws {
+ public:
+    explicit RollbackLaws(Verdict& verdict) : verdict_(verdict) {}
+
+    /// Precondition: a replica runs there, with this status.
+    void check(const Computer& computer, const NodeStatus& status) {
+        auto detail = [&] { return fmt::format("not so for replica {}", computer.id.value); };
+        if (computer.was_told)
+            verdict_.require(status.lost_disk && !status.takes_part && !status.raft.leader &&
+                                 computer.messages_sent() == computer.run()->sent_until_told,
+                             "a replica that was told takes no part", detail);
+        if (computer.is_wiped) return;
+        verdict_.require(!is_marked(computer), "only a disk that went back is marked", detail);
+        verdict_.require(!could_be_accused(status), "no acknowledgement accuses a healthy replica",
+                         detail);
+        if (status.raft.role == Role::leader && !status.identity.empty())
+            note_acknowledgements(status);
+    }
+
+ private:
+    static bool is_marked(const Computer& computer) {
+        const auto file = computer.volume.find(std::string(Computer::directory) + "/replica");
+        return file && file->visible.starts_with(Origin::format_with_forgotten);
+    }
+
+    /// As if each leader had accused each follower, and the message arrived only now.
+    bool could_be_accused(const NodeStatus& status) {
+        for (const auto& [term, acknowledged] : acknowledged_[{status.identity, status.raft.id}])
+            if (acknowledged.proves_loss(status.raft.term, status.raft.last_log_index)) return true;
+        return false;
+    }
+
+    void note_acknowledgements(const NodeStatus& leader) {
+        const Status& raft = leader.raft;
+        for (const Progress& peer : raft.progress)
+            if (peer.id != raft.id && peer.match_index > Index{})
+                acknowledged_[{leader.identity, peer.id}][raft.term] = {
+                    raft.term, peer.match_index, std::min(peer.match_index, raft.commit_index)};
+    }
+
+    Verdict& verdict_;
+    // The last of each term, by the cluster's identity and the follower.
+    std::map<std::pair<std::string, ReplicaId>, std::map<Term, Acknowledgement>> acknowledged_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_ROLLBACK_LAWS_HPP
