@@ -2,6 +2,7 @@
 #ifndef KV_BACKUP_HPP
 #define KV_BACKUP_HPP
 
+#include "little_raft/node/storage/backup_target.hpp"
 #include "machine.hpp"
 
 namespace kv {
@@ -25,13 +26,17 @@ class Backup {
 
     /// What is returned is why nothing was begun, and `ended` is not called then; else it is called
     /// once.
-    std::string_view begin(const little_raft::Status& status, const Membership& membership,
-                           Machine& machine, Ended ended) {
+    std::string begin(const little_raft::Status& status, const Membership& membership,
+                      Machine& machine, Ended ended) {
         if (ended_) return "TRYAGAIN another snapshot is being written";
         if (status.last_applied.value == 0) return "CLUSTERDOWN there is nothing to save yet";
         if (machine.is_loading()) return "TRYAGAIN this replica is loading its leader's snapshot";
+        if (const std::string why = node::detail::refusal_to_replace(path_); !why.empty())
+            return "ERR " + why;
         ended_ = std::move(ended);
-        machine.begin_backup(saver_, path_, {status.term, status.last_applied}, membership);
+        const node::detail::SnapshotHead<Membership> head{{status.term, status.last_applied},
+                                                          membership};
+        machine.begin_backup(saver_, std::make_shared<Saver::Draft>(path_, head));
         return {};
     }
 

@@ -92,12 +92,9 @@ class Machine {
         receiver_.stop();
     }
 
-    /// `at` is the last applied entry. Precondition: it is not loading.
-    void begin_backup(Saver& saver, const std::string& file, little_raft::LogPosition at,
-                      const Membership& membership) {
-        const node::detail::SnapshotHead<Membership> head{at, membership};
-        saver.begin(store_.begin_copy(), std::make_shared<Saver::Draft>(file, head),
-                    &Saver::Draft::replace_target, wake_);
+    /// The draft's head names the last applied entry. Precondition: it is not loading.
+    void begin_backup(Saver& saver, std::shared_ptr<Saver::Draft> draft) {
+        saver.begin(store_.begin_copy(), std::move(draft), &Saver::Draft::replace_target, wake_);
     }
 
     SnapshotSchedule& snapshot_schedule() { return schedule_; }

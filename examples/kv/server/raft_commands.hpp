@@ -36,7 +36,8 @@ class RaftCommands {
             client->fill(slot, reply_);
             connections_.mark_dirty(client);
         };
-        std::string_view refusal = backup_.begin(status_, transport_.membership(), machine_, ended);
+        const std::string refusal =
+            backup_.begin(status_, transport_.membership(), machine_, ended);
         if (!refusal.empty()) ended(refusal);
     }
 

@@ -5,6 +5,7 @@
 #include "../net/options.hpp"
 #include "changes.hpp"
 #include "little_raft/node/operations/admin_command.hpp"
+#include "little_raft/node/storage/backup_target.hpp"
 
 namespace kv {
 
@@ -95,12 +96,15 @@ class ShellCommands {
         if (machine_.is_loading())
             return ended(
                 {node::Outcome::try_again, "this replica is loading its leader's snapshot"});
-        if (node::detail::PosixDisk::is_in(file, options_.directory))
-            return ended(
-                {node::Outcome::refused, "a backup belongs outside the replica's directory"});
+        const std::string refusal =
+            node::detail::refusal_of_backup<node::detail::PosixDisk>({file}, options_.directory);
+        if (!refusal.empty()) return ended({node::Outcome::refused, refusal});
         backup_ended_ = std::move(ended);
-        machine_.begin_backup(saver_, file, {status_.term, status_.last_applied},
-                              transport_.membership());
+        const node::detail::SnapshotHead<Membership> head{{status_.term, status_.last_applied},
+                                                          transport_.membership()};
+        auto draft = std::make_shared<Saver::Draft>(file, head);
+        draft->create_exclusively();
+        machine_.begin_backup(saver_, std::move(draft));
     }
 
     bool advance_backup() {

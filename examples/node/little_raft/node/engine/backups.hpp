@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_BACKUPS_HPP
 #define LITTLE_RAFT_NODE_BACKUPS_HPP
 
+#include "../storage/backup_target.hpp"
 #include "machine.hpp"
 #include "stored_types.hpp"
 
@@ -30,9 +31,9 @@ class BasicBackups {
     void add(Call call) {
         if (!is_idle())
             return call.fail(NodeError::not_done, "not done: another backup is being written");
-        if (Disk::is_in(call.bytes, directory_))
-            return call.fail(NodeError::refused,
-                             "a backup belongs outside the replica's directory");
+        const std::string refusal =
+            refusal_of_backup<Disk>({call.bytes, call.bytes + ".types"}, directory_);
+        if (!refusal.empty()) return call.fail(NodeError::refused, refusal);
         call_ = std::move(call);
         step_ = Step::reading;
         machine_.add_read(
@@ -73,13 +74,13 @@ class BasicBackups {
             return fail(NodeError::not_done, "not done: the state was not free to be saved");
         if (!machine_.is_at_rest()) return;
         const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
-        job_ = machine_.jobs().save(
-            Machine::Files::Target::backup,
-            std::make_shared<typename Machine::Storage::Draft>(call_.bytes, head),
-            [path = call_.bytes, shape = shape_](auto& draft) {
-                draft.replace_target();
-                StoredTypes<Disk>::record_backup(path, shape);
-            });
+        auto backup = std::make_shared<typename Machine::Storage::Draft>(call_.bytes, head);
+        backup->create_exclusively();
+        job_ = machine_.jobs().save(Machine::Files::Target::backup, std::move(backup),
+                                    [path = call_.bytes, shape = shape_](auto& draft) {
+                                        draft.replace_target();
+                                        StoredTypes<Disk>::record_backup(path, shape);
+                                    });
         step_ = Step::writing;
     }
 

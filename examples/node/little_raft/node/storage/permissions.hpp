@@ -15,14 +15,14 @@ void make_private(const std::string& directory) {
 
 /// Calls `make(path)`, which creates a directory with any mode, and moves the result to
 /// `directory`. The path lies in a private directory, because a file that another user opens in the
-/// meantime would stay readable. After an exception, the caller removes `directory`.private.
+/// meantime would stay readable. After an exception, the caller removes `directory`.tmp.
 ///
 /// This throws no DiskError, so a failure is retried like a failure of `make`.
 template <class Disk>
 void make_privately(const std::string& directory, const auto& make) {
     if constexpr (RealDisk<Disk>) {
         namespace fs = std::filesystem;
-        const fs::path cover = directory + ".private";
+        const fs::path cover = directory + ".tmp";
         const fs::path covered = cover / fs::path(directory).filename();
         fs::create_directory(cover);
         Disk::restrict_to_owner(cover);

@@ -28,6 +28,10 @@ class SnapshotDraft {
         checkpoint_directory_ = std::move(directory);
     }
 
+    /// Before the first write, for a directory in which others may create files. An existing file
+    /// is not used then, because it would keep its mode and its owner.
+    void create_exclusively() { is_exclusive_ = true; }
+
     /// The offset counts within the data.
     void write(std::uint64_t offset, std::string_view bytes) {
         const std::uint64_t old_size = head_.data_size;
@@ -76,7 +80,8 @@ class SnapshotDraft {
     typename Disk::File& open() {
         if (file_) return *file_;
         data_at_ = head_.to_file_bytes().size();
-        return file_.emplace(path_, O_WRONLY | O_CREAT | O_TRUNC);
+        if (is_exclusive_) Disk::discard(path_);
+        return file_.emplace(path_, O_WRONLY | O_CREAT | (is_exclusive_ ? O_EXCL : O_TRUNC));
     }
 
     /// For data that are about to be overwritten.
@@ -118,7 +123,7 @@ class SnapshotDraft {
     std::uint64_t data_at_ = 0;
     BlockSums sums_{Disk::tuning().block_bytes};
     std::shared_ptr<const Open> finished_;
-    bool is_in_place_ = false;
+    bool is_in_place_ = false, is_exclusive_ = false;
 };
 
 }  // namespace little_raft::node::detail

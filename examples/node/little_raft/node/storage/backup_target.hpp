@@ -1,0 +1,54 @@
+// Where a backup may be written.
+#ifndef LITTLE_RAFT_NODE_BACKUP_TARGET_HPP
+#define LITTLE_RAFT_NODE_BACKUP_TARGET_HPP
+
+#include "posix_disk.hpp"
+
+namespace little_raft::node::detail {
+
+/// Whether the file would lie below the database or a checkpoint of the replica in `directory`.
+/// The replica deletes those directories with all that they hold. Links and ".." are followed.
+inline bool is_in_database(const std::string& file, const std::string& directory) {
+    namespace fs = std::filesystem;
+    std::error_code absent;
+    fs::path above = fs::weakly_canonical(fs::absolute(file, absent).parent_path(), absent);
+    for (; above.has_relative_path(); above = above.parent_path()) {
+        const bool is_checkpoint = above.filename().string().starts_with("checkpoint-") &&
+                                   PosixDisk::is_in(above, directory);
+        if (is_checkpoint || PosixDisk::is_same_file(above, directory + "/state")) return true;
+    }
+    return false;
+}
+
+/// A rename would destroy a link, a pipe or a device. Returns why the file must not be replaced;
+/// empty if it may be.
+inline std::string refusal_to_replace(const std::string& file) {
+    namespace fs = std::filesystem;
+    std::error_code absent;
+    const fs::file_status status = fs::symlink_status(file, absent);
+    if (!fs::exists(status) || fs::is_regular_file(status)) return {};
+    std::string kind = "a pipe, socket or device";
+    if (fs::is_symlink(status)) kind = "a link";
+    if (fs::is_directory(status)) kind = "a directory";
+    return file + " is " + kind + ": a backup replaces only regular files";
+}
+
+/// `files` are a backup and its side files; each is written as FILE.new first. `directory` is the
+/// replica's. Returns why they must not be written; empty if they may be.
+template <class Disk>
+std::string refusal_of_backup(const std::vector<std::string>& files, const std::string& directory) {
+    const std::string misplaced = "a backup belongs outside the replica's directory";
+    for (const std::string& file : files) {
+        if (Disk::is_in(file, directory)) return misplaced;
+        if constexpr (RealDisk<Disk>) {
+            if (is_in_database(file, directory)) return misplaced;
+            for (const std::string& name : {file, file + ".new"})
+                if (std::string why = refusal_to_replace(name); !why.empty()) return why;
+        }
+    }
+    return {};
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_BACKUP_TARGET_HPP
