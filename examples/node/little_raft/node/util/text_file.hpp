@@ -12,6 +12,8 @@
 #include <string>
 #include <system_error>
 
+#include "unicode.hpp"
+
 namespace little_raft::node {
 
 /// How many bytes a blank at the beginning of a text has; 0: there is none. What is copied from a
@@ -50,7 +52,8 @@ inline std::string read_all(const std::string& path) {
     return read_all(in);
 }
 
-/// Between encodings of Unicode. Nothing if the bytes are not in the first one.
+/// Between encodings of Unicode. Nothing if the bytes are not in the first one. It remains for
+/// programs that call it; the node does not, because it needs the C library's gconv modules.
 inline std::optional<std::string> recode(std::string bytes, const char* from, const char* to) {
     std::string result(2 * bytes.size(), '\0');
     iconv_t converter = iconv_open(to, from);
@@ -62,16 +65,6 @@ inline std::optional<std::string> recode(std::string bytes, const char* from, co
     iconv_close(converter);
     if (left > 0) return std::nullopt;
     return result.substr(0, result.size() - room);
-}
-
-inline bool is_utf8(const std::string& text) {
-    auto is_ascii = [](unsigned char c) { return c < 128; };
-    return std::all_of(text.begin(), text.end(), is_ascii) || recode(text, "UTF-8", "UTF-16LE");
-}
-
-/// UTF-16 in UTF-8; nothing if it is none. `high` is where the higher byte of each two stands.
-inline std::optional<std::string> from_utf16(std::string_view bytes, std::size_t high) {
-    return recode(std::string(bytes), high == 0 ? "UTF-16BE" : "UTF-16LE", "UTF-8");
 }
 
 /// What a text file says, with lines that end in \n, whichever editor saved it; nothing if it is no
