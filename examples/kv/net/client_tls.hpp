@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "little_raft/node/transport/certificate_watcher.hpp"
+#include "little_raft/node/transport/tls_key_usage.hpp"
 
 namespace kv {
 
@@ -42,8 +43,12 @@ struct ClientTlsOptions {
 
 /// The server's end of one connection.
 class ClientTls {
+    using KeyUsage = little_raft::node::detail::TlsKeyUsage;
+
  public:
-    explicit ClientTls(asio::ssl::context& context) : ssl_(SSL_new(context.native_handle())) {
+    explicit ClientTls(asio::ssl::context& context,
+                       std::uint64_t bytes_per_key = KeyUsage::default_bytes_max)
+        : ssl_(SSL_new(context.native_handle())), key_usage_(bytes_per_key) {
         if (!ssl_ || !in_ || !out_) throw std::bad_alloc();
         SSL_set_bio(ssl_, in_, out_);  // It owns them from here on.
         SSL_set_accept_state(ssl_);
@@ -64,8 +69,10 @@ class ClientTls {
             std::string_view part = arrived.substr(at, record_max);
             BIO_write(in_, part.data(), static_cast<int>(part.size()));
             ERR_clear_error();
-            for (std::size_t size = 0; SSL_read_ex(ssl_, record, sizeof(record), &size) == 1;)
+            for (std::size_t size = 0; SSL_read_ex(ssl_, record, sizeof(record), &size) == 1;) {
                 plain.append(record, size);
+                key_usage_.on_received(size);
+            }
             int why = SSL_get_error(ssl_, 0);
             ended_ = why != SSL_ERROR_WANT_READ;
             if (ended_ && why != SSL_ERROR_ZERO_RETURN) fail();
@@ -77,7 +84,9 @@ class ClientTls {
         std::string sealed;
         for (std::size_t at = 0; at < plain.size() && error_.empty(); at += record_max) {
             std::string_view part = plain.substr(at, record_max);
+            key_usage_.update_if_due(ssl_);
             if (SSL_write(ssl_, part.data(), static_cast<int>(part.size())) <= 0) fail();
+            key_usage_.on_sent(part.size());
             take_output(sealed);
         }
         if (is_last && error_.empty()) SSL_shutdown(ssl_);
@@ -102,6 +111,7 @@ class ClientTls {
     }
 
     SSL* ssl_;
+    KeyUsage key_usage_;
     BIO *in_ = BIO_new(BIO_s_mem()), *out_ = BIO_new(BIO_s_mem());
     bool ended_ = false;
     std::string error_;

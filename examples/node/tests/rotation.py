@@ -20,8 +20,9 @@ def openssl(words):
     subprocess.run(["openssl", *words.split()], check=True, capture_output=True)
 
 
-def make_authority(name, days=1000):
-    openssl(f"req -x509 {NEW_KEY} -days {days} -subj /CN={name} -keyout {name}.key -out {name}")
+def make_authority(name, days=1000, subject=None, by=None):
+    signer = f"-CA {by} -CAkey {by}.key" if by else ""
+    openssl(f"req -x509 {NEW_KEY} -days {days} -subj /CN={subject or name} -keyout {name}.key -out {name} {signer}")
 
 
 def issue(name, by, since=-DAY, until=400 * DAY, usage="serverAuth,clientAuth"):
@@ -30,7 +31,7 @@ def issue(name, by, since=-DAY, until=400 * DAY, usage="serverAuth,clientAuth"):
     pathlib.Path("index").write_text("")
     pathlib.Path("config").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nserial=serial\nnew_certs_dir=.\n"
                                       "default_md=default\npolicy=any\nx509_extensions=use\n[any]\ncommonName=supplied\n"
-                                      f"[use]\nextendedKeyUsage={usage}\n")
+                                      f"[use]\nextendedKeyUsage={usage}\nauthorityKeyIdentifier=none\n")
     start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + offset)) for offset in (since, until))
     openssl(f"req {NEW_KEY} -subj /CN=replica -keyout {name}/key -out request")
     openssl(f"ca -batch -notext -config config -rand_serial -cert {by} -keyfile {by}.key -in request -out {name}/cert "
@@ -51,14 +52,17 @@ def all_say(c, text, change):
     wait_until(lambda: all(text in c[i].log[before[i]:] for i in c), f"all say '{text}'")
 
 
-def change_authority(c, old, new):
+def change_authority(c, old, new, after_step=lambda: None):
     """The three steps of the guide. `old` is the directory in force, and `new` one of another authority."""
     both = (old / "ca").read_text() + (new / "ca").read_text()
     all_say(c, "was read again", lambda: (old / "ca").write_text(both))
+    after_step()
     only_new = (new / "ca").read_text()
     (new / "ca").write_text(both)
     all_say(c, "was read again", lambda: put_in_force(new))
+    after_step()
     all_say(c, "was read again", lambda: (new / "ca").write_text(only_new))
+    after_step()
 
 
 def secret_rounds(old, new):
@@ -68,21 +72,45 @@ def secret_rounds(old, new):
 
 
 def test_new_authority(c):
+    """Neither a name nor a key identifier tells the two authorities apart."""
     for name in "first", "second":
-        make_authority(name)
+        make_authority(name, subject="authority")
     put_in_force(old := issue("old", "first"))
     shutil.copytree(old, "kept")
     c.trust = FILES
     c.start_all()
     with Workload(c) as load:
-        change_authority(c, old, issue("new", "second"))
-        c[3].stop()
-        c.start(3)
-        load.goes_on()
+        def restart():
+            c[3].stop()
+            c.start(3).insist("length")
+            load.goes_on()
+
+        change_authority(c, old, issue("new", "second"), restart)
     assert not any("stays in force" in replica.log or "expire" in replica.log for replica in c.all)
     c[3].stop()
     c.trust = [word.replace("live", "kept") for word in FILES]
     all_say({1: c[1]}, "its certificate is refused", lambda: c.start(3))
+
+
+def test_intermediate_authority(c):
+    make_authority("root")
+    for name in "ours", "neighbours":
+        make_authority(name, by="root")
+    put_in_force(issue("own", "ours"))
+    c.trust = FILES
+    c.start_all()
+    issue("renewed", "ours")
+    all_say(c, "was read again", lambda: put_in_force("renewed"))
+    for issuer in "root", "neighbours":
+        stranger = issue(f"of_{issuer}", issuer)
+        chain = "".join(pathlib.Path(name).read_text() for name in ("root", "ours", "neighbours"))
+        (stranger / "ca").write_text(chain)
+        c[3].stop()
+        c.trust = [word.replace("live", str(stranger)) for word in FILES]
+        c.start(3).says("unknown ca")
+        assert c[3].ask("append never").startswith("error no")
+    all_say({1: c[1]}, "does not fit", lambda: shutil.copytree("of_root", "renewed", dirs_exist_ok=True,
+                                                               ignore=shutil.ignore_patterns("ca")))
 
 
 def test_bad_certificates(c):

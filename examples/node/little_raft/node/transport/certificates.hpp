@@ -8,6 +8,9 @@
 #include <ctime>
 #include <filesystem>
 
+#include "../util/unavailable_file.hpp"
+#include "certificate_trust.hpp"
+
 namespace little_raft::node::detail {
 
 /// In PEM.
@@ -23,13 +26,15 @@ struct CertificateFiles {
             context.use_certificate_chain_file(*(file = &certificate));
             context.use_private_key_file(*(file = &key), asio::ssl::context::pem);
         } catch (const std::system_error& error) {
+            if (const std::string why = why_unavailable(*file); !why.empty())
+                throw UnavailableFileError<std::runtime_error>(*file + ": " + why);
             throw std::runtime_error(*file + ": " + error.code().message());
         }
         if (SSL_CTX_check_private_key(context.native_handle()) != 1)
             throw std::runtime_error(key + " is not the key of " + certificate);
-        if (!ca.empty())
-            context.set_verify_mode(asio::ssl::verify_peer |
-                                    asio::ssl::verify_fail_if_no_peer_cert);
+        if (ca.empty()) return;
+        context.set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert);
+        trust_each_authority(context.native_handle());
     }
 
     CertificateFiles absolute() const {
@@ -86,6 +91,8 @@ struct CertificateFacts {
         if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(native),
                                           SSL_CTX_get0_certificate(native), sent) != 1)
             throw std::bad_alloc();
+        X509_STORE_CTX_set_flags(check.get(),
+                                 X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(native)));
         X509_STORE_CTX_set_purpose(check.get(), purpose);
         if (X509_verify_cert(check.get()) != 1)
             refusal = X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));

@@ -10,14 +10,19 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/ssl.hpp>
 
+#include "tls_key_usage.hpp"
+
 namespace little_raft::node::detail {
 
 /// No member blocks. One that cannot go on reports asio::error::would_block.
 class TlsSession {
  public:
     /// The socket outlives this, and is non-blocking.
-    TlsSession(asio::ip::tcp::socket& socket, asio::ssl::context& context, bool is_client)
-        : socket_(socket), ssl_(SSL_new(context.native_handle()), SSL_free) {
+    TlsSession(asio::ip::tcp::socket& socket, asio::ssl::context& context, bool is_client,
+               std::uint64_t bytes_per_key = TlsKeyUsage::default_bytes_max)
+        : socket_(socket),
+          ssl_(SSL_new(context.native_handle()), SSL_free),
+          key_usage_(bytes_per_key) {
         BIO* bio = ssl_ ? BIO_new(method()) : nullptr;
         if (!bio) throw std::bad_alloc();
         BIO_set_data(bio, this);
@@ -43,7 +48,9 @@ class TlsSession {
         while (!error && total < room && has_input()) {
             error = attempt(
                 [&] { return SSL_read_ex(ssl_.get(), into + total, room - total, &count); });
-            total += error ? 0 : count;
+            if (error) break;
+            total += count;
+            key_usage_.on_received(count);
         }
         if (error != asio::error::would_block) failure_ = error;
         if (total > 0) error = {};
@@ -61,7 +68,10 @@ class TlsSession {
                                 &count);
         });
         more_follows_ = false;
-        return error ? 0 : count;
+        if (error) return 0;
+        key_usage_.on_sent(count);
+        key_usage_.update_if_due(ssl_.get());
+        return count;
     }
 
     /// Of the member that has just reported would_block.
@@ -150,6 +160,7 @@ class TlsSession {
 
     asio::ip::tcp::socket& socket_;
     std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
+    TlsKeyUsage key_usage_;
     std::array<char, 2048> first_bytes_;
     std::string_view arrived_;  // Of those, what OpenSSL has yet to take.
     bool socket_may_have_more_ = false, more_follows_ = false, waits_to_write_ = false;

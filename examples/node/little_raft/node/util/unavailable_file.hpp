@@ -1,0 +1,43 @@
+// A file of the options that is not there yet. That is no mistake on the command line: a mount or
+// the tool that writes the file may come later, so a supervisor should start the program again.
+#ifndef LITTLE_RAFT_NODE_UNAVAILABLE_FILE_HPP
+#define LITTLE_RAFT_NODE_UNAVAILABLE_FILE_HPP
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <string>
+#include <system_error>
+
+namespace little_raft::node::detail {
+
+/// For a file that could not be used. Returns why it is missing, unreadable or empty. The result is
+/// empty if only the content can be at fault.
+inline std::string why_unavailable(const std::string& path) {
+    const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return std::generic_category().message(errno);
+    char first = 0;
+    const ssize_t count = ::pread(fd, &first, 1, 0);
+    const int error = errno;
+    ::close(fd);
+    if (count == 0) return "it is empty";
+    const bool is_pipe = count < 0 && error == ESPIPE;
+    return count > 0 || is_pipe ? "" : std::generic_category().message(error);
+}
+
+/// Marks an exception, which keeps the type that callers catch.
+struct UnavailableFile {};
+
+template <class Exception>
+struct UnavailableFileError : Exception, UnavailableFile {
+    using Exception::Exception;
+};
+
+inline bool is_about_unavailable_file(const std::exception& wrong) {
+    return dynamic_cast<const UnavailableFile*>(&wrong) != nullptr;
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_UNAVAILABLE_FILE_HPP
