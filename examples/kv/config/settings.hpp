@@ -10,6 +10,7 @@
 #include "config_file.hpp"
 #include "little_raft/node/cluster/auto_join.hpp"
 #include "little_raft/node/operations/admin_client.hpp"
+#include "little_raft/node/util/secret_file.hpp"
 
 namespace kv {
 
@@ -35,7 +36,6 @@ struct Settings {
     node::Start start;
     ServerOptions server;
     TransportOptions transport = default_transport_options();
-    std::optional<std::uint64_t> index_gap;
 
     /// How many of the options are given that work on the data and end.
     int offline_count() const {
@@ -54,8 +54,8 @@ inline constexpr const char* description =
     "An address is written host:port@peer_port: clients use the first port, the other replicas "
     "the\n"
     "second, which is port + 10000 if it is left out.\n"
-    "Exit status: 0 stopped as told, 1 a fault or a failed disk ended it, 2 the settings are "
-    "wrong.";
+    "Exit status: 0 stopped as told, 1 a fault or a failed disk ended it, or a file cannot be "
+    "read,\n2 the settings are wrong.";
 
 // ===== Options ===================================================================================
 
@@ -168,10 +168,6 @@ inline void add_recovery(CLI::App& app, Settings& s) {
     app.add_flag("--alone", s.alone,
                  "Where a majority of the replicas is lost for good: make this one a new cluster, "
                  "print what may be lost, and end")
-        ->configurable(false);
-    add_number(app, "--index-gap", s.index_gap,
-               "With --restore or --alone: how many log indexes the new cluster skips, so that no "
-               "command number is given out twice (default: by the age of the data)")
         ->configurable(false);
     app.add_option("--skip", s.skip, "With --alone: leave out these writes, as a fault names them")
         ->type_name("WRITE")
@@ -308,6 +304,8 @@ class ConfigFile : public CLI::ConfigBase {
             set(ConfigReader(*text, kinds).read(), path);
         } catch (const ConfigMistake& wrong) {
             throw CLI::ConfigError(path + ":" + wrong.what());
+        } catch (const std::system_error& wrong) {
+            throw CLI::FileError("cannot read " + path + ": " + wrong.what());
         } catch (const std::exception& wrong) {
             throw CLI::ConfigError("cannot read " + path + ": " + wrong.what());
         }
@@ -391,6 +389,13 @@ class ConfigFile : public CLI::ConfigBase {
     std::exit(2);
 }
 
+/// For what is wrong with a file that an option names.
+[[noreturn]] inline void refuse_file(const std::exception& wrong) {
+    if (!node::detail::is_about_unavailable_file(wrong)) refuse(wrong.what());
+    std::cerr << "kv_server: " << wrong.what() << "\n";
+    std::exit(1);
+}
+
 inline std::map<ReplicaId, Address> parse_members(const std::vector<std::string>& texts) {
     std::map<ReplicaId, Address> members;
     for (const std::string& text : texts)
@@ -407,11 +412,10 @@ inline std::map<ReplicaId, Address> parse_members(const std::vector<std::string>
 inline std::string read_secret(const std::string& path) {
     std::string secret;
     try {
-        secret = to_secret(read_all(path));
+        secret = node::read_secret_file(path);
     } catch (const std::exception& wrong) {
-        refuse("cannot read the secret in " + path + ": " + wrong.what());
+        refuse_file(wrong);
     }
-    if (secret.size() < 16) refuse(path + " holds no secret of 16 bytes or more");
     if (is_legible(secret) && !is_utf8(secret)) warn_of_bytes(path);
     return secret;
 }
@@ -464,10 +468,6 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
         refuse("--init, --inspect, --restore, --alone, --move and --downgrade exclude each other");
     if (s.init && !s.join && members.empty()) refuse("--init needs --bootstrap or --join");
     if (!s.restore.empty() && s.address.empty()) refuse("--restore needs --address");
-    if (s.index_gap && s.restore.empty() && !s.alone)
-        refuse("--index-gap needs --restore or --alone");
-    if (s.index_gap > 1'000'000'000'000U)
-        refuse("--index-gap takes a number from 0 to 1000000000000");
     if (!s.restore.empty()) s.start.address = Address::parse(s.address)->text();
     if (s.recovers() && !s.init) return;
     // Safety: an empty directory may be a disk that is not mounted.
@@ -493,7 +493,7 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
         node::make_tls_context(s.transport);
         s.server.tls.make_context();
     } catch (const std::exception& wrong) {
-        refuse(wrong.what());
+        refuse_file(wrong);
     }
     if (!s.secret_file.empty()) s.transport.secret = read_secret(s.secret_file);
     if (!s.also_secret_file.empty()) {
@@ -551,6 +551,9 @@ inline Settings read_settings(int argc, const char* const* argv) {
     app.config_formatter(std::make_shared<ConfigFile>(app));
     try {
         app.parse(argc, argv);
+    } catch (const CLI::FileError& unavailable) {
+        std::cerr << "kv_server: " << unavailable.what() << "\n";
+        std::exit(1);
     } catch (const CLI::ParseError& error) {
         std::exit(app.exit(error) == 0 ? 0 : 2);
     }

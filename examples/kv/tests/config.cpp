@@ -305,12 +305,12 @@ TEST_CASE("secret_file") {
     }
     CHECK(kv::to_secret("two\r\nlines\r\n") == "two\nlines");
     CHECK(kv::to_secret(" \"quoted\" # all of it \t\n") == " \"quoted\" # all of it");
-    for (const char* path : {"/", "/dev/zero"}) {
+    for (const auto& [path, status] : {std::pair{"/", 1}, {"/dev/zero", 2}}) {
         Ran ran = run_command(
             {settings.server, "--id=1", "--bootstrap=1=127.0.0.1:" + std::to_string(free_port()),
              std::string("--secret-file=") + path},
             10s);
-        CHECK_MESSAGE(ran.code == 2, ran.output);
+        CHECK_MESSAGE(ran.code == status, ran.output);
     }
     // What is no text counts byte by byte.
     for (const std::string& bytes : {std::string("\x01 \xff "), std::string("\xff\xfe\x00\xd8", 4),

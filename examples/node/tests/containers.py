@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """What a replica needs in a container, with real processes."""
 import os
+import pathlib
+import signal
 import socket
 import subprocess
 import sys
 
-from cluster import Replica
-from harness import PORT, beside
+from cluster import SERVICE, Replica
+from harness import PORT, TIMEOUT, Process, beside
 from processes import ends, main, offline
 
 SCRIPT = os.path.abspath(__file__)
@@ -31,9 +33,40 @@ def test_environment(c):
                  "WORDS_ACCEPT_CHANGED_TYPES": "only for the program"}
     replica = Replica(["--port", "82"], variables)
     assert replica.insist("append word") == "1" and replica.ask("flags") == "good day 82 true"
+    pathlib.Path("short").write_text("short\n")
+    ends(Replica([], variables | {"WORDS_SECRET_FILE": "absent"}), 1, "cannot read")
     for name, value, text in (("WORDS_LOUD", "yes", "WORDS_LOUD takes 1"), ("WORDS_ID", "one", "--id takes a number"),
-                              ("WORDS_SECRET_FILE", "absent", "cannot read"), ("WORDS_LEASE_DRIFT", "500", "must be below")):
+                              ("WORDS_SECRET_FILE", "short", "16 bytes"), ("WORDS_LEASE_DRIFT", "500", "must be below")):
         ends(Replica([], variables | {name: value}), 2, text)
+
+
+def test_service_links(c):
+    """The variables that Kubernetes sets for a Service named words."""
+    link = "tcp://127.0.0.1:81"
+    arguments = ["--id", "1", "--dir", "data1", *c.members([1])]
+    for variables, more, flags, warnings in (({"WORDS_PORT": link}, [], "hello 80 false", 1),
+                                             ({"WORDS_PORT": link}, ["--port", "82"], "hello 82 false", 0),
+                                             ({"WORDS_GREETING": link}, [], f"{link} 80 false", 0)):
+        replica = Replica([*arguments, *more], variables)
+        assert replica.ask("flags") == flags
+        replica.stop()
+        assert replica.log.count(f"{link} is ignored") == warnings, replica.log
+
+
+def test_process_one(c):
+    """SIGTERM ends process 1 of a container, although the program has not called wait()."""
+    unshare = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
+    if subprocess.run([*unshare, "true"]).returncode != 0:
+        return print("left out: there are no namespaces")
+    with Process([*unshare, SERVICE, "--id=1", "--dir=data1", *c.members([1])]) as outer:
+        try:
+            outer.write_line("tag flags")
+            assert outer.read_line().startswith("tag hello")
+            replica = pathlib.Path(f"/proc/{outer.pid}/task/{outer.pid}/children").read_text()
+            os.kill(int(replica), signal.SIGTERM)
+            assert outer.wait(TIMEOUT) == 128 + signal.SIGTERM
+        finally:
+            outer.kill()
 
 
 def test_published_ports(c):

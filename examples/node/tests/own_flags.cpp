@@ -22,6 +22,38 @@ TEST_CASE("own_flags_replace_other_names_of_options") {
     CHECK(options.timeout == 7ms);
 }
 
+TEST_CASE("own_flags_replace_index_gap") {
+    const char* const words[] = {"program", "--index-gap", "0"};
+    CHECK(node_options(3, words).index_gap == std::optional<std::uint64_t>(0));
+    CHECK(!node_options(1, words).index_gap);
+    std::string own;
+    CHECK(!node_options(3, words, {}, {.flags = {{"--index-gap TEXT", &own}}}).index_gap);
+    CHECK(own == "0");
+}
+
+TEST_CASE("own_flags_of_text_ignore_only_service_links") {
+    const char* const words[] = {"program"};
+    auto read_port = [&] {
+        std::string port = "default";
+        node_options(1, words, {},
+                     {.flags = {{"--port URL", &port}}, .environment_prefix = "LINKED_"});
+        return port;
+    };
+    setenv("LINKED_PORT", "tcp://127.0.0.1:81", 1);
+    CHECK(read_port() == "tcp://127.0.0.1:81");
+    setenv("LINKED_PORT_81_TCP", "tcp://127.0.0.1:81", 1);
+    CHECK(read_port() == "default");
+}
+
+TEST_CASE("help_shows_own_defaults") {
+    CHECK(node::detail::usage_with({}) == node::usage);
+    const std::string help = node::detail::usage_with(
+        {.directory = "/data (new)", .cluster = "tasks", .timeout = 3s, .snapshot_every = 7});
+    for (const char* part : {"its data (/data (new))\n", "the same on all replicas (tasks)\n",
+                             "of a command or a read (3000)\n", "the log (7); 0: never\n"})
+        CHECK_MESSAGE(help.find(part) != help.npos, part);
+}
+
 TEST_CASE("own_flags_replace_version") {
     const char* const words[] = {"program", "--version", "3"};
     static std::uint64_t version = 0;

@@ -266,7 +266,7 @@ def test_command_lines(c):
         f"--members 2{one}": "does not name replica 1", f"--members {one} --join": "exclude each other",
         "--lease-drift 500": "must be below", "--snapshot-every 0 --heartbeat 500": "must be below",
         "--heartbeat 500": "must be below", "--timeout 5s": "takes a number", "--timeout 99999999999999": "a day at most",
-        "--secret-file short": "16 bytes", "--secret-file absent": "cannot read", "--secret-file .": "cannot read",
+        "--secret-file short": "16 bytes",
         "--tls-ca short": "go together", "--alone=no": "takes no value", "--restore x": "needs --address",
         f"--members {one} --bind here": "takes an IP address",
     }.items():

@@ -9,59 +9,15 @@
 #include <set>
 
 #include "../operations/admin_client.hpp"
-#include "../util/text_file.hpp"
+#include "../util/process.hpp"
+#include "../util/secret_file.hpp"
 #include "options.hpp"
 #include "program_options.hpp"
+#include "usage.hpp"
 
 namespace little_raft {
 
 namespace node {
-
-inline constexpr const char* usage = R"(
-  --id N                      this replica, from 1 on
-  --dir DIRECTORY             its data
-  --members ID=HOST:PORT...   all replicas of a new cluster; counts only for the first start
-  --join --address HOST:PORT  instead: a new replica, which waits to be added
-  --auto-join HOST:PORT... --address HOST:PORT   instead of these and --id: an empty replica takes
-                              a new id, and asks there to replace the member that had its address
-  --bind IP[:PORT]            where to listen (at the address; on all interfaces if that is a name)
-  --cluster NAME              the same on all replicas (node)
-  --secret-file FILE          TLS by a shared key of 16 random bytes or more
-  --also-secret-file FILE     a second key that is accepted, while the key is changed
-  --tls-ca FILE --tls-cert FILE --tls-key FILE   TLS by certificates; read again when they change
-  --timeout MS                of a command or a read (10000)
-  --change-timeout MS         of a change of the members, or a backup (60000)
-  --heartbeat MS              (50)
-  --election-timeout MS       (500)
-  --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
-  --snapshot-every N          entries of the log (10000); 0: never
-  --log-bytes-max N           so much log causes a snapshot, too (67108864)
-  --accept-changed-types      open data that this program's types may misread
-  --cluster-version-max N     hold the cluster at this version, so that you can go back
-  --http [IP:]PORT            status page, /metrics, /live and /ready, if the program has them
-  --version                   print the version of little_raft
-As in kv_server, --bootstrap stands for --members, and --write-timeout for --timeout.
-
-These ask the replica that runs in --dir, and end; with --json they print JSON:
-  --admin status              members, roles and lag; it succeeds if the replica is ready
-  --admin add ID HOST:PORT [learner]
-  --admin remove ID
-  --admin transfer ID         make that member the leader
-  --admin backup FILE
-  --admin verify              compare the states of the replicas
-Exit status: 0 done, 1 refused, 2 a wrong command line, 3 not done, 4 outcome unknown.
-
-These work on the data of a replica that does not run, and end:
-  --init                      write a new directory from --members or --join; then start without them
-  --inspect                   show identity, members, snapshot, last entry and damage
-  --replay                    apply the log in memory, and name each command first
-  --restore FILE --address HOST:PORT   begin a new cluster from a backup
-  --alone                     begin a new cluster from this replica; writes may be lost
-  --index-gap N               with --restore or --alone: how many log indexes the new cluster skips,
-                              so that no command number is given out twice (by the age of the data)
-  --skip NAME...              with --alone or --replay: leave out a command or timer
-  --move ID=HOST:PORT...      give members new addresses
-)";
 
 namespace detail {
 
@@ -98,6 +54,25 @@ class CommandLine {
     /// they may not.
     void use_environment(std::string prefix) { environment_prefix_ = std::move(prefix); }
     void ignore_variable_of(const std::string& name) { without_variable_.insert(name); }
+    /// Kubernetes and Docker set NAME_PORT=tcp://IP:PORT for a service called NAME. This ignores
+    /// such a variable, with a warning. An option that takes text may really have such a value, so
+    /// for text, NAME_PORT_<PORT>_TCP must be set too, as both systems do.
+    void ignore_service_link(const std::string& name, bool takes_text) {
+        const std::string variable = variable_of(name), value = from_environment(name).value_or("");
+        const std::string protocol = value.substr(0, value.find("://"));
+        const bool is_url = protocol.size() < value.size() &&
+                            (protocol == "tcp" || protocol == "udp" || protocol == "sctp");
+        if (!is_url || !variable.ends_with("_PORT")) return;
+        const std::string port = value.substr(value.rfind(':') + 1);
+        const std::string companion = variable + "_" + port + "_" + to_variable_name(protocol);
+        if (takes_text && !std::getenv(companion.c_str())) return;
+        ignore_variable_of(name);
+        fmt::print(stderr,
+                   "warning: {}={} is ignored, because it is the address of a Kubernetes Service "
+                   "and no value for {}. Set enableServiceLinks: false in the pod, or give {} on "
+                   "the command line\n",
+                   variable, value, name, name);
+    }
 
     void take(const std::string& name, bool& flag) {
         if (const auto text = from_environment(name)) {
@@ -194,12 +169,15 @@ class CommandLine {
  private:
     using Given = std::map<std::string, std::vector<std::string>>;
 
-    std::string variable_of(const std::string& name) const {
-        std::string variable = environment_prefix_;
-        for (char c : name.substr(2))
+    static std::string to_variable_name(const std::string& text) {
+        std::string variable;
+        for (char c : text)
             variable +=
                 c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
         return variable;
+    }
+    std::string variable_of(const std::string& name) const {
+        return environment_prefix_ + to_variable_name(name.substr(2));
     }
     /// An empty variable counts as none.
     std::optional<std::string> from_environment(const std::string& name) const {
@@ -221,17 +199,6 @@ class CommandLine {
     std::string environment_prefix_;
     std::set<std::string> without_variable_;
 };
-
-inline std::string read_secret_file(const std::string& path) {
-    std::string secret;
-    try {
-        secret = to_secret(read_all(path));
-    } catch (const std::runtime_error& wrong) {
-        throw std::invalid_argument("cannot read the secret in " + path + ": " + wrong.what());
-    }
-    require(secret.size() >= 16, path + " holds no secret of 16 bytes or more");
-    return secret;
-}
 
 inline void take_options(CommandLine line, NodeOptions& options) {
     std::string secret_file, also_secret_file;
@@ -278,6 +245,9 @@ namespace detail {
 inline void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
     for (const NodeProgramFlag& flag : own.flags) {
         require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");
+        const bool takes_text = std::holds_alternative<std::string*>(flag.value) ||
+                                std::holds_alternative<std::vector<std::string>*>(flag.value);
+        line.ignore_service_link(flag.name(), takes_text);
         std::visit([&](auto* value) { line.take(flag.name(), *value); }, flag.value);
         line.ignore_variable_of(flag.name());
     }
@@ -312,9 +282,11 @@ inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, Nod
 }  // namespace node
 
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
-/// own. Exits after --help and --version, and with status 2 after a mistake.
+/// own. Exits after --help and --version, with status 2 after a mistake, and with status 1 if a
+/// file is missing, unreadable or empty.
 inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options,
                                 const NodeProgramOptions& own) {
+    node::detail::end_at_signals_as_process_one();
     options.program = argc > 0 ? argv[0] : "node";
     std::vector<std::string> words;
     for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
@@ -325,7 +297,8 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
             std::exit(0);
         }
         if (words.back() != "--help" && words.back() != "-h") continue;
-        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(), node::usage);
+        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(),
+                   node::detail::usage_with(options));
         std::exit(0);
     }
     try {
@@ -336,7 +309,10 @@ inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions o
         node::detail::take_own_flags(line, own);
         node::take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
-        node::exit_for_mistake(options.program, mistake.what());
+        if (!node::detail::is_about_unavailable_file(mistake))
+            node::exit_for_mistake(options.program, mistake.what());
+        fmt::print(stderr, "{}: {}\n", options.program, mistake.what());
+        std::exit(1);
     }
     return options;
 }

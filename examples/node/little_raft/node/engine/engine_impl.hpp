@@ -104,7 +104,10 @@ struct Engine::Parts {
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
                                        asio::io_context* io, std::shared_ptr<void> machine) {
     const bool is_program = !options.program.empty();
-    if (is_program) ignore_write_signals();
+    if (is_program) {
+        ignore_write_signals();
+        detail::survive_hangups();
+    }
     open_standard_streams();
     try {
         if (options.recovers()) {

@@ -25,6 +25,31 @@ inline void open_standard_streams() {
 
 namespace detail {
 
+/// Leaves an action alone that the program or its parent has chosen. Unlike SIG_IGN, a handler does
+/// not pass to the programs that this process starts.
+inline void replace_default_action(int signal, void (*handler)(int)) {
+    struct sigaction action {};
+    if (::sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
+    action = {};
+    action.sa_handler = handler;
+    action.sa_flags = SA_RESTART;
+    ::sigaction(signal, &action, nullptr);
+}
+
+/// Tools send SIGHUP after they have renewed a certificate or rotated a log. A replica has nothing
+/// to do then.
+inline void survive_hangups() {
+    replace_default_action(SIGHUP, [](int) {});
+}
+
+/// Linux drops a signal to process 1 of a container unless it has a handler. With this, process 1
+/// ends as any other process would.
+inline void end_at_signals_as_process_one() {
+    if (::getpid() != 1) return;
+    for (const int signal : {SIGTERM, SIGINT})
+        replace_default_action(signal, [](int number) { ::_exit(128 + number); });
+}
+
 /// When its last signal_set goes, Asio installs the default action. This outlives a signal_set, and
 /// puts the program's own action back. Several may overlap.
 template <int signal>

@@ -1,0 +1,28 @@
+// The file of --secret-file.
+#ifndef LITTLE_RAFT_NODE_SECRET_FILE_HPP
+#define LITTLE_RAFT_NODE_SECRET_FILE_HPP
+
+#include "text_file.hpp"
+#include "unavailable_file.hpp"
+
+namespace little_raft::node {
+
+/// Throws std::invalid_argument.
+inline std::string read_secret_file(const std::string& path) {
+    std::string mistake;
+    try {
+        std::string secret = to_secret(read_all(path));
+        if (secret.size() >= 16) return secret;
+        mistake = path + " holds no secret of 16 bytes or more";
+    } catch (const std::runtime_error& wrong) {
+        mistake = "cannot read the secret in " + path + ": " + wrong.what();
+    }
+    const std::string why = detail::why_unavailable(path);
+    if (why.empty()) throw std::invalid_argument(mistake);
+    throw detail::UnavailableFileError<std::invalid_argument>("cannot read the secret in " + path +
+                                                              ": " + why);
+}
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_SECRET_FILE_HPP

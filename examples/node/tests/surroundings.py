@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""A replica under a supervisor, in a sandbox, beside silent peers, and with special files as targets of a backup."""
+import ctypes
+import os
+import pathlib
+import signal
+import socket
+import struct
+import time
+
+from cluster import SERVICE, Replica
+from harness import PORT, TIMEOUT, Process
+from processes import ends, main
+from rotation import issue, make_authority
+
+
+def test_hangup(c):
+    replica = c.start(1, c.members([1]))
+    replica.insist("length")
+    replica.process.send_signal(signal.SIGHUP)
+    assert replica.insist("append word") == "1"
+    replica.stop()
+
+
+def test_files_that_come_later(c):
+    make_authority("ours")
+    issue("own", "ours")
+    pathlib.Path("empty").touch()
+    files = {"--secret-file": "secret", "--also-secret-file": "secret",
+             "--tls-ca": "own/ca", "--tls-cert": "own/cert", "--tls-key": "own/key"}
+    for option in files:
+        for path, why in ("absent", "No such file"), ("own", "Is a directory"), ("empty", "it is empty"):
+            words = [f"{name}={value}" for name, value in (files | {option: path}).items()]
+            replica = Replica(["--id=1", "--dir=data1", *c.members([1]), *words])
+            ends(replica, 1, f"{path}: {why}")
+            assert "--help" not in replica.log
+
+
+def test_confined(c):
+    """Landlock lets the replica open no directory but its own."""
+    create_ruleset, add_rule, restrict_self, no_new_privileges = 444, 445, 446, 38
+    read_directory, path_beneath = 8, 1
+    libc = ctypes.CDLL(None)
+    ruleset = libc.syscall(create_ruleset, struct.pack("Q", read_directory), 8, 0)
+    if ruleset < 0:
+        return print("left out: there is no Landlock")
+    os.mkdir("data1")
+    rule = struct.pack("=Qi", read_directory, os.open("data1", os.O_PATH))
+    assert libc.syscall(add_rule, ruleset, path_beneath, rule, 0) == 0
+
+    def confine():
+        assert libc.prctl(no_new_privileges, 1, 0, 0, 0) == 0
+        assert libc.syscall(restrict_self, ruleset, 0) == 0
+
+    with Process([SERVICE, "--id=1", "--dir=data1", *c.members([1])], preexec_fn=confine) as process:
+        try:
+            process.write_line("tag append word")
+            assert process.read_line() == "tag 1"
+        finally:
+            process.kill()
+
+
+def test_silent_peers(c):
+    """Replica 2 accepts connections and says nothing. Replica 3 has a full backlog, so it drops them."""
+    c.election_timeout = "600"
+    with socket.create_server((f"{c.network}.2", PORT)), socket.create_server((f"{c.network}.3", PORT), backlog=0) as full, \
+            socket.create_connection(full.getsockname()):
+        replica = c.start(1)
+        replica.ask("flags")
+        began = time.monotonic()
+        with socket.create_connection((f"{c.network}.1", PORT), TIMEOUT) as silent:
+            assert silent.recv(1) == b""
+        assert time.monotonic() - began >= 2.4
+        replica.says(f"{c.address(2)}: it accepts the connection, but the handshake timed out after 2400 ms")
+        replica.says(f"{c.address(3)}: connecting timed out after 2400 ms")
+
+
+def test_backup_targets(c):
+    replica = c.start(1, c.members([1]))
+    replica.insist("append word")
+    precious = pathlib.Path("precious")
+    precious.write_text("untouched")
+    kinds = {"a link": lambda path: os.symlink(precious, path), "a pipe": os.mkfifo, "a directory": os.mkdir}
+    for number, (kind, make) in enumerate(kinds.items()):
+        for suffix in "", ".new", ".types", ".types.new":
+            target = f"backup{number}_{len(suffix)}"
+            make(target + suffix)
+            before = os.lstat(target + suffix), os.listdir()
+            assert f"{target}{suffix} is {kind}" in replica.ask(f"backup {target}")
+            assert (os.lstat(target + suffix), os.listdir()) == before
+
+    os.link(precious, "kept.new")
+    os.mkdir("data1/backups")
+    for target in "kept", "kept", "data1/backups/kept", "data1/../beside":
+        assert replica.ask(f"backup {target}") == "ok"
+        assert os.stat(target).st_mode & 0o777 == 0o600
+    assert precious.read_text() == "untouched"
+
+
+if __name__ == "__main__":
+    main(globals())
