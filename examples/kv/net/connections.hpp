@@ -29,6 +29,9 @@ class Connections {
         limits_.word_bytes = limits_.bytes = options_.request_bytes_max;
     }
 
+    /// Of the certificate that clients are shown. Nothing without TLS.
+    std::optional<std::time_t> certificate_expiry() const { return tls_watcher_.valid_until(); }
+
     void listen() {
         node::listen_on(acceptor_, options_.bind, options_.port);
         if (tls_) tls_watcher_.start(acceptor_.get_executor(), *tls_);

@@ -10,7 +10,8 @@ namespace kv {
 
 inline constexpr const char* metrics_prefix = "kv_";
 
-inline std::string server_metrics(const Store& store, const ServerFigures& figures) {
+inline std::string server_metrics(const Store& store, const ServerFigures& figures,
+                                  std::optional<std::time_t> client_certificate_expiry) {
     auto number = [](auto value) { return static_cast<double>(value); };
     little_raft::node::detail::MetricsText out(metrics_prefix);
     out.gauge("keys", "Keys.", store.size());
@@ -31,6 +32,10 @@ inline std::string server_metrics(const Store& store, const ServerFigures& figur
     out.family("reads_total", "counter", "Reads by how they ended.",
                {{"outcome=\"done\"", number(figures.reads_done)},
                 {"outcome=\"abandoned\"", number(figures.reads_abandoned)}});
+    if (client_certificate_expiry)
+        out.gauge("client_certificate_expiry_timestamp_seconds",
+                  "When the certificate that clients are shown expires.",
+                  *client_certificate_expiry);
     return out.take();
 }
 

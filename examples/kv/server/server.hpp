@@ -171,7 +171,8 @@ class Server {
         if (shell_.writes_backup()) report.snapshots.push_back({"backup"});
         for (std::uint64_t writes : figures_.writes_ended) report.commands += writes;
         if (options_.metrics_port > 0)
-            report.own_metrics = server_metrics(machine_.store(), figures_);
+            report.own_metrics =
+                server_metrics(machine_.store(), figures_, connections_.certificate_expiry());
     }
 
     // ===== What the driver calls =================================================================

@@ -1,6 +1,7 @@
 // What operators use: the HTTP port, and --admin.
 #include <doctest/doctest.h>
 
+#include "certificates.hpp"
 #include "cluster.hpp"
 
 namespace kv_tests {
@@ -23,6 +24,27 @@ void wait_until_ready(Cluster& cluster, std::size_t replica) {
 
 void check_ran(const Ran& ran, int code, const std::string& text) {
     CHECK_MESSAGE((ran.code == code && ran.output.find(text) != std::string::npos), ran.output);
+}
+
+void check_certificate_metrics() {
+    constexpr std::time_t validity = 2 * 24 * 60 * 60;
+    const std::time_t began = std::time(nullptr);
+    Authority authority;
+    const int port = free_port();
+    std::vector<std::string> arguments = authority.certify();
+    arguments.insert(arguments.end(),
+                     {"--client-tls-cert", authority.path("replica.pem"), "--client-tls-key",
+                      authority.path("replica.key"), "--metrics-port", std::to_string(port)});
+    Cluster cluster({.replicas = 1, .arguments = arguments});
+    wait_until_ready(cluster, 0);
+    const std::string answer = get(port, "/metrics");
+    for (const std::string prefix : {"\nkv_", "\nkv_client_"}) {
+        const std::string name = prefix + "certificate_expiry_timestamp_seconds ";
+        REQUIRE_MESSAGE(answer.find(name) != std::string::npos, answer);
+        const std::time_t expiry = std::stol(answer.substr(answer.find(name) + name.size()));
+        CHECK(expiry >= began + validity);
+        CHECK(expiry <= std::time(nullptr) + validity);
+    }
 }
 
 }  // namespace
@@ -52,6 +74,26 @@ TEST_CASE("admin_from_a_shell") {
     check_ran(run_command({settings.server, "--id", "9", "--dir", restored, "--restore", backup,
                            "--address", cluster.full_address(0)}),
               0, " 1 keys");
+}
+
+TEST_CASE("backup_keeps_links") {
+    Cluster cluster({.replicas = 1});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    wait_until_ready(cluster, 0);
+    const std::filesystem::path link = cluster.directory(0) / "backup";
+    const std::filesystem::path outside = cluster.files() / "link";
+    for (const auto& path : {link, outside}) std::filesystem::create_symlink("elsewhere", path);
+    check_ran(admin(cluster, 0, {"backup", outside}), 1, "is a link");
+    CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).show().find("is a link") != std::string::npos);
+    CHECK(std::filesystem::is_symlink(link));
+    CHECK(std::filesystem::is_symlink(outside));
+}
+
+TEST_CASE("survives_a_hangup") {
+    Cluster cluster({.replicas = 1});
+    wait_until_ready(cluster, 0);
+    cluster.process(0).signal(SIGHUP);
+    CHECK(write(cluster, {"SET", "key", "1"}).is("+OK"));
 }
 
 TEST_CASE("metrics") {
@@ -100,6 +142,8 @@ TEST_CASE("metrics") {
     RawConnection silent({"127.0.0.1", port}), endless({"127.0.0.1", port});
     endless.send(std::string(100'000, 'x'));
     CHECK(get(port, "/metrics").starts_with("HTTP/1.1 200 "));
+    CHECK(get(port, "/metrics").find("certificate") == std::string::npos);
+    check_certificate_metrics();
 }
 
 }  // namespace kv_tests

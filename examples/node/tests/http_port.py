@@ -7,10 +7,12 @@ import os
 import pathlib
 import resource
 import socket
+import time
 
 from admin_socket import insist, wait_until_ready
 from harness import PORT, TIMEOUT, beside, wait_until
 from processes import ends, main
+from rotation import DAY, FILES, issue, make_authority, put_in_force
 
 HTTP_PORT = PORT + 1
 
@@ -144,6 +146,20 @@ def test_http_slow_clients(c):
         assert clients.enter_context(connect(c, 1)).recv(1) == b"", "a silent client is hung up on"
         clients.enter_context(connect(c, 1)).sendall(b"GET")
         c[1].stop()
+
+
+def test_certificate_expiry_metric(c):
+    name = "certificate_expiry_timestamp_seconds"
+    start(c, 2, c.members([2])).insist("length")
+    assert name not in metrics(c, 2)
+    began = int(time.time())
+    make_authority("ours", days=20)
+    put_in_force(issue("first", "ours", until=10 * DAY))
+    c.trust = FILES
+    start(c, 1, c.members([1])).insist("length")
+    assert began <= metrics(c, 1)[name] - 10 * DAY <= time.time()
+    put_in_force(issue("second", "ours", until=30 * DAY))
+    wait_until(lambda: began <= metrics(c, 1)[name] - 20 * DAY <= time.time(), "it shows the end of the authority")
 
 
 if __name__ == "__main__":

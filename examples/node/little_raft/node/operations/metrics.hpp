@@ -125,6 +125,10 @@ inline std::string metrics_text(const Report& report, std::string prefix) {
     write_member_metrics(out, report);
     write_snapshot_metrics(out, report);
     write_time_metrics(out, report);
+    if (report.certificate_expiry)
+        out.gauge("certificate_expiry_timestamp_seconds",
+                  "When this replica's certificate or its authority expires.",
+                  *report.certificate_expiry);
     return out.take() + report.own_metrics;
 }
 
