@@ -14,6 +14,7 @@ bool try_to_roll_back(Cluster& cluster, std::size_t follower, std::size_t third)
     const auto recursive = std::filesystem::copy_options::recursive;
     cluster.process(follower).kill_now();
     std::filesystem::remove_all(image);
+    std::filesystem::remove(cluster.directory(follower) / "admin.sock");
     std::filesystem::copy(cluster.directory(follower), image, recursive);
     cluster.start(follower);
     cluster.process(third).kill_now();
