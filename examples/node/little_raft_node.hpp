@@ -56,6 +56,7 @@ class Node {
     static_assert(
         requires { typename node::AnswerOf<M>; },
         "little_raft: a machine needs a type Command and apply(const Command&)");
+    using EmptyBraces = node::detail::EmptyBraces;
 
  public:
     using Command = typename M::Command;
@@ -110,7 +111,8 @@ class Node {
     void submit(const Command& command, node::detail::GivenCallback<Callback<Answer>> done) {
         submit_to(std::move(done.callback), command, Timeout());
     }
-    // These two are templates, so that `{}` as the last argument means a Timeout.
+    std::future<Answer> submit(const Command& command, EmptyBraces) { return submit(command); }
+    // These two are templates, so that a Timeout wins where both would match.
     template <class = void>
     std::future<Answer> submit(const Command& command, const NodeSubmitOptions& how) {
         return submit_to({}, command, how);
@@ -144,6 +146,10 @@ class Node {
     std::future<ResultOf<Read>> read(Read look, Timeout timeout = {}) {
         return read_to(Call{Call::read}, {}, std::move(look), timeout);
     }
+    template <class Read>
+    std::future<ResultOf<Read>> read(Read look, EmptyBraces) {
+        return read(std::move(look));
+    }
     /// As submit_then. What `look` throws becomes a NodeError of the kind `threw`.
     template <class Read, class Handler>
     void read_then(Read look, Handler handler, Timeout timeout = {}) {
@@ -164,6 +170,10 @@ class Node {
     std::future<ResultOf<Read>> read_when(Condition holds, Read look, Timeout timeout = {}) {
         return watch_to({}, std::move(holds), std::move(look), timeout);
     }
+    template <class Condition, class Read>
+    std::future<ResultOf<Read>> read_when(Condition holds, Read look, EmptyBraces) {
+        return read_when(std::move(holds), std::move(look));
+    }
 
     /// As read(), on what this replica has applied. It needs no other replica, and may be stale by
     /// any time: after a restart it begins at the last snapshot.
@@ -174,6 +184,10 @@ class Node {
     template <class Read>
     std::future<ResultOf<Read>> read_local(Read look, Timeout timeout = {}) {
         return read_to(Call{Call::read_local}, {}, std::move(look), timeout);
+    }
+    template <class Read>
+    std::future<ResultOf<Read>> read_local(Read look, EmptyBraces) {
+        return read_local(std::move(look));
     }
 
 #ifdef __cpp_lib_jthread

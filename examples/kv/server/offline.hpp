@@ -102,6 +102,10 @@ inline void restore(node::StorageOptions options, const std::string& file) {
     if (!load_file(store, backup)) throw DiskError(file + " holds no state");
     if (store.cluster_version() > latest_version)
         throw DiskError(needs_later_program(file, store.cluster_version()));
+    if (store.cluster_version() > options.cluster_version_max)
+        throw DiskError(
+            fmt::format("{} needs cluster version {}: repeat this without --cluster-version-max",
+                        file, store.cluster_version()));
     const std::string news = fmt::format(
         "{} holds.\nIts last write is of {}. All that was written later is not there.\n", file,
         last_write_of(store));

@@ -140,3 +140,44 @@ TEST_CASE("divergence_digest_ignores_what_may_differ") {
         of_texts.insert(of(std::string(20, 'a').replace(at, 1, "b")));
     CHECK(of_texts.size() == 20);
 }
+
+TEST_CASE("divergence_outlasts_a_restart") {
+    Scratch scratch;
+    Node<Biased> leader(sole_voter(scratch));
+    std::optional<Node<Biased>> learner(std::in_place, joining(scratch, 2), Biased{7});
+    leader.add({{2}, own_address(2), true}).get();
+    REQUIRE(eventually([&] { return !learner->verify().get().different.empty(); }));
+    REQUIRE(eventually([&] { return std::filesystem::exists(scratch.path + "/2/divergences"); }));
+    learner.emplace(joining(scratch, 2), Biased{7});
+    REQUIRE(learner->status().divergences.size() == 1);
+    CHECK(learner->status().divergences[0].other == ReplicaId{1});
+}
+
+TEST_CASE("verify_is_not_repeated_by_a_replica_that_was_away") {
+    static std::atomic<int> digests;
+    struct Slow {
+        using NodeState = NodeStateOffLoop;
+        using Command = int;
+        void apply(Command) {}
+        std::uint64_t node_digest() const {
+            if (is_slow) ++digests;
+            if (is_slow) std::this_thread::sleep_for(200ms);
+            return 0;
+        }
+        bool is_slow = false;
+    };
+    Scratch scratch;
+    NodeOptions first = sole_voter(scratch);
+    first.snapshot_every = 0;
+    Node<Slow> leader(first);
+    for (const char* replica : {"a new replica", "a replica that was down"}) {
+        INFO(replica);
+        digests = 0;
+        for (int i = 0; i < 30; ++i) leader.verify().get();
+        Node<Slow> learner(joining(scratch, 2), {true});
+        leader.add({{2}, own_address(2), true}).get();
+        learner.submit(0).get();
+        CHECK(digests < 10);
+        CHECK(eventually([&] { return leader.verify().get().same.size() == 2; }));
+    }
+}

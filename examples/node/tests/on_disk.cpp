@@ -1,46 +1,13 @@
 // Nodes whose machines keep their state in a database.
 #include <fstream>
 
+#include "journal.hpp"
 #include "little_raft/node/engine/command_runner.hpp"
 #include "little_raft/node/engine/state_files.hpp"
-#include "nodes.hpp"
 
 namespace {
 
 using namespace node_tests;
-namespace fs = std::filesystem;
-
-/// Its database is a file with a line for each command: the position, and the word.
-struct Journal {
-    using NodeState = NodeStateOnDisk;
-    using Command = std::string;
-
-    void open(const fs::path& directory) {
-        path = directory / "journal";
-        last = words = {};
-        std::ifstream in(path);
-        for (std::string at, word; in >> at >> word; last = at) words += word;
-        std::ofstream(path, std::ios::app).flush();
-    }
-    std::string position() const { return last; }
-    std::string apply(const Command& word, const NodeApplyContext& context) {
-        if (word == fails_at) throw std::runtime_error("database is locked");
-        ++*applied;
-        last = context.position();
-        std::ofstream(path, std::ios::app) << last << ' ' << word << '\n';
-        return words += word;
-    }
-    void checkpoint(const fs::path& directory) const {
-        fs::create_directory(directory);
-        fs::copy(path, directory);
-    }
-    void close() {}
-
-    std::shared_ptr<std::atomic<int>> applied = std::make_shared<std::atomic<int>>();
-    std::string fails_at = {};
-    fs::path path = {};
-    std::string last = {}, words = {};
-};
 
 struct Written {
     Scratch scratch;
@@ -229,7 +196,12 @@ TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {
     fs::copy(other.journal.parent_path(), fresh.directory + "/state");
     {
         Node<Journal> node(fresh);
-        CHECK(error_of(node.submit("!")) == NodeError::unknown);
+        auto local = node.read_local(&Journal::words), read = node.read(&Journal::words);
+        auto backup = node.backup(other.scratch.path + "/backup");
+        CHECK(error_of(node.submit("!")) == NodeError::not_done);
+        CHECK(error_of(std::move(local)) == NodeError::not_done);
+        CHECK(error_of(std::move(read)) == NodeError::not_done);
+        CHECK(error_of(std::move(backup)) == NodeError::not_done);
         CHECK(node.status().fault.find("another cluster") != std::string::npos);
     }
 

@@ -205,3 +205,12 @@ TEST_CASE("services_leave_earlier_members_alone") {
     Earlier machine;
     CHECK(!node::service_of(machine).needs_time());
 }
+
+TEST_CASE("services_take_empty_braces_for_the_defaults") {
+    Scratch scratch;
+    Node<Length> node(sole_voter(scratch));
+    CHECK(node.submit("ab", {}).get() == 2);
+    CHECK(node.read(&Length::sum, {}).get() == 2);
+    CHECK(node.read_local(&Length::sum, {}).get() == 2);
+    CHECK(node.read_when(&Length::sum, &Length::sum, {}).get() == 2);
+}

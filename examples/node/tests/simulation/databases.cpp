@@ -16,6 +16,7 @@ enum class Mistake {
     ignores_position,
     position_in_memory,
     position_in_second_write,
+    repetition_throws,
     count_in_memory,
     open_adds_to_memory,
     checkpoint_without_flush,
@@ -38,7 +39,8 @@ struct Sum {
         std::ifstream in(path);
         char kind = '@';
         for (std::string line; in >> kind >> line;) read_line(kind, line);
-        if (kind != '@' && mistake == Mistake::refuses_torn_line) throw std::runtime_error("torn");
+        is_torn = kind != '@';
+        if (is_torn && mistake == Mistake::refuses_torn_line) throw std::runtime_error("torn");
         journal = std::make_shared<std::ofstream>(path, std::ios::app);
     }
     void read_line(char kind, const std::string& line) {
@@ -50,9 +52,12 @@ struct Sum {
 
     std::pair<int, int> apply(int more, const NodeApplyContext& context) {
         if (mistake == Mistake::throws && more == 7) throw std::runtime_error("seven");
+        if (mistake == Mistake::repetition_throws && is_torn)
+            throw std::runtime_error("not unique");
         if (mistake != Mistake::ignores_position) last = context.position();
         *journal << '+' << more << '\n';
-        if (mistake == Mistake::position_in_second_write || mistake == Mistake::refuses_torn_line)
+        if (mistake == Mistake::position_in_second_write || mistake == Mistake::refuses_torn_line ||
+            mistake == Mistake::repetition_throws)
             journal->flush();
         *journal << '@' << last << '\n';
         if (more % 4 != 0) journal->flush();
@@ -75,6 +80,7 @@ struct Sum {
     std::shared_ptr<std::ofstream> journal = {};
     std::string last = {};
     int sum = 0, count = 0;
+    bool is_torn = false;
 };
 
 /// It halves itself when it is large.
@@ -125,6 +131,7 @@ TEST_CASE("finds_a_position_that_is_not_stored") {
 
 TEST_CASE("finds_what_a_kill_breaks") {
     require_report(Mistake::position_in_second_write, "is not stored atomically");
+    require_report(Mistake::repetition_throws, "is not stored atomically");
     require_report(Mistake::refuses_torn_line, "does not open after a kill");
 }
 

@@ -23,6 +23,10 @@ struct GivenCallback {
     Callback callback;
 };
 
+/// A parameter that takes `{}` and nothing else. It is a better match for `{}` than any class, so
+/// compilers need not choose between a timeout, options and a callback.
+enum class EmptyBraces {};
+
 /// Nobody is there to catch what a user's callback throws, so that is logged.
 void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
     auto log = [&] {
@@ -44,7 +48,9 @@ void fulfil(std::promise<T>& promise, auto& make, const NodeError* error, std::s
         if (error) {
             // It shares no text with the original, whose release would look like a race to
             // ThreadSanitizer.
-            promise.set_exception(std::make_exception_ptr(NodeError(error->kind, error->what())));
+            promise.set_exception(std::make_exception_ptr(
+                error->is_answer_gone() ? NodeError::of_gone_answer()
+                                        : NodeError(error->kind, error->what())));
         } else if constexpr (std::is_void_v<T>) {
             make(bytes);
             promise.set_value();

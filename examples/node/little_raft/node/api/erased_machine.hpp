@@ -13,9 +13,14 @@ namespace little_raft::node {
 
 namespace detail {
 
+/// The bytes are probably sound, and another version of the user's program can read them.
+struct Unreadable : std::runtime_error {
+    using runtime_error::runtime_error;
+};
+
 [[noreturn]] inline void throw_unreadable(const char* what) {
-    throw std::runtime_error(std::string("this program cannot read ") + what +
-                             "; is that of another version?");
+    throw Unreadable(std::string("this program cannot read ") + what +
+                     "; is that of another version?");
 }
 
 template <class T>

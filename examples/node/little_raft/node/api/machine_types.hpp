@@ -39,7 +39,8 @@ struct NodeStateOffLoop {};
 /// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
 /// - `std::string position() const`: the one stored last; empty if there is none.
 /// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
-///   both or neither. It need not sync. An exception stops this replica.
+///   both or neither. It need not sync. An exception stops this replica. `on_timer`, if there is
+///   one, does the same.
 /// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
 ///   from which open() gets the present state. They must not change afterwards.
 /// - `void close()`.

@@ -54,7 +54,7 @@ struct NodeOptions {
     bool init = false;     ///< Writes a new directory from `members` or `join`.
     bool inspect = false;  ///< Describes the directory.
     bool replay = false;   ///< Applies the log in memory, with an event before each command.
-    std::vector<std::string> skip = {};  ///< Commands that `alone` and `replay` leave out.
+    std::vector<std::string> skip = {};  ///< Commands and timers for `alone` and `replay` to omit.
 
     /// Opens data that was written with other types, although they may be misread.
     bool accept_changed_types = false;
@@ -82,8 +82,8 @@ struct NodeOptions {
     /// keeps four times as much for a replica that is being sent one.
     std::uint64_t log_bytes_max = std::uint64_t{64} << 20;
 
-    /// How many log indexes the new cluster of `restore` or `alone` skips, so that it gives out no
-    /// command number of the old cluster again. Empty: estimated from the age of the data.
+    /// How many log indexes and terms the new cluster of `restore` or `alone` skips, so that it
+    /// repeats no command number of the old cluster. Empty: estimated from the age of the data.
     std::optional<std::uint64_t> index_gap = {};
 
     bool recovers() const {
@@ -157,7 +157,8 @@ inline void check_recovery(const NodeOptions& o) {
     require(o.index_gap <= index_gap_max, "--index-gap takes a number from 0 to 10^12");
     for (const std::string& name : o.skip)
         require(CommandId::parse(name).has_value(),
-                "--skip takes the name of a command, such as 3.17.1, not '" + name + "'");
+                "--skip takes the name of a command or timer, such as 3.17.1 or timer.42, not '" +
+                    name + "'");
 }
 
 }  // namespace detail

@@ -22,7 +22,18 @@ struct NodeError : std::runtime_error {
     } kind;
 
     NodeError(Kind how, const std::string& why) : runtime_error(why), kind(how) {}
+    static NodeError of_gone_answer() {
+        NodeError error(unknown, "it was applied, but its answer is gone");
+        error.is_answer_gone_ = true;
+        return error;
+    }
+
     bool may_have_happened() const { return kind == unknown || kind == threw; }
+    /// The kind is `unknown`, but the command was certainly applied. Only its answer is missing.
+    bool is_answer_gone() const { return is_answer_gone_; }
+
+ private:
+    bool is_answer_gone_ = false;
 };
 
 /// Work on a snapshot or backup that is under way on a replica.
@@ -54,14 +65,15 @@ namespace detail {
 /// Called once, and does not throw. For a read, no error means that the state may be read now.
 using CallEnd = UniqueFunction<void(const NodeError*, std::string_view answer)>;
 
-/// Both do nothing if the call has ended.
+/// These do nothing if the call has ended.
 inline void succeed(CallEnd& ended, std::string_view answer) {
     if (ended) CallEnd(std::move(ended))(nullptr, answer);
 }
+inline void fail(CallEnd& ended, const NodeError& error) {
+    if (ended) CallEnd(std::move(ended))(&error, {});
+}
 inline void fail(CallEnd& ended, NodeError::Kind how, const std::string& why) {
-    if (!ended) return;
-    const NodeError error(how, why);
-    CallEnd(std::move(ended))(&error, {});
+    if (ended) fail(ended, NodeError(how, why));
 }
 
 }  // namespace detail

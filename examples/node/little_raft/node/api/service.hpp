@@ -14,7 +14,8 @@ namespace little_raft::node {
 struct Answer {
     std::string bytes;
     bool threw = false;
-    /// It was applied, but a database had it from before a restart, or the answer was not kept.
+    /// It was applied, but a database had it from before a restart, or the answer was not kept. If
+    /// the command has a key, the bytes are a detail::KeyUse, by which the answer can be looked up.
     bool is_gone = false;
     enum Refusal : unsigned char { none, term_is_over, too_many_keys } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.

@@ -41,9 +41,12 @@ auto open_backup(const std::string& file, const std::string& directory, const Lo
     if (has_history<Disk>(directory))
         throw DiskError("there is data in " + directory +
                         ": a backup is restored to a directory without");
-    auto backup = open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);
-    if (!backup) throw DiskError("there is no file " + file);
-    return backup;
+    if (!Disk::exists(file)) throw DiskError("there is no file " + file);
+    try {
+        return open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);
+    } catch (const DiskError& error) {
+        throw error.with_advice("restore another copy of this backup, or an earlier backup");
+    }
 }
 
 /// As begin_anew. `write(identity, draft)` writes the state, and finishes the draft.

@@ -8,6 +8,7 @@
 
 #include "../cluster/administration.hpp"
 #include "../transport/transport.hpp"
+#include "answer_exchange.hpp"
 #include "machine.hpp"
 #include "peer_reports.hpp"
 #include "snapshot_turns.hpp"
@@ -26,8 +27,8 @@ struct AdminReply {
     Outcome outcome;
 };
 /// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
-using PeerMessage =
-    std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice>;
+using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
+                                 SaveNotice, MissedEntries, AnswerRequest, AnswerReply>;
 template <Environment Env>
 using TransportOfNode =
     Transport<Proposal, StreamedSnapshot, Membership, Address, typename Env::Network>;

@@ -4,6 +4,7 @@
 #define LITTLE_RAFT_NODE_COMMAND_RUNNER_HPP
 
 #include "../api/command_id.hpp"
+#include "../api/erased_machine.hpp"
 #include "../codec/digest.hpp"
 #include "answer_history.hpp"
 #include "database.hpp"
@@ -19,21 +20,38 @@ inline constexpr std::uint64_t numbers_per_entry = 1'000'000;
 class CommandRunner {
  public:
     /// The service outlives this.
-    CommandRunner(const Service& service, const Tuning& tuning) : keys(tuning), service_(service) {}
+    CommandRunner(const Service& service, const Tuning& tuning)
+        : keys(tuning), call_timer(service.on_timer), service_(service) {}
 
     KeyTable keys;
     AnswerHistory history;
-    /// For recovery. Called before each command; false leaves the command out.
+    /// For recovery. Called before each command and timer; false leaves it out.
     std::function<bool(const CommandId&)> before_command;
+    /// Calls the user's on_timer. A database puts itself in between; see Database::run_timer.
+    std::function<Answer(const NodeApplyContext&)> call_timer;
 
     /// In hex.
     const std::string& cluster() const { return cluster_; }
     void set_cluster(std::string identity) { cluster_ = std::move(identity); }
     /// The user's database has these commands already.
     void skip_up_to(DatabasePosition position) { in_database_ = std::move(position); }
+    /// Whether the user's database is empty, or belongs to the cluster with this identity in hex.
+    bool is_database_of(std::string_view cluster) const {
+        return in_database_.number == 0 || in_database_.cluster == cluster;
+    }
+    void require_own_database() const {
+        if (!is_database_of(cluster_))
+            throw std::runtime_error(
+                "the database in the directory `state` belongs to another cluster");
+    }
     bool is_behind_database(Index index) const {
         return in_database_.number > index.value * numbers_per_entry;
     }
+
+    /// Of the last entry with commands or a timer.
+    WallTime time() const { return WallTime(time_); }
+    /// When the timer was due that a recovery has left out last.
+    std::optional<WallTime> skipped_timer() const { return skipped_timer_; }
 
     void begin_entry(LogPosition position, std::chrono::microseconds time) {
         position_ = position;
@@ -57,14 +75,15 @@ class CommandRunner {
         if (!service_.on_timer)
             throw std::runtime_error(
                 "the log has a timer, and this program has no on_timer; is it of another version?");
+        const CommandId id = CommandId::of_timer(position_.index.value);
+        const bool is_skipped = before_command && !before_command(id);
+        if (is_skipped) require_skippable(id, context.number);
         if (is_in_database(context.number)) return {};
-        const std::optional<WallTime> due = next_timer();
-        const bool fires = due && *due <= context.time;
-        digest_.add_number(fires);
-        if (!fires) return {};
-        Answer answer = service_.on_timer(context);
-        note(answer);
-        return answer;
+        try {
+            return fire_if_due(context, is_skipped);
+        } catch (const std::exception& wrong) {
+            throw_failure(id, wrong);
+        }
     }
 
     /// What it throws on one replica it throws on all, so that counts as no timer.
@@ -95,35 +114,62 @@ class CommandRunner {
         if (in.failed())
             throw std::runtime_error("this program cannot read the conditions of a command");
         const auto& [key, in_term] = conditions;
-        if (const Answer* first = key.empty() ? nullptr : keys.find(key)) return *first;
+        if (!key.empty() && keys.find(key)) return keys.answer_to_retry(key);
         if (in_term && (in_term->term != position_.term || in_term->cluster != cluster_))
             return {.bytes = {}, .refusal = Answer::term_is_over};
         if (!key.empty() && !keys.make_room(time_))
             return {.bytes = {}, .refusal = Answer::too_many_keys};
         Answer answer = apply(id, bytes.substr(bytes.size() - in.remaining()));
-        if (!key.empty()) keys.add(key, answer);
-        return answer;
+        if (key.empty()) return answer;
+        keys.add(key, answer);
+        return answer.is_gone ? keys.answer_to_retry(key) : answer;
     }
 
     Answer apply(const CommandId& id, std::string_view bytes) {
         const bool is_skipped = before_command && !before_command(id);
-        if (service_.database && is_in_database(context_of(id.offset).number)) {
-            if (!is_skipped) return {.bytes = {}, .is_gone = true};
-            throw std::runtime_error(fmt::format(
-                "command {} cannot be skipped: this replica's snapshot has it", id.text()));
-        }
+        if (is_skipped) require_skippable(id, context_of(id.offset).number);
+        if (service_.database && is_in_database(context_of(id.offset).number))
+            return {.bytes = {}, .is_gone = true};
         if (is_skipped) return {"the command was skipped", true};
         try {
             Answer answer = call(bytes, id.offset);
             if (service_.database && !std::exchange(has_checked_position_, true))
                 require_position();
             return answer;
+        } catch (const Unreadable& wrong) {
+            throw std::runtime_error(fmt::format(
+                "command {} was not applied (start the program that submitted it, or a later one; "
+                "the log keeps the command): {}",
+                id.text(), wrong.what()));
         } catch (const std::exception& wrong) {
-            throw std::runtime_error(
-                fmt::format("command {0} failed (if it does on every replica, stop them all and "
-                            "run one with --alone --skip {0}): {1}",
-                            id.text(), wrong.what()));
+            throw_failure(id, wrong);
         }
+    }
+
+    /// A timer that was left out stays due, so later entries leave it out too.
+    Answer fire_if_due(const NodeApplyContext& context, bool is_skipped) {
+        const std::optional<WallTime> due = next_timer();
+        const bool fires = due && *due <= context.time;
+        digest_.add_number(fires);
+        if (!fires) return {};
+        if (is_skipped) skipped_timer_ = due;
+        if (skipped_timer_ == due) return {};
+        Answer answer = call_timer(context);
+        note(answer);
+        return answer;
+    }
+
+    [[noreturn]] static void throw_failure(const CommandId& id, const std::exception& wrong) {
+        throw std::runtime_error(
+            fmt::format("{} failed (if it does on every replica, stop them all and run one with "
+                        "--alone --skip {}): {}",
+                        id.kind_and_text(), id.text(), wrong.what()));
+    }
+
+    void require_skippable(const CommandId& id, std::uint64_t number) {
+        if (is_in_database(number))
+            throw std::runtime_error(fmt::format(
+                "{} cannot be skipped: this replica's snapshot has it", id.kind_and_text()));
     }
 
     Answer call(std::string_view bytes, std::uint64_t offset) {
@@ -147,9 +193,7 @@ class CommandRunner {
 
     bool is_in_database(std::uint64_t number) {
         if (in_database_.number == 0) return false;
-        if (in_database_.cluster != cluster_)
-            throw std::runtime_error(
-                "the database in the directory `state` belongs to another cluster");
+        require_own_database();
         has_skipped_ |= number <= in_database_.number;
         return number <= in_database_.number;
     }
@@ -158,6 +202,7 @@ class CommandRunner {
     std::string cluster_;
     DatabasePosition in_database_;
     bool has_checked_position_ = false;
+    std::optional<WallTime> skipped_timer_;
 
     // Of the entry that is being applied.
     LogPosition position_;

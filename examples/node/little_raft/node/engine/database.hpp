@@ -7,11 +7,15 @@
 //
 // It may also be ahead of this replica's log. That is safe, because it has only committed commands,
 // and these have the same numbers when they arrive again.
+//
+// An on_timer that stores no position leaves a database with more than its position says. Such a
+// database is rebuilt at the next start, because it would get those timers a second time.
 #ifndef LITTLE_RAFT_NODE_DATABASE_HPP
 #define LITTLE_RAFT_NODE_DATABASE_HPP
 
 #include "../api/service.hpp"
 #include "../storage/checkpoint_files.hpp"
+#include "../storage/permissions.hpp"
 #include "../util/numbers.hpp"
 
 namespace little_raft::node::detail {
@@ -37,6 +41,8 @@ struct CheckpointFront {
     std::string own;  ///< What ReplicatedState::save_own returned.
     DatabasePosition position;
     std::vector<CheckpointFile> files;  ///< Their bytes follow.
+    /// The files may have timers after that position. Version 0.2.0 ignores this member.
+    bool has_timers_without_position = false;
 };
 
 /// For one thread at a time. If a member throws, nobody knows the state any more, except for
@@ -82,21 +88,36 @@ class Database {
         // database with that same position may have commands that the recovery has skipped.
         const bool is_own = has.number > 0 && has.cluster == cluster;
         const bool is_behind = needs.cluster == cluster && has.number < needs.number;
-        if (!is_own || is_behind) restore(snapshot, front, on_bytes);
+        if (!is_own || is_behind || front.has_timers_without_position)
+            restore(snapshot, front, on_bytes);
     }
 
     void restore(const Snapshot& snapshot, const CheckpointFront& front, const OnBytes& on_bytes) {
         replace([&] { unpack_checkpoint<Disk>(snapshot, front.files, directory_, on_bytes); });
+        has_timers_without_position_ = front.has_timers_without_position;
         if (position() != front.position)
             throw std::runtime_error(
                 "the database has another position than when the snapshot was made: checkpoint() "
                 "must leave out no write");
     }
 
-    DatabasePosition checkpoint(const std::string& directory) {
-        DatabasePosition at = position();
-        calls_.checkpoint(directory);
-        return at;
+    /// The result lacks `own` and `files`.
+    CheckpointFront checkpoint(const std::string& directory) {
+        CheckpointFront front{{}, position(), {}, has_timers_without_position_};
+        make_privately<Disk>(directory, calls_.checkpoint);
+        return front;
+    }
+
+    /// Calls `fire()`, which calls on_timer with this context. Returns whether the position was
+    /// stored. Safety: until on_timer is known to store it, the marker covers a kill in between.
+    bool run_timer(const NodeApplyContext& context, const auto& fire) {
+        if (timers_ == Timers::unknown) try_to_mark();
+        fire();
+        const bool is_stored = calls_.position() == context.position();
+        const Timers found = is_stored ? Timers::store_position : Timers::store_none;
+        if (std::exchange(timers_, found) != found) is_stored ? Disk::discard(marker_) : mark();
+        has_timers_without_position_ = !is_stored;
+        return is_stored;
     }
 
     void close() {
@@ -104,16 +125,35 @@ class Database {
     }
 
  private:
+    /// What on_timer did last, since the files were opened.
+    enum class Timers { unknown, store_position, store_none };
+
     void open_as_it_is() {
         calls_.open(directory_);
         is_open_ = true;
+        timers_ = Timers::unknown;
+        make_private<Disk>(directory_);  // It may be of version 0.2.0, or the machine made it anew.
     }
 
-    /// Safety: the marker tells the next start that the directory holds only a part of the files.
-    void replace(const auto& fill) {
-        close();
+    /// The marker tells the next start to rebuild the database.
+    void mark() const {
         typename Disk::File(marker_, O_WRONLY | O_CREAT).sync();
         sync_parent();
+    }
+
+    /// A shortage does not stop the replica.
+    void try_to_mark() const {
+        try {
+            mark();
+        } catch (const DiskError& error) {
+            if (!error.is_shortage()) throw;
+        }
+    }
+
+    /// Safety: after a crash in between, the directory holds only a part of the files.
+    void replace(const auto& fill) {
+        close();
+        mark();
         Disk::remove_tree(directory_);
         Disk::make_directories(directory_);
         fill();
@@ -130,6 +170,8 @@ class Database {
     DatabaseCalls calls_;
     std::string directory_, marker_ = directory_ + ".incomplete";
     bool is_open_ = false;
+    Timers timers_ = Timers::unknown;
+    bool has_timers_without_position_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -20,6 +20,14 @@ class Divergences {
     Divergences(ReplicaId own, Logger log) : own_(own), log_(std::move(log)) {}
 
     const std::vector<NodeDivergence>& all() const { return found_; }
+    /// Rises whenever all() changes, except by restore().
+    std::uint64_t changes() const { return changes_; }
+
+    /// Takes what an earlier process has found.
+    void restore(std::vector<NodeDivergence> found) {
+        found_ = std::move(found);
+        for (const NodeDivergence& divergence : found_) log(divergence);
+    }
 
     /// The entries after `after`, up to `last`. False: one with that replica is known already.
     bool add(ReplicaId other, Index after, Index last, bool of_state) {
@@ -27,26 +35,34 @@ class Divergences {
             return one.other == other && one.of_state == of_state;
         };
         if (std::any_of(found_.begin(), found_.end(), is_known)) return false;
-        const NodeDivergence& added =
-            found_.emplace_back(NodeDivergence{other, (after.value + 1) * numbers_per_entry + 1,
-                                               (last.value + 1) * numbers_per_entry - 1, of_state});
-        log_.error(
-            "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Is "
-            "apply not deterministic, or is a member missing from save? Replace the one that is "
-            "wrong",
-            own_.value, other.value, of_state ? "states differ after" : "answers differ within",
-            added.first_command, added.last_command, after.value + 1, last.value);
+        log(found_.emplace_back(NodeDivergence{other, (after.value + 1) * numbers_per_entry + 1,
+                                               (last.value + 1) * numbers_per_entry - 1,
+                                               of_state}));
+        ++changes_;
         return true;
     }
 
     void forget_if(const auto& is_settled) {
-        std::erase_if(found_, [&](const NodeDivergence& one) { return is_settled(one.other); });
+        changes_ +=
+            std::erase_if(found_, [&](const NodeDivergence& one) { return is_settled(one.other); });
     }
 
  private:
+    void log(const NodeDivergence& found) const {
+        log_.error(
+            "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Is "
+            "apply not deterministic, or is a member missing from save? Replace the one that is "
+            "wrong",
+            own_.value, found.other.value,
+            found.of_state ? "states differ after" : "answers differ within", found.first_command,
+            found.last_command, found.first_command / numbers_per_entry,
+            found.last_command / numbers_per_entry);
+    }
+
     ReplicaId own_;
     Logger log_;
     std::vector<NodeDivergence> found_;
+    std::uint64_t changes_ = 0;
 };
 
 class AnswerComparison {

@@ -1,11 +1,13 @@
 // The idempotency keys of recent commands, with their answers. It is replicated state.
 //
 // Safety: which keys it has follows from the log alone. Which answers it has may differ between
-// replicas, since those of a database are gone after a restart, so nothing else depends on that.
+// replicas, because a database is not given its commands again after a restart. So nothing else
+// depends on the answers. A missing answer can be supplied later, from AnswerFile or by a peer.
 #ifndef LITTLE_RAFT_NODE_KEY_TABLE_HPP
 #define LITTLE_RAFT_NODE_KEY_TABLE_HPP
 
 #include <deque>
+#include <map>
 #include <unordered_map>
 
 #include "../api/request.hpp"
@@ -13,20 +15,75 @@
 
 namespace little_raft::node::detail {
 
+/// Names the command that added a key to the table, on all replicas alike. The key alone would not
+/// do, because it may be used again after it has left the table. This is a stored format.
+struct KeyUse {
+    std::chrono::microseconds added = {};  ///< By the table's clock.
+    std::string key = {};
+
+    friend bool operator==(const KeyUse&, const KeyUse&) = default;
+    friend bool operator<(const KeyUse& a, const KeyUse& b) {
+        return std::tie(a.added, a.key) < std::tie(b.added, b.key);
+    }
+};
+
+/// This is a stored format.
+struct KeptAnswer {
+    KeyUse use = {};
+    Answer answer = {};
+};
+
 class KeyTable {
     using Microseconds = std::chrono::microseconds;
 
  public:
+    /// Beyond this the oldest answers go, and their keys stay.
+    static constexpr std::size_t answer_bytes_max = std::size_t{32} << 20;
+
     explicit KeyTable(const Tuning& tuning)
         : keys_max_(tuning.keys_max), age_min_(tuning.key_age_min) {}
     KeyTable(const KeyTable&) = delete;
 
+    /// Called for each answer that the table gets, except from a snapshot or by supply().
+    std::function<void(const KeyUse&, const Answer&)> on_answer;
+
     bool empty() const { return stored_.entries.empty(); }
+    /// Rises whenever the table may have got a key without its answer.
+    std::uint64_t losses() const { return losses_; }
 
     /// Null if the key is new.
     const Answer* find(std::string_view key) const {
-        const auto found = answers_.find(key);
-        return found == answers_.end() ? nullptr : found->second;
+        const auto found = places_.find(key);
+        return found == places_.end() ? nullptr : &at(found->second).answer;
+    }
+    /// Null if the answer is not here.
+    const Answer* find_answer(const KeyUse& use) const {
+        if (const auto place = place_of(use); place && !at(*place).answer.is_gone)
+            return &at(*place).answer;
+        const auto found = early_answers_.find(use);
+        return found == early_answers_.end() ? nullptr : &found->second;
+    }
+    /// Whether supply() would fill a gap with this answer.
+    bool is_missing(const KeyUse& use) const {
+        const auto place = place_of(use);
+        return place && is_missing(*place);
+    }
+    /// The first answer, or else a gone answer with its KeyUse. Precondition: the key is not new.
+    Answer answer_to_retry(std::string_view key) const {
+        const Entry& entry = at(places_.at(key));
+        if (!entry.answer.is_gone) return entry.answer;
+        return {.bytes = to_bytes(KeyUse{entry.added, entry.key}), .is_gone = true};
+    }
+
+    /// Appends missing answers, from place `first` on, until `uses` has `count_max`. Returns the
+    /// place at which to continue, or nothing at the end of the table. The first place is 0.
+    std::optional<std::uint64_t> list_missing(std::uint64_t first, std::size_t count_max,
+                                              std::vector<KeyUse>& uses) const {
+        for (std::uint64_t place = std::max(first, first_kept_); place < end(); ++place) {
+            if (uses.size() >= count_max) return place;
+            if (is_missing(place)) uses.push_back({at(place).added, at(place).key});
+        }
+        return std::nullopt;
     }
 
     /// `time` is the entry's. False: the table is full of keys that are too young to go.
@@ -38,39 +95,60 @@ class KeyTable {
         const Entry& oldest = stored_.entries.front();
         if (stored_.clock - oldest.added < age_min_) return false;
         answer_bytes_ -= oldest.answer.bytes.size();
-        answers_.erase(oldest.key);
+        places_.erase(oldest.key);
         stored_.entries.pop_front();
-        if (trimmed_ > 0) --trimmed_;
+        first_kept_ = std::max(first_kept_, ++first_);
         return true;
     }
 
     /// Precondition: the key is new, and there is room.
     void add(std::string key, Answer answer) {
-        index(
-            stored_.entries.emplace_back(Entry{std::move(key), stored_.clock, std::move(answer)}));
-        while (answer_bytes_ > answer_bytes_max) {
-            Answer dropped{.bytes = {}, .is_gone = true};
-            std::swap(dropped, stored_.entries[trimmed_++].answer);
-            answer_bytes_ -= dropped.bytes.size();
-        }
+        KeyUse use{stored_.clock, std::move(key)};
+        const auto early = early_answers_.extract(use);
+        if (answer.is_gone && early) answer = std::move(early.mapped());
+        if (answer.is_gone) ++losses_;
+        if (!answer.is_gone && !early && on_answer) on_answer(use, answer);
+        stored_.entries.push_back({std::move(use.key), use.added, std::move(answer)});
+        index(end() - 1);
+        trim();
+    }
+
+    /// Takes an answer that the table lacks, or whose command is yet to come.
+    void supply(KeptAnswer kept) {
+        const auto place = place_of(kept.use);
+        if (!place && kept.use.added >= stored_.clock)
+            early_answers_.emplace(std::move(kept.use), std::move(kept.answer));
+        if (!place || !is_missing(*place)) return;
+        answer_bytes_ += kept.answer.bytes.size();
+        stored_.entries[*place - first_].answer = std::move(kept.answer);
+        trim();
+    }
+    /// As supply(), for an answer that AnswerFile does not have.
+    void fill_gap(KeptAnswer kept) {
+        if (kept.answer.is_gone || !is_missing(kept.use)) return;
+        if (on_answer) on_answer(kept.use, kept.answer);
+        supply(std::move(kept));
     }
 
     /// An empty table takes no bytes, so that earlier programs can read the snapshot.
     void save(std::string& bytes) const {
         if (!empty()) append_bytes(bytes, stored_);
     }
+    /// Answers that the snapshot lacks are kept, or its gaps would spread to all replicas.
     void load(Reader& in) {
-        answers_.clear();
-        stored_ = {};
-        answer_bytes_ = trimmed_ = 0;
+        places_.clear();
+        Stored earlier = std::exchange(stored_, {});
+        answer_bytes_ = first_ = first_kept_ = 0;
+        ++losses_;
         if (in.has_more()) codec::take(in, stored_, 0);
-        for (const Entry& entry : stored_.entries) index(entry);
+        for (std::uint64_t place = 0; place < end(); ++place) index(place);
+        for (Entry& entry : earlier.entries)
+            fill_gap({{entry.added, std::move(entry.key)}, std::move(entry.answer)});
+        for (auto& [use, answer] : std::exchange(early_answers_, {}))
+            supply({use, std::move(answer)});
     }
 
  private:
-    /// Beyond this the oldest answers go, and their keys stay.
-    static constexpr std::size_t answer_bytes_max = std::size_t{32} << 20;
-
     // These two are a stored format.
     struct Entry {
         std::string key;
@@ -82,17 +160,40 @@ class KeyTable {
         std::deque<Entry> entries = {};  // The oldest comes first.
     };
 
-    void index(const Entry& entry) {
-        answers_.emplace(entry.key, &entry.answer);
-        answer_bytes_ += entry.answer.bytes.size();
+    // An entry keeps its place when older entries leave.
+    const Entry& at(std::uint64_t place) const { return stored_.entries[place - first_]; }
+    std::uint64_t end() const { return first_ + stored_.entries.size(); }
+    std::optional<std::uint64_t> place_of(const KeyUse& use) const {
+        const auto found = places_.find(use.key);
+        if (found == places_.end() || at(found->second).added != use.added) return std::nullopt;
+        return found->second;
+    }
+    bool is_missing(std::uint64_t place) const {
+        return place >= first_kept_ && at(place).answer.is_gone;
+    }
+
+    void index(std::uint64_t place) {
+        places_.emplace(at(place).key, place);
+        answer_bytes_ += at(place).answer.bytes.size();
+    }
+
+    void trim() {
+        while (answer_bytes_ > answer_bytes_max) {
+            Answer dropped{.bytes = {}, .is_gone = true};
+            std::swap(dropped, stored_.entries[first_kept_++ - first_].answer);
+            answer_bytes_ -= dropped.bytes.size();
+        }
     }
 
     std::size_t keys_max_;
     Microseconds age_min_;
     Stored stored_;
-    std::unordered_map<std::string_view, const Answer*> answers_;
+    std::unordered_map<std::string_view, std::uint64_t> places_;
+    std::uint64_t first_ = 0;       // The place of the oldest entry.
+    std::uint64_t first_kept_ = 0;  // The entries before this place have given up their answers.
     std::size_t answer_bytes_ = 0;
-    std::size_t trimmed_ = 0;  // So many of the oldest entries have given up their answers.
+    std::map<KeyUse, Answer> early_answers_;  // Of commands that the log has yet to bring again.
+    std::uint64_t losses_ = 0;
 };
 
 }  // namespace little_raft::node::detail

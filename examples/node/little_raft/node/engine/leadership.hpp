@@ -10,8 +10,8 @@ template <Environment Env>
 class Leadership {
  public:
     /// Machine and status outlive this.
-    Leadership(BasicMachine<Env>& machine, const Status& status)
-        : machine_(machine), status_(status) {}
+    Leadership(BasicMachine<Env>& machine, const Status& status, Logger log)
+        : machine_(machine), status_(status), log_(std::move(log)) {}
 
     /// Called after each poll. True: there is a proposal for the next one.
     bool advance(Time now, bool is_stopping) {
@@ -37,7 +37,13 @@ class Leadership {
         is_ready_ = status_.last_applied >= own_entry_ && !cluster.empty();
         if (is_ready_ && service_.on_leadership)
             service_.on_leadership(NodeLeadership{term_, cluster});
+        if (is_ready_ && skipped_timer())
+            log_.warn(
+                "a recovery has skipped a timer that is still due. No timer fires until a command "
+                "changes what next_timer() returns");
     }
+
+    std::optional<WallTime> skipped_timer() const { return machine_.state().cluster.skipped_timer; }
 
     /// ProposalQueue drops it while the last one is in the log and not yet applied.
     bool maybe_propose_timer(Time now) {
@@ -49,6 +55,7 @@ class Leadership {
             due_ = machine_.next_timer();
         if (!due_ || *due_ > std::chrono::floor<std::chrono::microseconds>(Env::wall_time()))
             return false;
+        if (due_ == skipped_timer()) return false;
         machine_.propose({}, {.command = TimerTick{}});
         return true;
     }
@@ -56,6 +63,7 @@ class Leadership {
     BasicMachine<Env>& machine_;
     const Service& service_ = machine_.state().service();
     const Status& status_;
+    Logger log_;
     Term term_;        // In which it led last,
     Index own_entry_;  // ... and an entry of that term.
     bool is_ready_ = false;

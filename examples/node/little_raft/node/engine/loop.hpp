@@ -5,6 +5,7 @@
 #include "../cluster/driver.hpp"
 #include "admin_requests.hpp"
 #include "backups.hpp"
+#include "divergence_file.hpp"
 #include "inbox.hpp"
 #include "leadership.hpp"
 #include "setup.hpp"
@@ -30,7 +31,13 @@ class BasicLoop {
           options_(with_id<Disk>(std::move(options))),
           on_end_(std::move(on_end)),
           service_(std::move(service)) {
+        // Version 0.2.0 has not recorded the cluster version of a backup when it restored it.
+        if (storage_.cluster_version() > options_.cluster_version_max)
+            throw DiskError(
+                fmt::format("{} needs cluster version {}: start it without --cluster-version-max",
+                            options_.directory, storage_.cluster_version()));
         commands_.close_first({storage_.session()});
+        if (has_database_) commands_.look_up_gone_answers(answer_exchange_);
         transport_.on_note = [this](ReplicaId from, std::string_view note) { on_note(from, note); };
         driver_.start();
         types_->record();
@@ -147,6 +154,8 @@ class BasicLoop {
             expire(now, why_late());
             expire_at_ = now + tick;
         }
+        if (has_database_ && answer_exchange_.advance(now, transport_))
+            commands_.on_answers_looked_up();
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
         return for_admin || for_clients || for_timers ? now : std::min(for_watches, now + tick);
@@ -159,7 +168,7 @@ class BasicLoop {
 
     bool is_idle() const {
         return commands_.is_idle() && !commands_.has_kept_answers() && !machine_.has_reads() &&
-               admin_requests_.is_idle() && backups_.is_idle();
+               admin_requests_.is_idle() && backups_.is_idle() && divergence_file_.is_idle();
     }
 
     void on_end(const std::string& fault) {
@@ -256,6 +265,8 @@ class BasicLoop {
         auto note = from_bytes<PeerMessage>(bytes);
         if (!note) return;
         if (const auto* reply = std::get_if<AdminReply>(&*note)) admin_requests_.on(*reply);
+        // A new replica does not know the members yet.
+        if (const auto* missed = std::get_if<MissedEntries>(&*note)) verifications_.on(*missed);
         if (!transport_.members().contains(from)) return;
         if (const auto* request = std::get_if<AdminRequest>(&*note))
             admin_requests_.on(from, *request, Env::now());
@@ -265,12 +276,17 @@ class BasicLoop {
             take_proposal(from, std::move(*proposal));
         if (const auto* report = std::get_if<AnswerReport>(&*note)) answers_.on(from, *report);
         if (const auto* report = std::get_if<StateReport>(&*note)) verifications_.on(from, *report);
+        if (const auto* request = std::get_if<AnswerRequest>(&*note))
+            send(from, answer_exchange_.reply_to(*request));
+        if (auto* reply = std::get_if<AnswerReply>(&*note))
+            answer_exchange_.on(from, std::move(*reply));
     }
 
     void compare_with_others(Time now) {
         answers_.advance(now, transport_);
         verifications_.advance(now, transport_);
         divergences_.forget_if([this](ReplicaId id) { return !transport_.members().contains(id); });
+        divergence_file_.advance(now);
     }
 
     /// A new cluster raises its version at once, and calls wait for that. Beside an earlier program
@@ -366,8 +382,9 @@ class BasicLoop {
     AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
                                        &driver_.administration()};
     BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
-    Leadership<Env> leadership_{machine_, status_};
+    Leadership<Env> leadership_{machine_, status_, log_};
     Divergences divergences_{options_.id, log_};
+    DivergenceFile<Disk> divergence_file_{storage_.directory(), divergences_, log_};
     AnswerComparison answers_{
         machine_.state().runner().history, machine_.state().service().program, status_,
         divergences_, [this](ReplicaId to, const AnswerReport& report) { send(to, report); }};
@@ -377,7 +394,12 @@ class BasicLoop {
         divergences_,
         2 * options_.election_timeout,
         {[this](Proposal proposal) { propose(std::move(proposal)); },
-         [this](ReplicaId to, const StateReport& report) { send(to, report); }}};
+         [this](ReplicaId to, const StateReport& report) { send(to, report); },
+         [this](ReplicaId to, const MissedEntries& missed) { send(to, missed); }}};
+    const bool has_database_ = machine_.state().service().database.has_value();
+    AnswerExchange answer_exchange_{
+        machine_.state().runner().keys, options_.id, options_.election_timeout,
+        [this](ReplicaId to, const AnswerRequest& request) { send(to, request); }};
     SnapshotTurns turns_{options_.heartbeat, options_.election_timeout};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.

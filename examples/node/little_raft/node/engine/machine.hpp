@@ -96,7 +96,8 @@ class BasicMachine {
     StateDigests<Disk>& digests() { return digests_; }
     /// Whether the state may be read or saved now.
     bool is_at_rest() const {
-        return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry();
+        return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry() &&
+               !files_.is_in_doubt();
     }
 
     /// Of this replica's own snapshot. One that hangs counts as none.
@@ -139,7 +140,13 @@ class BasicMachine {
     /// Precondition: it is at rest, and has timers.
     std::optional<WallTime> next_timer() {
         std::optional<WallTime> due;
-        attempt([&] { due = state_.runner().next_timer(); });
+        attempt([&] {
+            try {
+                due = state_.runner().next_timer();
+            } catch (const std::exception& wrong) {
+                throw std::runtime_error(fmt::format("next_timer() failed: {}", wrong.what()));
+            }
+        });
         return due;
     }
 
@@ -188,7 +195,7 @@ class BasicMachine {
 
     std::vector<Read> get_pending_reads() { return std::vector<Read>(reads_.take_round() ? 1 : 0); }
     void apply_read(const Read&) {
-        if (!error_.empty()) return reads_.abandon_round();
+        if (!error_.empty() || files_.is_in_doubt()) return reads_.abandon_round();
         reads_.serve_round([this](Call watch) { watches_.add(std::move(watch)); });
     }
     void abandon_read(const Read&) { reads_.abandon_round(); }
@@ -260,7 +267,10 @@ class BasicMachine {
     }
 
     void on_cluster_state() {
-        if (!cluster_.identity.empty()) storage_.save_identity(cluster_.identity);
+        if (!cluster_.identity.empty()) {
+            storage_.save_identity(cluster_.identity);
+            attempt([this] { files_.on_identity(); });
+        }
         storage_.raise_cluster_version(cluster_.version);
         commands_.set_cluster_version(cluster_.version);
     }
@@ -304,7 +314,7 @@ class BasicMachine {
     std::uint64_t bytes_since_snapshot_ = 0;  // Of the entries applied since the last one began.
     std::string error_;
     SnapshotFailures snapshot_failures_;
-    Files files_{state_, storage_};
+    Files files_{state_, storage_, log_};
     Jobs jobs_{files_, storage_};
     StateDigests<Disk> digests_{state_, jobs_};
     std::unique_ptr<typename Jobs::Job> save_job_;

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_OFFLINE_HPP
 
 #include "../cluster/inspection.hpp"
+#include "index_gap.hpp"
 #include "setup.hpp"
 #include "stored_types.hpp"
 
@@ -42,8 +43,8 @@ class OfflineReplica {
         machine_.state().runner().before_command = [&](const CommandId& command) {
             const bool applies = to_skip.erase(command) == 0;
             if (options_.replay || !applies)
-                Logger{options_.on_event}.info("{} command {}", applies ? "applying" : "skipping",
-                                               command.text());
+                Logger{options_.on_event}.info("{} {}", applies ? "applying" : "skipping",
+                                               command.kind_and_text());
             return applies;
         };
         History history = replay(storage_, machine_);
@@ -51,15 +52,18 @@ class OfflineReplica {
         // The machine reports its faults to the storage, which also knows of a foreign snapshot.
         if (const std::string error = storage_.error(); !error.empty()) throw DiskError(error);
         if (!to_skip.empty())
-            throw DiskError("this replica's log has no command " + to_skip.begin()->text() +
+            throw DiskError("this replica's log has no " + to_skip.begin()->kind_and_text() +
                             " after its snapshot; nothing was changed");
         return history;
     }
 
     std::string begin_cluster(const History& old) {
         const ReplicaId id = options_.id;
+        const std::uint64_t gap = options_.index_gap.value_or(default_index_gap(age_of_data()));
+        const LogPosition last = skip_ahead(old.last, gap);
+        take_cluster_version();
         storage_.save_session(0);
-        force_new_cluster(storage_, id, old.last, [&](const std::string& identity, auto& draft) {
+        force_new_cluster(storage_, id, last, [&](const std::string& identity, auto& draft) {
             machine_.state().force_new_cluster(identity, id);
             auto save = machine_.files().begin_save(Machine::Files::Target::snapshot);
             save.write(draft, log_progress<Env>("saves the state", 0, {options_.on_event}), [] {});
@@ -68,13 +72,38 @@ class OfflineReplica {
         });
         return fmt::format(
             "Replica {} is a new cluster, with the state up to entry {}.\n"
-            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}"
+            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}{}"
             "Start it without --members. Start others with --join and empty directories, and add "
             "them.\n",
-            id.value, old.last.index.value, warn_of_old_members(old.membership, id));
+            id.value, old.last.index.value, describe_first_number(last, gap),
+            warn_of_old_members(old.membership, id));
     }
 
  private:
+    /// A copy of a backup is a new file, so the file's time counts only if the backup has none.
+    std::chrono::system_clock::duration age_of_data() {
+        namespace fs = std::filesystem;
+        const std::optional<WallTime> saved_at = machine_.state().cluster.saved_at;
+        const WallTime latest =
+            std::max(saved_at.value_or(WallTime{}), machine_.state().runner().time());
+        if (latest != WallTime{}) return Env::wall_time() - latest;
+        std::error_code unknown;
+        const fs::file_time_type written = fs::last_write_time(options_.restore, unknown);
+        if (unknown) return {};
+        return std::chrono::duration_cast<WallTime::duration>(fs::file_time_type::clock::now() -
+                                                              written);
+    }
+
+    void take_cluster_version() {
+        const std::uint64_t needed = machine_.state().version_after_recovery();
+        if (needed > options_.cluster_version_max)
+            throw DiskError(fmt::format(
+                "the data has idempotency keys, which need cluster version {}: repeat this without "
+                "--cluster-version-max",
+                needed));
+        storage_.raise_cluster_version(needed);
+    }
+
     const NodeOptions& options_;
     typename Machine::Storage storage_ = open_offline<Disk>(options_);
     StoredTypes<Disk> types_;

@@ -21,6 +21,12 @@ struct StateReport {
     bool wants_reply = false;
 };
 
+/// The receiver was not connected to the sender when these entries were committed. So nobody waits
+/// for its digests at the entries of verify() among them.
+struct MissedEntries {
+    Index last = {};
+};
+
 }  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_PEER_REPORTS_HPP

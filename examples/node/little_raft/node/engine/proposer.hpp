@@ -14,6 +14,7 @@
 #include <deque>
 
 #include "../util/crypto.hpp"
+#include "answer_exchange.hpp"
 #include "session_table.hpp"
 #include "waiting_commands.hpp"
 
@@ -45,6 +46,15 @@ class Commands {
     /// All commands then wait for the cluster version that stamps them, as those with conditions
     /// do.
     void set_needs_time(bool needs_time) { needs_time_ = needs_time; }
+    /// A batch with gone answers then waits for the exchange, which outlives all further replies.
+    void look_up_gone_answers(detail::AnswerExchange& exchange) { exchange_ = &exchange; }
+    /// The exchange has asked the other members. The session answers again when the batch is
+    /// repeated.
+    void on_answers_looked_up() {
+        if (in_flight_.empty() || in_flight_.front().look_up != LookUp::under_way) return;
+        in_flight_.front().look_up = LookUp::done;
+        propose_at_once();
+    }
     /// Ends the commands that wait for it.
     void refuse_gated(const std::string& why) {
         if (!stamps_) needs_time_ ? waiting_.expire(never, why) : waiting_.refuse_conditions(why);
@@ -140,11 +150,13 @@ class Commands {
     }
 
  private:
+    enum class LookUp { none, under_way, done };
     struct Flight {
         std::uint64_t sequence;
         SharedBytes commands;
         detail::CommandGroup group;
-        bool may_be_applied = false;  // Although this process has not taken its answers.
+        bool may_be_applied = false;    // Although this process has not taken its answers.
+        LookUp look_up = LookUp::none;  // Of its gone answers.
 
         void expire(Time now, const std::string& why) {
             if (group.first_deadline > now) return;
@@ -222,15 +234,26 @@ class Commands {
         flight.may_be_applied = true;
         auto& commands = flight.group.commands;
         if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
+        if (exchange_ && waits_for_look_up(flight, answers)) return;
         for (std::size_t i = 0; i < answers.size(); ++i) deliver(answers[i], commands[i].ended);
         forget_first_batch();
     }
 
-    static void deliver(const Answer& answer, detail::CallEnd& ended) {
+    bool waits_for_look_up(Flight& flight, const Answers& answers) {
+        if (flight.look_up == LookUp::none)
+            for (const Answer& answer : answers)
+                if (answer.is_gone && exchange_->ask_for(answer))
+                    flight.look_up = LookUp::under_way;
+        return flight.look_up == LookUp::under_way;
+    }
+
+    void deliver(const Answer& answer, detail::CallEnd& ended) const {
         if (answer.threw) return detail::fail(ended, NodeError::threw, answer.bytes);
-        if (answer.is_gone)
-            return detail::fail(ended, NodeError::unknown,
-                                "it was applied, but its answer is gone");
+        if (answer.is_gone) {
+            const Answer* found = exchange_ ? exchange_->find(answer) : nullptr;
+            return found ? deliver(*found, ended)
+                         : detail::fail(ended, NodeError::of_gone_answer());
+        }
         if (answer.refusal == Answer::term_is_over)
             return detail::fail(ended, NodeError::refused, "the term of that leader is over");
         if (answer.refusal == Answer::too_many_keys)
@@ -262,6 +285,7 @@ class Commands {
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
     detail::Tuning tuning_;
+    detail::AnswerExchange* exchange_ = nullptr;
     bool is_held_ = false, drains_ = false;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 

@@ -16,6 +16,10 @@ struct ClusterState {
     std::string identity;
     std::set<ReplicaId> ids;  ///< Of all who are or were members.
     std::uint64_t version = first_cluster_version;
+    // Version 0.2.0 ignores the following. What is applied depends on neither.
+    std::optional<WallTime> saved_at = {};  ///< By the clock of the replica that saved the state.
+    /// A recovery has skipped the timer of this time. No leader proposes that timer again.
+    std::optional<WallTime> skipped_timer = {};
 };
 
 /// If a member throws, nobody knows the state any more.
@@ -59,14 +63,21 @@ class ReplicatedState {
         Answers answers = std::move(batch_->answers);
         batch_.reset();
         if (!answers.empty()) runner_.end_entry();
+        if (cluster.skipped_timer && service_.next_timer &&
+            runner_.next_timer() != cluster.skipped_timer)
+            cluster.skipped_timer.reset();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
         return true;
     }
 
+    /// The lowest that can hold the state, so that a backup leads back to an earlier program.
+    std::uint64_t version_after_recovery() const {
+        return runner_.keys.empty() ? first_cluster_version : version_of_services;
+    }
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
-        cluster = {
-            identity, {id}, runner_.keys.empty() ? first_cluster_version : version_of_services};
+        cluster = {identity, {id}, version_after_recovery()};
+        cluster.skipped_timer = runner_.skipped_timer();
         runner_.set_cluster(to_hex(identity));
         is_recovered_ = true;
         sessions_.close_all();

@@ -23,12 +23,15 @@ class StateDigests {
     /// Entries up to there are replayed after a start. Nobody waits for those any more. One of a
     /// later term has replaced what was never committed, and is new.
     void begin_after(Term term, Index index) { at_start_ = {term, index}; }
+    /// Entries up to there were committed while this replica was away.
+    void pass_over(Index index) { missed_up_to_ = std::max(missed_up_to_, index); }
 
     /// Called for the entry until it returns true. In between, advance() must be called.
     bool take(Index index) {
         const bool is_replayed =
             index <= at_start_.index && state_.position().term <= at_start_.term;
         if (is_replayed || results_.contains(index)) return true;
+        if (index <= missed_up_to_ && wanted_ != index) return true;
         const Service& service = state_.service();
         if (!service.digest_state) return keep(index, {{}, "its machine has no node_digest()"});
         if (state_.runner().is_behind_database(index))
@@ -64,7 +67,7 @@ class StateDigests {
     Result result_at(Index index) const {
         const auto found = results_.find(index);
         if (found != results_.end()) return found->second;
-        return {{}, "it has restarted, or got that entry within a snapshot"};
+        return {{}, "it has restarted, was not connected, or got that entry within a snapshot"};
     }
 
  private:
@@ -89,6 +92,7 @@ class StateDigests {
     ReplicatedState& state_;
     StateJobs<Disk>& jobs_;
     LogPosition at_start_ = {{UINT64_MAX}, {UINT64_MAX}};
+    Index missed_up_to_;
     std::map<Index, Result> results_;
     std::optional<Index> wanted_;
     Result of_job_;

@@ -7,6 +7,7 @@
 
 #include "../storage/storage.hpp"
 #include "../util/allocator.hpp"
+#include "answer_file.hpp"
 #include "database.hpp"
 #include "replicated_state.hpp"
 
@@ -32,9 +33,12 @@ class StateFiles {
     };
 
     /// State and storage outlive this.
-    StateFiles(ReplicatedState& state, Storage& storage) : state_(state), storage_(storage) {
-        if (service_.database)
-            database_.emplace(*service_.database, storage.directory() + "/state");
+    StateFiles(ReplicatedState& state, Storage& storage, Logger log = {})
+        : state_(state), storage_(storage), log_(std::move(log)) {
+        if (!service_.database) return;
+        database_.emplace(*service_.database, storage.directory() + "/state");
+        answers_.emplace(storage.directory(), state.runner().keys, log_);
+        state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
     }
     ~StateFiles() {
         if (!scratch_) return;
@@ -55,8 +59,21 @@ class StateFiles {
         if (service_.database) storage_.snapshots().remove_unused_checkpoints();
     }
 
+    /// Called once the state has the cluster's identity. Throws if the database has another.
+    void on_identity() {
+        state_.runner().require_own_database();
+        if (answers_) answers_->begin(state_.runner().cluster(), /*writes=*/!scratch_);
+    }
+    /// Until the identity is known, a database that was found may be that of another cluster.
+    bool is_in_doubt() const {
+        return database_ && state_.runner().cluster().empty() &&
+               !state_.runner().is_database_of(to_hex(storage_.identity()));
+    }
+
     /// Precondition: no entry is applied in part.
     Save begin_save(Target target) {
+        if (is_in_doubt()) throw std::runtime_error("the cluster's identity is not known yet");
+        state_.cluster.saved_at = Disk::wall_time();
         std::string own = state_.save_own();
         const StreamLimits limits{Disk::tuning().block_bytes, state_.allows_huge_structs()};
         if (database_)
@@ -89,6 +106,7 @@ class StateFiles {
     /// For a leader's snapshot. The node's own part is loaded on return.
     Load begin_load(const OpenSnapshot& snapshot, std::string_view front) {
         const CheckpointFront checkpoint = load_own(front);
+        state_.runner().skip_up_to({});  // The database is about to be replaced.
         if (database_)
             return {[=, this](const OnBytes& on_bytes) {
                         database_->restore(snapshot, checkpoint, on_bytes);
@@ -135,6 +153,17 @@ class StateFiles {
         return storage_.directory() + "/" + *name;
     }
 
+    Answer run_timer(const NodeApplyContext& context) {
+        Answer answer;
+        const bool is_stored =
+            database_->run_timer(context, [&] { answer = service_.on_timer(context); });
+        if (!is_stored && !std::exchange(has_warned_of_timer_, true))
+            log_.warn(
+                "on_timer has not stored context.position(), as it must in a database. Until it "
+                "does, each start rebuilds the database from the snapshot and the log");
+        return answer;
+    }
+
     /// For a machine whose encode() stays on the loop, which must not wait for the disk.
     Save encode_now(std::string_view own, StreamLimits limits) const {
         std::vector<std::pair<std::uint64_t, std::string>> writes;
@@ -152,8 +181,9 @@ class StateFiles {
     void save_database(const std::string& own, Target target, Draft& draft, const OnBytes& on_bytes,
                        const Release& release) {
         const auto name = storage_.snapshots().reserve_checkpoint();
-        CheckpointFront front{own, database_->checkpoint(path_of(name)), {}};
+        CheckpointFront front = database_->checkpoint(path_of(name));
         release();
+        front.own = own;
         front.files =
             seal_checkpoint<Disk>(path_of(name), storage_.snapshots().latest().get(), on_bytes);
         // Safety: a recovery replaces what may be the last copy of the state.
@@ -210,8 +240,11 @@ class StateFiles {
     ReplicatedState& state_;
     const Service& service_ = state_.service();
     Storage& storage_;
+    Logger log_;
     typename Storage::Snapshots::Reservation scratch_;
     std::optional<Database<Disk>> database_;
+    std::optional<AnswerFile<Disk>> answers_;
+    bool has_warned_of_timer_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -76,7 +76,7 @@ class StoredTypes {
         } catch (const DiskError& error) {
             throw DiskError(fmt::format(
                 "{}. To open the data without that file, give --accept-changed-types once",
-                error.what()));
+                error.with_advice("the data itself may be sound").what()));
         }
     }
 

@@ -15,6 +15,7 @@ class Verifications {
     struct Ways {
         std::function<void(Proposal)> propose;
         std::function<void(ReplicaId, const StateReport&)> send;
+        std::function<void(ReplicaId, const MissedEntries&)> send_missed;
     };
 
     /// Machine, status and divergences outlive this. A proposal is repeated after `timeout`.
@@ -60,8 +61,11 @@ class Verifications {
             asked_->result.not_compared.push_back({from, obstacle});
     }
 
+    void on(const MissedEntries& missed) { machine_.digests().pass_over(missed.last); }
+
     /// Called now and then.
     void advance(Time now, const auto& transport) {
+        tell_newly_connected(transport);
         if (!asked_) return;
         if (asked_->result.index == Index{}) return maybe_propose(now);
         StateReport own = own_report(asked_->result.index);
@@ -90,6 +94,16 @@ class Verifications {
         NodeVerification result = {};  // Its index is 0 until the entry was applied here.
         std::set<ReplicaId> heard = {};
     };
+
+    /// A new replica, or one that was down for long, would otherwise take a digest for each old
+    /// entry of verify().
+    void tell_newly_connected(const auto& transport) {
+        std::erase_if(connected_, [&](ReplicaId id) { return !transport.is_connected(id); });
+        for (const auto& [id, address] : transport.members())
+            if (id != status_.id && transport.is_connected(id) && connected_.insert(id).second)
+                ways_.send_missed(id, {committed_before_});
+        committed_before_ = status_.commit_index;
+    }
 
     StateReport own_report(Index index) const {
         auto [digest, why_not] = machine_.digests().result_at(index);
@@ -148,6 +162,9 @@ class Verifications {
     Ways ways_;
     std::optional<Asked> asked_;
     std::map<ReplicaId, Index> agreed_at_;
+    // As of the last advance().
+    std::set<ReplicaId> connected_;
+    Index committed_before_;
 };
 
 }  // namespace little_raft::node::detail

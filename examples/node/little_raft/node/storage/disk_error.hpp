@@ -19,12 +19,17 @@ struct DiskError : std::runtime_error {
         return made;
     }
     /// A file is not as it was written.
-    static DiskError of_damage(const std::string& what) {
-        return DiskError(what + "; if the other replicas are well, replace this one");
-    }
+    static DiskError of_damage(const std::string& what) { return DiskError(what + damage_advice); }
     static DiskError of_removal(const std::string& path) {
         return DiskError(path +
                          " was deleted, moved or replaced while the data directory was in use");
+    }
+
+    /// For a file whose damage needs another remedy than a new replica.
+    DiskError with_advice(const std::string& advice) const {
+        const std::string text = what();
+        if (!text.ends_with(damage_advice)) return *this;
+        return DiskError(text.substr(0, text.rfind(damage_advice)) + "; " + advice);
     }
 
     bool lacks_descriptors() const { return code == EMFILE || code == ENFILE; }
@@ -33,6 +38,10 @@ struct DiskError : std::runtime_error {
     }
 
     int code = 0;  ///< As in errno; 0 if nobody should act on it.
+
+ private:
+    static constexpr const char* damage_advice =
+        "; if the other replicas are well, replace this one";
 };
 
 namespace detail {

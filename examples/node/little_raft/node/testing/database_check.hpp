@@ -180,6 +180,11 @@ class DatabaseCheck {
         } catch (const Found&) {
             try_restart(trial, count);  // The kill is to blame only if this passes.
             throw;
+        } catch (const std::exception& thrown) {
+            try_restart(trial, count);
+            throw Found{{not_atomic, fmt::format("after a kill, with the position of command {}, "
+                                                 "the machine throws: {}",
+                                                 count, thrown.what())}};
         }
     }
 

@@ -1,0 +1,158 @@
+// Gets the answers of idempotency keys that this replica lacks from the other members.
+//
+// One request is under way at a time, to all connected members. It names the answers for which a
+// retry waits, or else the next gaps in the key table. Gaps are filled although nobody waits for
+// them, because the next power loss may hit the last replica that has their answers.
+#ifndef LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
+#define LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
+
+#include <set>
+
+#include "key_table.hpp"
+
+namespace little_raft::node::detail {
+
+// These two are a format on the wire.
+struct AnswerRequest {
+    std::uint64_t number = 0;
+    std::vector<KeyUse> uses = {};
+};
+struct AnswerReply {
+    std::uint64_t number = 0;
+    std::vector<KeptAnswer> answers = {};
+    bool has_more = false;  ///< Further answers did not fit.
+};
+
+class AnswerExchange {
+ public:
+    using Send = std::function<void(ReplicaId, const AnswerRequest&)>;
+
+    /// The table outlives this. A member has `timeout` to reply.
+    AnswerExchange(KeyTable& table, ReplicaId own, Duration timeout, Send send)
+        : table_(table), own_(own), timeout_(timeout), send_(std::move(send)) {}
+
+    /// What has become of a gone answer. Null: it is still gone.
+    const Answer* find(const Answer& gone) const {
+        const auto use = from_bytes<KeyUse>(gone.bytes);
+        return use ? table_.find_answer(*use) : nullptr;
+    }
+    /// True: the members will be asked for this gone answer, and advance() says when that is over.
+    bool ask_for(const Answer& gone) {
+        auto use = from_bytes<KeyUse>(gone.bytes);
+        if (!use || !table_.is_missing(*use)) return false;
+        wanted_.push_back(std::move(*use));
+        return true;
+    }
+
+    AnswerReply reply_to(const AnswerRequest& request) const {
+        AnswerReply reply{request.number};
+        std::size_t bytes = 0;
+        for (const KeyUse& use : request.uses) {
+            const Answer* answer = table_.find_answer(use);
+            if (!answer) continue;
+            reply.has_more = bytes >= reply_bytes_max;
+            if (reply.has_more) break;
+            reply.answers.push_back({use, *answer});
+            bytes += answer->bytes.size();
+        }
+        return reply;
+    }
+
+    void on(ReplicaId from, AnswerReply reply) {
+        silent_.erase(from);
+        for (KeptAnswer& kept : reply.answers) table_.fill_gap(std::move(kept));
+        if (!round_ || round_->request.number != reply.number) return;
+        round_->awaited.erase(from);
+        round_->has_more |= reply.has_more;
+    }
+
+    /// Called after each poll. True: all that ask_for() has taken was asked for.
+    bool advance(Time now, const auto& transport) {
+        bool has_asked = false;
+        if (round_ && (round_->awaited.empty() || now >= round_->deadline))
+            has_asked = end_round(now, transport);
+        watch_for_gaps(now, transport.counters().connects);
+        if (round_) return false;
+        if (!wanted_.empty())
+            begin_round(std::exchange(wanted_, {}), true, now, transport);
+        else if (now >= next_pass_)
+            continue_pass(now, transport);
+        return has_asked;
+    }
+
+ private:
+    static constexpr std::size_t gaps_per_request = 1024;
+    static constexpr std::size_t reply_bytes_max = std::size_t{256} << 10;
+    /// A member may be behind, or get an answer from a third member later. So a pass over the gaps
+    /// is repeated, each time after twice the pause.
+    static constexpr std::chrono::milliseconds first_pause{250}, last_pause{32'000};
+
+    struct Round {
+        AnswerRequest request;
+        bool is_for_retry;
+        Time deadline;
+        std::set<ReplicaId> awaited = {};
+        bool has_more = false;
+    };
+
+    void begin_round(std::vector<KeyUse> uses, bool is_for_retry, Time now, const auto& transport) {
+        round_.emplace(Round{{++requests_, std::move(uses)}, is_for_retry, now + timeout_});
+        for (const auto& [id, address] : transport.members()) {
+            if (id == own_ || !transport.is_connected(id)) continue;
+            send_(id, round_->request);
+            if (!silent_.contains(id)) round_->awaited.insert(id);
+        }
+    }
+
+    /// True: it was the last round for which a retry waits.
+    bool end_round(Time now, const auto& transport) {
+        Round ended = *std::exchange(round_, std::nullopt);
+        silent_.merge(ended.awaited);
+        std::erase_if(silent_, [&](ReplicaId id) { return !transport.members().contains(id); });
+        std::vector<KeyUse>& uses = ended.request.uses;
+        const auto is_settled = [this](const KeyUse& use) { return !table_.is_missing(use); };
+        if (std::erase_if(uses, is_settled) > 0 && ended.has_more && !uses.empty())
+            begin_round(std::move(uses), ended.is_for_retry, now, transport);
+        return ended.is_for_retry && !round_ && wanted_.empty();
+    }
+
+    /// New gaps and new connections both begin the passes anew.
+    void watch_for_gaps(Time now, std::uint64_t connects) {
+        const std::pair news(table_.losses(), connects);
+        if (std::exchange(news_, news) == news) return;
+        pause_ = first_pause;
+        next_pass_ = std::min(next_pass_, now + first_pause);
+    }
+
+    void continue_pass(Time now, const auto& transport) {
+        std::vector<KeyUse> gaps;
+        const auto next = table_.list_missing(place_, gaps_per_request, gaps);
+        const bool is_complete = place_ == 0 && gaps.empty();
+        place_ = next.value_or(0);
+        if (!next) {
+            next_pass_ = is_complete || pause_ > last_pause ? never : now + pause_;
+            pause_ *= 2;
+        }
+        if (!gaps.empty()) begin_round(std::move(gaps), false, now, transport);
+    }
+
+    KeyTable& table_;
+    ReplicaId own_;
+    Duration timeout_;
+    Send send_;
+    std::vector<KeyUse> wanted_;  // By a retry, and not asked for yet.
+    std::optional<Round> round_;
+    std::uint64_t requests_ = 0;
+    // They have missed a deadline, as version 0.2.0 always does. No round waits for them until they
+    // reply again.
+    std::set<ReplicaId> silent_;
+
+    std::pair<std::uint64_t, std::uint64_t> news_;
+    std::uint64_t place_ = 0;  // In the table, of the pass that is under way.
+    Time next_pass_ = never;
+    Duration pause_ = first_pause;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP

@@ -1,0 +1,146 @@
+// The answers of idempotency keys, for an on-disk machine. After a restart its database is not
+// given the commands that it has, so their answers must come from elsewhere.
+//
+//     answers       the latest answers
+//     answers.old   the answers before those
+//
+// Each file is a list of records with checksums. The first record names format and cluster.
+//
+// An answer is written on the loop, like the database's own write before it, and is not synced. So
+// it survives a kill once it was delivered. AnswerExchange makes up for what a power loss takes.
+#ifndef LITTLE_RAFT_NODE_ANSWER_FILE_HPP
+#define LITTLE_RAFT_NODE_ANSWER_FILE_HPP
+
+#include "../codec/digest.hpp"
+#include "../storage/files.hpp"
+#include "../util/logger.hpp"
+#include "key_table.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Disk>
+class AnswerFile {
+    using File = typename Disk::File;
+
+ public:
+    /// Reads the files, and throws DiskError if that fails. The table outlives this.
+    AnswerFile(const std::string& directory, KeyTable& table, Logger log)
+        : path_(directory + "/answers"),
+          table_(table),
+          log_(std::move(log)),
+          found_{Found{read(path_ + ".old"), read(path_)}} {}
+    AnswerFile(const AnswerFile&) = delete;
+    ~AnswerFile() { table_.on_answer = nullptr; }
+
+    /// The first call gives the table the answers of this cluster. Those of others are ignored.
+    void begin(const std::string& cluster, bool writes) {
+        const std::optional<Found> found = std::exchange(found_, std::nullopt);
+        if (!found) return;
+        head_ = "little_raft answers 1\n" + cluster;
+        supply(found->older);
+        written_ = supply(found->newer);
+        if (writes)
+            table_.on_answer = [this](const KeyUse& use, const Answer& answer) {
+                append({use, answer});
+            };
+    }
+
+ private:
+    struct Found {
+        std::string older, newer;
+    };
+    struct Extent {
+        std::size_t bytes = 0, answers = 0, answer_bytes = 0;
+
+        void add(const Answer& answer, std::size_t new_end) {
+            bytes = new_end;
+            ++answers;
+            answer_bytes += answer.bytes.size();
+        }
+    };
+
+    static std::string read(const std::string& path) {
+        return Disk::exists(path) ? File(path, O_RDONLY).read_all() : "";
+    }
+
+    static std::uint64_t checksum(std::string_view content) {
+        return Digest().add_bytes(content).value();
+    }
+    static std::string to_record(std::string_view content) {
+        std::string record;
+        Writer(record).bytes(content).number(checksum(content));
+        return record;
+    }
+    /// Nothing at the end, and at a record that is torn or damaged.
+    static std::optional<std::string_view> take_record(Reader& in) {
+        const std::string_view content = in.bytes();
+        const bool is_whole = in.number() == checksum(content) && !in.failed();
+        return is_whole ? std::optional(content) : std::nullopt;
+    }
+
+    /// Returns the part of the file that is valid.
+    Extent supply(std::string_view bytes) {
+        Reader in(bytes);
+        Extent valid;
+        if (take_record(in) != head_) return valid;
+        while (const auto content = take_record(in)) {
+            std::optional<KeptAnswer> kept = from_bytes<KeptAnswer>(*content);
+            if (!kept) break;
+            valid.add(kept->answer, bytes.size() - in.remaining());
+            table_.supply(std::move(*kept));
+        }
+        return valid;
+    }
+
+    /// A failure loses this answer on this replica alone, so the replica goes on.
+    void append(const KeptAnswer& kept) {
+        try {
+            if (is_full()) begin_next_file();
+            if (!file_) open();
+            const std::string records =
+                (written_.bytes == 0 ? to_record(head_) : "") + to_record(to_bytes(kept));
+            file_->seek(written_.bytes);
+            file_->write(records);
+            written_.add(kept.answer, written_.bytes + records.size());
+            has_failed_ = false;
+        } catch (const DiskError& error) {
+            file_.reset();
+            if (!std::exchange(has_failed_, true))
+                log_.warn("answers of idempotency keys will not survive a restart here: {}",
+                          error.what());
+        }
+    }
+
+    /// The table holds no more than a full file does, so two files have all its answers. The
+    /// factor leaves room for the older answers that peers supply.
+    bool is_full() const {
+        constexpr std::size_t factor = 2;
+        return written_.answers >= factor * Disk::tuning().keys_max ||
+               written_.answer_bytes >= factor * KeyTable::answer_bytes_max;
+    }
+
+    void begin_next_file() {
+        file_.reset();
+        if (Disk::exists(path_)) Disk::rename(path_, path_ + ".old");
+        written_ = {};
+    }
+
+    void open() {
+        file_.emplace(path_, O_WRONLY | O_CREAT);
+        if (file_->size() < written_.bytes) written_ = {};  // Somebody has removed it.
+        if (file_->size() > written_.bytes) file_->truncate(written_.bytes);
+    }
+
+    std::string path_;
+    KeyTable& table_;
+    Logger log_;
+    std::optional<Found> found_;  // Until the cluster is known.
+    std::string head_;
+    std::optional<File> file_;
+    Extent written_;
+    bool has_failed_ = false;  // The last append, which was logged.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ANSWER_FILE_HPP

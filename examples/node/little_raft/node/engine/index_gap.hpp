@@ -1,0 +1,43 @@
+// How far a recovery skips ahead in indexes and terms.
+//
+// A command's number follows from its index, and users hand numbers and terms to the outside as
+// ids and fencing tokens. The old cluster may have gone on after the data that is recovered, and
+// nobody knows how far. So the gap is an estimate, which the operator can replace.
+#ifndef LITTLE_RAFT_NODE_INDEX_GAP_HPP
+#define LITTLE_RAFT_NODE_INDEX_GAP_HPP
+
+#include "../storage/disk_error.hpp"
+#include "command_runner.hpp"
+
+namespace little_raft::node::detail {
+
+/// JavaScript holds numbers up to 2^53 exactly, which allows for 9 billion entries in all.
+inline constexpr std::uint64_t exact_number_max = std::uint64_t{1} << 53;
+
+/// Ten million entries, and 100 for each second of the data's age, up to a billion.
+inline std::uint64_t default_index_gap(std::chrono::system_clock::duration age) {
+    constexpr std::int64_t gap_min = 10'000'000, gap_max = 1'000'000'000;
+    constexpr std::chrono::milliseconds time_per_entry{10};
+    return static_cast<std::uint64_t>(
+        std::clamp<std::int64_t>(gap_min + age / time_per_entry, gap_min, gap_max));
+}
+
+/// Throws DiskError if command numbers would soon not fit 63 bits.
+inline LogPosition skip_ahead(LogPosition last, std::uint64_t gap) {
+    constexpr std::uint64_t index_max = 9'000'000'000'000;
+    if (last.index.value + gap > index_max)
+        throw DiskError("command numbers would overflow: give a smaller --index-gap");
+    return {{last.term.value + gap}, last.index + gap};
+}
+
+/// Lines for the operator. `last` is the entry before the new cluster's snapshot.
+inline std::string describe_first_number(LogPosition last, std::uint64_t gap) {
+    const std::uint64_t first = (last.index.value + 2) * numbers_per_entry;
+    return fmt::format(
+        "Command numbers continue above {}: {} entries are skipped (--index-gap).\n{}", first, gap,
+        first < exact_number_max ? "" : "These numbers exceed 2^53, so JavaScript rounds them.\n");
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_INDEX_GAP_HPP
