@@ -22,11 +22,6 @@ bool has_history(const std::string& directory) {
     return !origin || origin->next_identity.empty() || !origin->identity.empty();
 }
 
-inline void require_no_gap(const History& snapshot, const auto& stored) {
-    if (stored.last_included.index > snapshot.last.index)
-        throw DiskError("the snapshot is missing, or older than the log");
-}
-
 inline void require_distinct_addresses(const Membership& membership) {
     std::set<std::string> addresses;
     for (const Member& member : membership.members)
@@ -106,10 +101,10 @@ Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
 template <class T, class Disk>
 History replay(DiskStorage<T, Membership, Disk>& storage, auto& machine) {
     if (!storage.has_log()) throw DiskError("this replica has no log: choose one that has");
+    storage.refuse_missing_snapshot();
     const auto snapshot = storage.open_snapshot();
     const auto stored = storage.load();
     History history = detail::history_of(snapshot);
-    detail::require_no_gap(history, stored);
     if constexpr (requires { machine.load_stored(snapshot); })
         machine.load_stored(snapshot);
     else if (snapshot)
