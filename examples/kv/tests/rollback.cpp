@@ -41,7 +41,8 @@ TEST_CASE("disk_goes_back_in_time") {
     }
     CHECK(log_says(cluster, follower, "its disk went back in time"));
     CHECK(log_says(cluster, follower, "raft remove " + std::to_string(follower + 1)));
-    CHECK(ask(cluster, follower, {"GET", "kept"}).starts_with("-CLUSTERDOWN"));
+    CHECK(
+        Client(cluster.client_address(follower)).call({"GET", "kept"}).starts_with("-CLUSTERDOWN"));
 
     cluster.process(leader).kill_now();
     cluster.process(follower).kill_now();
