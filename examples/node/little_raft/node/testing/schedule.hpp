@@ -139,8 +139,9 @@ struct Setup {
     Tuning tuning;
     bool uses_auto_join = false;  ///< See TemplateRun.
     Keeping keeping = Keeping::bytes;
-    bool uses_time = false;      ///< The machines take a context, and have timers.
-    bool clocks_differ = false;  ///< The wall clocks, which also step.
+    bool uses_time = false;             ///< The machines take a context, and have timers.
+    bool clocks_differ = false;         ///< The wall clocks, which also step.
+    bool timers_store_position = true;  ///< In a database.
 };
 
 struct Schedule {
@@ -183,6 +184,7 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     Schedule schedule{seed, draw_setup(random), {}};
     // A full queue drops a batch, whose successor then arrives first.
     if (seed % 3 == 0) schedule.setup.tuning.queue_bytes_max = 500;
+    schedule.setup.timers_store_position = seed % 5 != 4;
     if (seed % 11 == 10) {
         schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
         schedule.setup.begins_with_old_program = false;

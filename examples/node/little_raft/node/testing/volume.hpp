@@ -93,6 +93,8 @@ class Volume {
     std::uint64_t errors_injected = 0;
     /// Of descriptors or room. A further reason not to start.
     std::uint64_t shortages = 0;
+    /// Also wipes and restored images: whatever may have lost a write that was not synced.
+    std::uint64_t power_losses = 0;
 
     static std::string parent_of(const std::string& path) {
         return path.substr(0, path.rfind('/'));
@@ -152,15 +154,22 @@ class Volume {
     }
     void sync_root() { root_->sync(); }
 
-    void lose_power(Random& random) { root_->lose_power(random); }
+    void lose_power(Random& random) {
+        ++power_losses;
+        root_->lose_power(random);
+    }
     /// Files that are open stay so.
-    void wipe() { *root_ = {true}; }
+    void wipe() {
+        ++power_losses;
+        *root_ = {true};
+    }
     /// A copy of a directory, as a killed process would leave it.
     std::shared_ptr<Inode> take_image(const std::string& directory) const {
         Copies copies;
         return copy_durably(*find(directory), copies);
     }
     void restore_image(const std::string& directory, const Inode& image) {
+        ++power_losses;
         Copies copies;
         directory_of(directory).change_names({{name_of(directory), copy_durably(image, copies)}});
         directory_of(directory).sync();
