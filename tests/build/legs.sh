@@ -48,7 +48,6 @@ leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }
 leg_monitoring() { build_and_test monitoring; }
-leg_kubernetes() { tests/build/kubernetes; }
 leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
@@ -74,6 +73,12 @@ leg_compat() {
     configure
     build_targets little_raft_kv_server little_raft_node_compiled little_raft_node_testing
     LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run
+}
+
+leg_kubernetes() {
+    configure
+    build_targets node_service
+    tests/kubernetes/run "$build_dir/tests/node/node_service"
 }
 
 leg_workloads() {
