@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import urllib.error
 import urllib.request
@@ -50,11 +51,18 @@ def all_vote(c):
     return ids
 
 
+def other_name(c, i):
+    """A second name of the replica's host, which service.cpp resolves."""
+    return f"{c.network}.{i}_{c.network}.{i}:{PORT}"
+
+
 def test_systemd_unit(c):
     def on(i, line):
-        hosts = {f"{name}:7000": c.address(number) for name, number in {"%H": i, "alpha": 1, "beta": 2, "gamma": 3}.items()}
-        return filled_in(line, {**hosts, "/var/lib/locks": f"data{i}", "/etc/locks/": ""})
+        hosts = {"%H": i, "$(hostname)": i, "alpha": 1, "beta": 2, "gamma": 3}
+        addresses = {f"{name}:7000": c.address(number) for name, number in hosts.items()}
+        return filled_in(line, {**addresses, "/var/lib/locks": f"data{i}", "/etc/locks/": "", '"': ""})
 
+    assert in_guide("Restart=(.*)\n") == "always", "to systemd, SIGHUP and SIGPIPE are clean ends"
     unit = in_guide("ExecStart=(.*)")
     for i in 2, 3:
         start(c, i, on(i, unit))
@@ -86,6 +94,33 @@ def test_systemd_unit(c):
     start(c, 1, on(1, unit.replace("/var/lib/locks", "unmounted1"))).says("stop it and empty its directory")
     assert c[2].status("members") == ids
     ends(Replica([*on(1, unit), "--id", "1"]), int(in_guide("RestartPreventExitStatus=(.*)")), "--auto-join excludes --id")
+
+
+def test_auto_join_refuses_another_address_than_init(c):
+    arguments = ["--dir", "data1", *c.trust, "--auto-join", c.address(1), "--address", c.address(1)]
+    offline(1, "--init", "--members", f"1={other_name(c, 1)}")
+    refused = Replica(arguments)
+    refused.says(f"--address is {c.address(1)}, but the membership has this replica at {other_name(c, 1)}")
+    ends(refused, 2, "run --init again")
+    offline(1, "--init", *c.members([1]))
+    start(c, 1, arguments).insist("length")
+    all_vote(c)
+
+
+def test_auto_join_replaces_a_member_with_another_name(c):
+    def start_joining(i):
+        return start(c, i, ["--dir", f"data{i}", *c.trust, "--address", c.address(i), "--auto-join", *map(c.address, (1, 2))])
+
+    c.start(1, ["--members", f"1={other_name(c, 1)}", "--bind", f"{c.network}.1"]).insist("append word")
+    c[1].stop()
+    start_joining(1).says("you may have to remove it yourself")
+    for i in 2, 3:
+        start_joining(i)
+        wait_until_ready(f"data{i}")
+    c[1].kill()
+    shutil.rmtree("data1")
+    start_joining(1)
+    assert all_vote(c)[1] != "1" and c[1].insist("list") == "word"
 
 
 def test_auto_join_through_a_follower(c):
@@ -127,28 +162,33 @@ def test_auto_join_of_an_unreachable_replica(c):
     c.join(4, by=1)
 
 
+def responds(url):
+    try:
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return direct.open(url, timeout=TIMEOUT).status == 200
+    except (urllib.error.URLError, ConnectionError):
+        return False
+
+
 class StatefulSet:
     """Pod N is replica N + 1 of the cluster."""
 
     def __init__(self, c):
         self.c = c
-        init, self.command = (" ".join(json.loads(words)) for words in re.findall(r"command: (\[[^]]*\])", GUIDE))
+        commands = re.findall(r'command: (\["locks".*?"\])\n', GUIDE, re.DOTALL)
+        init, self.command = (" ".join(json.loads(words)) for words in commands)
         assert run(self.on(1, init)).returncode == 0
 
     def on(self, i, line):
         c = self.c
         return filled_in(line, {"$(POD).locks:7000": c.address(i), "locks-0.locks:7000": c.address(1),
-                                "locks:7000": f"{c.network}.1_{c.network}.2:{PORT}", "0.0.0.0": f"{c.network}.{i}",
+                                "locks:7000": f"{c.network}.1_{c.network}.2:{PORT}", "$(POD_IP)": f"{c.network}.{i}",
                                 "/data": f"data{i}", "/tls/ca.crt": "live/ca", "/tls/tls.crt": "live/cert",
                                 "/tls/tls.key": "live/key"})
 
     def passes(self, i, probe):
         path, port = in_guide(probe + r"Probe: {httpGet: {path: (\S+), port: (\d+)")
-        try:
-            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            return direct.open(f"http://{self.c.network}.{i}:{port}{path}", timeout=TIMEOUT).status == 200
-        except (urllib.error.URLError, ConnectionError):
-            return False
+        return responds(f"http://{self.c.network}.{i}:{port}{path}")
 
     def start(self, *pods):
         for i in pods:
@@ -182,13 +222,23 @@ def test_stateful_set(c):
                 pods.start(i)
             load.goes_on()
         assert all_vote(c) == ids
-        assert ids[5] in run(pods.on(1, in_guide("exec locks-0 -- (.* status)"))).stdout
-        remove = in_guide("exec locks-0 -- (.* remove .*)").replace("$ID", ids[5])
-        wait_until(lambda: run(pods.on(1, remove)).returncode == 0, "the last pod is removed")
+        admin = pods.on(1, in_guide("kubectl exec .* -- (.* --admin)"))
+        assert ids[5] in run([*admin, "status"]).stdout
+        wait_until(lambda: run([*admin, "remove", ids[5]]).returncode == 0, "the last pod is removed")
         pods.delete(5)
         all_vote(c)
         pods.start(5)
         assert all_vote(c)[5] != ids[5]
+
+
+def test_probes_in_an_ipv6_cluster(c):
+    pods = StatefulSet(c)
+    make_authority("first")
+    put_in_force(issue("old", "first"))
+    with socket.create_server(("::1", 0), family=socket.AF_INET6) as probe:  # Other tests share ::1.
+        port = probe.getsockname()[1]
+    start(c, 1, pods.on(1, pods.command.replace("$(POD_IP)", "::1").replace(":8080", f":{port}")))
+    wait_until(lambda: responds(f"http://[::1]:{port}/ready"), "it is ready at its IPv6 address")
 
 
 if __name__ == "__main__":

@@ -118,7 +118,7 @@ class JoinResponder {
           machine_(machine),
           status_(status),
           changes_(changes),
-          silence_min_(handshake_timeout + election_timeout_max) {}
+          silence_min_(handshake_timeout_for(election_timeout_max / 2) + election_timeout_max) {}
 
     /// Returns the reply, which has the outcome of a change only if that comes at once.
     std::string on_request(ReplicaId id, const auto& address, Time now) {
@@ -126,7 +126,7 @@ class JoinResponder {
         if (!transport_.find_member(id)) {
             if (machine_.was_member(id)) return refusal_of_removed(id.value);
             for (const auto& [other, its] : transport_.members())
-                if (other != id && its.overlaps(address)) return replace(other, id, now);
+                if (other != id && has_address(other, address)) return replace(other, id, now);
         }
         // Liveness: each addition that it began again would keep all others out until its timeout.
         if (const Member* own = transport_.find_member(id);
@@ -139,6 +139,12 @@ class JoinResponder {
     }
 
  private:
+    /// The membership may know a replica by another name than its --address.
+    bool has_address(ReplicaId member, const auto& address) const {
+        return transport_.members().at(member).overlaps(address) ||
+               transport_.announced_address(member) == address;
+    }
+
     std::string describe_leader() const {
         const auto leader = transport_.members().find(status_.leader.value_or(ReplicaId{}));
         if (leader == transport_.members().end())

@@ -1,0 +1,230 @@
+"""The recipes of guide/node_deployment.md as they are written there, on pods that are real replicas: recipes.py TEST."""
+import contextlib
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import sys
+
+from control_plane import TOOLS, ControlPlane
+from harness import TIMEOUT, Process, reserve_network, run, scratch_directory, wait_until
+from kubelet import Kubelet
+from rotation import issue, make_authority
+
+HERE = pathlib.Path(__file__).resolve().parent
+PAGE = (HERE.parents[1] / "examples/guide/node_deployment.md").read_text()
+
+
+def recipe(heading):
+    section = PAGE.partition(f"\n### {heading}\n")[2].partition("\n### ")[0]
+    script, = re.findall(r"```bash\n(.*?)```", section, re.DOTALL)
+    return script
+
+
+def edit_manifest(old, new):
+    manifest = pathlib.Path("locks.yaml")
+    assert old in manifest.read_text()
+    manifest.write_text(manifest.read_text().replace(old, new))
+
+
+def write_files():
+    for text, name in re.findall(r"```yaml\n(# (\S+)\n.*?)```", PAGE, re.DOTALL):
+        pathlib.Path(name).write_text(text)
+    make_authority("authority")
+    issue("tls", "authority")
+    for old, new in ("ca", "ca.crt"), ("cert", "tls.crt"), ("key", "tls.key"):
+        os.rename(f"tls/{old}", f"tls/{new}")
+
+
+class Installation:
+    """Three pods after the recipe "Install", and the words that they have acknowledged."""
+
+    def __init__(self, plane, kubelet):
+        self.plane, self.kubelet, self.words = plane, kubelet, []
+        offline = re.search(r"^offline\(\).*?^}\n", PAGE, re.DOTALL | re.MULTILINE)[0]
+        exec_in_pod = shlex.join([sys.executable, str(HERE / "pod_paths.py"), kubelet.network])
+        kubectl = shlex.join([str(TOOLS / "kubectl"), "--kubeconfig", str(plane.config), "--cache-dir", "cache"])
+        self.functions = (f'kubectl() {{ if [[ $1 == exec ]]; then {exec_in_pod} "${{@:2}}"; else {kubectl} "$@"; fi; }}\n'
+                          + recipe("Shell functions") + offline)
+        self.follow("Install")
+        self.check(voters=3)
+
+    def command(self, script):
+        return ["bash", "-eu", "-c", self.functions + script]
+
+    def shell(self, script, **variables):
+        return run(self.command(script), env=os.environ | variables)
+
+    def follow(self, heading, **variables):
+        return self.shell(recipe(heading), **variables)
+
+    def refuses(self, heading, **variables):
+        try:
+            self.follow(heading, **variables)
+        except AssertionError as failure:
+            return str(failure)
+        raise AssertionError(f"the recipe '{heading}' succeeds")
+
+    def uids(self, kind):
+        return {name: item["metadata"]["uid"] for name, item in self.plane.objects(kind).items()}
+
+    def claims(self):
+        return self.uids("persistentvolumeclaims")
+
+    def ids(self):
+        return {number: replica.status("replica") for number, replica in dict(self.kubelet.replicas).items()}
+
+    def wait_for_controller(self):
+        self.shell("kubectl wait statefulset/locks --timeout=60s --for=jsonpath='{.status.observedGeneration}'="
+                   "$(kubectl get statefulset locks -o jsonpath='{.metadata.generation}')")
+
+    def hold_unready(self, pod, ready):
+        self.kubelet.held_unready.add(pod)
+        self.shell(f"kubectl wait pdb/locks --timeout=60s --for=jsonpath='{{.status.currentHealthy}}'={ready}")
+
+    def check(self, voters):
+        """The pods are the voters, have all acknowledged words, and take another word."""
+        replicas = self.kubelet.replicas
+        wait_until(lambda: sorted(replicas) == list(range(voters)), f"{voters} pods run")
+
+        def are_the_voters():
+            members = replicas[0].status("members")
+            return "learner" not in members and sorted(re.findall(r"(\d+)=", members)) == sorted(self.ids().values())
+
+        wait_until(are_the_voters, "the pods are the voters")
+        for replica in replicas.values():
+            # A write whose outcome was unknown is repeated, and may count twice.
+            assert list(dict.fromkeys(replica.insist("list").split())) == self.words
+        self.words.append(f"word-{len(self.words)}")
+        replicas[0].insist(f"append {self.words[-1]}")
+
+
+def test_growth_and_shrinking(site):
+    site.follow("Grow")
+    site.check(voters=5)
+    claims, pods = site.claims(), site.uids("pods")
+    site.shell("kubectl apply -f locks.yaml")
+    site.wait_for_controller()
+    assert site.shell("pod_count") == "5" and site.uids("pods") == pods
+
+    site.follow("Stop all replicas")
+    assert not site.uids("pods")
+    site.follow("Grow")
+    site.check(voters=5)
+    assert site.claims() == claims
+
+    site.follow("Shrink")
+    site.check(voters=4)
+    del claims["data-locks-4"]
+    assert site.claims() == claims
+    site.follow("Grow")
+    site.check(voters=5)
+
+
+def test_volumes(site):
+    claims, ids = site.claims(), site.ids()
+    site.hold_unready("locks-1", ready=2)
+    assert "no majority" in site.refuses("Replace a volume", N="0")
+    assert site.claims() == claims
+    site.kubelet.held_unready.clear()
+    site.shell("wait_for_pods")
+    site.follow("Replace a volume", N="0")
+    site.check(voters=3)
+    assert site.ids()[0] != ids[0]
+
+    site.shell(f"admin 0 remove {ids[2]}; kubectl scale statefulset locks --replicas 2")  # The volume stays.
+    site.check(voters=2)
+    site.shell("kubectl scale statefulset locks --replicas 3")
+    wait_until(lambda: site.kubelet.replicas.get(2), "the pod runs again").says("empty its directory")
+    site.follow("Replace a volume", N="2")
+    site.check(voters=3)
+
+    site.shell("wait_for_pods")
+    for voters in 2, 1:
+        site.follow("Shrink")
+        site.check(voters)
+    assert "without a voter" in site.refuses("Shrink")
+    site.check(voters=1)
+    assert list(site.claims()) == ["data-locks-0"]
+
+
+def test_upgrade(site):
+    pods, ids = site.uids("pods"), site.ids()
+    site.hold_unready("locks-1", ready=2)
+    edit_manifest("image: locks:1", "image: locks:2")
+    output = pathlib.Path("upgrade.log")
+    with output.open("w") as log:
+        upgrade = Process(site.command(recipe("Upgrade or restart")), stdout=log, stderr=log)
+    wait_until(lambda: output.read_text().count("disruption budget") >= 2, "evictions are refused")
+    site.wait_for_controller()
+    assert site.uids("pods") == pods
+
+    def has_ended():
+        ready = [pod for pod in site.plane.objects("pods").values() if "deletionTimestamp" not in pod["metadata"]
+                 and any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", []))]
+        assert len(ready) >= 2, "the majority is down"
+        return upgrade.poll() is not None
+
+    site.kubelet.held_unready.clear()
+    for name, uid in pods.items():
+        wait_until(lambda: has_ended() or site.uids("pods").get(name) != uid, f"{name} is evicted")
+    wait_until(has_ended, "the upgrade ends")
+    assert upgrade.wait(TIMEOUT) == 0
+    assert [pod["spec"]["containers"][0]["image"] for pod in site.plane.objects("pods").values()] == ["locks:2"] * 3
+    site.check(voters=3)
+    assert site.ids() == ids
+
+
+def test_older_stateful_set(site):
+    shutil.copy("locks.yaml", "current.yaml")
+    edit_manifest("  updateStrategy: {type: OnDelete}\n", "  replicas: 3\n")
+    edit_manifest("whenScaled: Retain", "whenScaled: Delete")
+    site.shell("kubectl apply -f locks.yaml")
+    site.wait_for_controller()
+    claims, pods = site.claims(), site.uids("pods")
+    shutil.copy("current.yaml", "locks.yaml")
+    site.follow("Take over an older StatefulSet")
+    site.wait_for_controller()
+    assert site.shell("pod_count") == "3" and site.uids("pods") == pods
+    assert site.shell("kubectl get statefulset locks -o jsonpath='{.spec.updateStrategy.type}'") == "OnDelete"
+    site.follow("Stop all replicas")
+    site.shell("kubectl scale statefulset locks --replicas 3; wait_for_pods")
+    site.check(voters=3)
+    assert site.claims() == claims
+
+
+def test_recovery(site):
+    site.follow("Back up")
+    in_backup = list(site.words)
+    site.check(voters=3)
+    assert site.kubelet.replicas[2].insist("list").split()[-1] == site.words[-1]
+    site.follow("Stop all replicas")
+    site.shell("kubectl delete pvc/data-locks-0")
+    inspection = site.follow("Work on a stopped replica", N="2")
+    assert "damage: none" in inspection
+    site.follow("Recover from a lost majority", N="2", ID=re.search(r"replica: (\d+)", inspection)[1], OTHERS="1")
+    site.check(voters=3)
+
+    site.follow("Stop all replicas")
+    site.follow("Restore a backup", OTHERS="0 1 2")
+    site.words = in_backup
+    site.check(voters=3)
+
+
+def main():
+    with scratch_directory():
+        network = reserve_network()
+        write_files()
+        plane = ControlPlane(f"{network}.100")
+        with contextlib.closing(Kubelet(plane, network)) as kubelet:
+            try:
+                globals()["test_" + sys.argv[1]](Installation(plane, kubelet))
+            except BaseException:
+                for number, replica in dict(kubelet.replicas).items():
+                    print(f"--- locks-{number}\n{replica.log[-1500:]}")
+                raise
+
+
+if __name__ == "__main__":
+    main()
