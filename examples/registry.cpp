@@ -32,18 +32,20 @@ void list(Node<Registry>& node, const Request& in, Response& out) {
 
 int main(int argc, char** argv) {
     std::string host = "127.0.0.1";
-    std::uint16_t port = 8500;
+    std::uint16_t port = 8500, grace = 5;
     Node<Registry> node(little_raft::node_options(
         argc, argv, {.cluster = "registry"},
-        {{{"--host IP", &host, "for clients (127.0.0.1)"}, {"--port N", &port, "(8500)"}}}));
+        {{{"--host IP", &host, "for clients (127.0.0.1)"},
+          {"--port N", &port, "(8500)"},
+          {"--grace SECONDS", &grace, "to renew a lease after an outage (5)"}}}));
     httplib::Server server;
     server.new_task_queue = [] { return new httplib::ThreadPool(128); };  // A long poll holds one.
     server.set_payload_max_length(4096);
     server.Post("/services/([\\w.-]{1,99})", [&](const Request& in, Response& out) {
-        write(node, {0, in.matches[1], field(in, "address", "\\S{1,255}")}, in, out);
+        write(node, {0, in.matches[1], field(in, "address", "\\S{1,255}"), {}, grace}, in, out);
     });
     server.Post("/leases/([1-9]\\d{0,18})", [&](const Request& in, Response& out) {
-        write(node, {std::stoull(in.matches[1])}, in, out);
+        write(node, {.lease = std::stoull(in.matches[1]), .grace = grace}, in, out);
     });
     server.Get("/services/([\\w.-]{1,99})", [&](auto& in, auto& out) { list(node, in, out); });
     server.set_exception_handler([](const Request&, Response& out, std::exception_ptr thrown) {

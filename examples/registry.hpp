@@ -1,14 +1,14 @@
 // The state machine of registry.cpp: services, whose addresses are held by leases.
 #pragma once
 
-#include "little_raft_node.hpp"
+#include "lease_table.hpp"
 
 struct Registry {
-    using Time = std::chrono::sys_time<std::chrono::milliseconds>;
     struct Command {
         std::uint64_t lease = 0;  // 0: a new one, for this service and address.
         std::string service = {}, address = {};
         std::chrono::seconds ttl = {};  // 0: the lease ends now.
+        std::uint16_t grace = 0;        // In seconds. 0: none, as in version 0.2.0.
     };
     struct Service {
         std::uint64_t version = 0;
@@ -19,15 +19,12 @@ struct Registry {
     std::uint64_t apply(const Command& command, const little_raft::NodeApplyContext& context) {
         if (command.lease != 0 && !leases.contains(command.lease)) return 0;
         const std::uint64_t lease = command.lease != 0 ? command.lease : context.number;
-        auto& [service, end] = leases[lease];
         if (command.lease == 0) {
-            service = command.service;
-            services[service].addresses[lease] = command.address;
-            services[service].version = context.number;
+            leases[lease].first = command.service;
+            services[command.service].addresses[lease] = command.address;
+            services[command.service].version = context.number;
         }
-        ends.erase({end, lease});
-        end = std::chrono::floor<Time::duration>(context.time) + command.ttl;
-        ends.emplace(end, lease);
+        table().renew(lease, context.time + command.ttl, command.grace, context);
         on_timer(context);
         return lease;
     }
@@ -35,9 +32,8 @@ struct Registry {
         return ends.empty() ? std::nullopt : std::optional(ends.begin()->first);
     }
     void on_timer(const little_raft::NodeApplyContext& context) {
-        while (!ends.empty() && ends.begin()->first <= context.time) {
-            const std::uint64_t lease = ends.extract(ends.begin()).value().second;
-            const auto service = services.find(leases.extract(lease).mapped().first);
+        for (const auto& [lease, name] : table().take_expired(context)) {
+            const auto service = services.find(name);
             service->second.addresses.erase(lease);
             service->second.version = context.number;
             if (service->second.addresses.empty()) services.erase(service);
@@ -47,8 +43,10 @@ struct Registry {
         static const Service none;
         return services.contains(name) ? services.at(name) : none;
     }
+    LeaseTable table() { return {leases, ends, graces}; }
 
     std::map<std::string, Service> services;
-    std::map<std::uint64_t, std::pair<std::string, Time>> leases;  // The service, and the end.
-    std::set<std::pair<Time, std::uint64_t>> ends;                 // Leases, the earliest first.
+    LeaseTable::Leases leases;  // Each has the name of its service.
+    LeaseTable::Ends ends;
+    LeaseTable::Graces graces;
 };

@@ -1,6 +1,7 @@
 """examples/registry.cpp as three processes: registry.py PROGRAM TEST."""
 import http.client
 import itertools
+import signal
 import sys
 import time
 import urllib.parse
@@ -12,10 +13,10 @@ CLIENT_PORT, PEER_PORT = 25000, 25001
 
 
 class Cluster(dict):
-    def __init__(self):
-        self.network = reserve_network()
-        members = [f"{i}={self.network}.{i}:{PEER_PORT}" for i in (1, 2, 3)]
-        for i in 1, 2, 3:
+    def __init__(self, *options, ids=(1, 2, 3)):
+        self.network, self.options = reserve_network(), options
+        members = [f"{i}={self.network}.{i}:{PEER_PORT}" for i in ids]
+        for i in ids:
             run([*self.command(i), "--init", "--members", *members])
             self.start(i)
         for i in self:
@@ -27,7 +28,8 @@ class Cluster(dict):
     def start(self, i):
         with open(f"{i}.log", "a") as log:
             self[i] = Process([*self.command(i), "--host", f"{self.network}.{i}", "--port", str(CLIENT_PORT),
-                               "--timeout", "1500", "--election-timeout", "300", "--snapshot-every", "20"], stderr=log)
+                               "--timeout", "1500", "--election-timeout", "300", "--snapshot-every", "20", *self.options],
+                              stderr=log)
 
     def kill_leader(self):
         def leads(i):
@@ -102,6 +104,59 @@ def test_leases():
     assert wait_until(lambda: cluster.ask(min(cluster), f"/leases/{expiring}", ttl=9)[0] == 404, "it is gone")
     assert cluster.insist(cluster, f"/leases/{renewed}", "end", ttl=0) == [renewed]
     assert cluster.insist(cluster, "/services/web") == ["0"]
+
+
+def outlast_leases(cluster, stop, resume):
+    """Two leases run out while no replica works. Returns the first lease; nobody renews the second."""
+    renewed, = cluster.insist(cluster, "/services/web", "first", address="stays", ttl=9999)
+    abandoned, = cluster.insist(cluster, "/services/web", "second", address="goes", ttl=9999)
+    for lease in abandoned, renewed:
+        cluster.insist(cluster, f"/leases/{lease}", ttl=2)
+    for i in list(cluster):
+        stop(i)
+    time.sleep(3.5)
+    for i in list(cluster):
+        resume(i)
+    return renewed
+
+
+def check_grace(cluster, renewed):
+    assert cluster.insist(cluster, f"/leases/{renewed}", ttl=9999) == [renewed]
+    wait_until(lambda: cluster.insist(cluster, "/services/web")[1:] == ["stays"], "the abandoned lease ends")
+
+
+def test_leases_outlast_an_outage():
+    cluster = Cluster()
+    check_grace(cluster, outlast_leases(cluster, lambda i: cluster[i].kill_group(), cluster.start))
+
+
+def test_leases_outlast_a_pause_of_the_leader():
+    """The only replica keeps its term."""
+    cluster = Cluster(ids=[1])
+    process = cluster[1]
+    check_grace(cluster, outlast_leases(cluster, lambda _: process.send_signal(signal.SIGSTOP),
+                                        lambda _: process.send_signal(signal.SIGCONT)))
+
+
+def test_leases_without_grace():
+    cluster = Cluster("--grace", "0", ids=[1])
+    lease = outlast_leases(cluster, lambda i: cluster[i].kill_group(), cluster.start)
+    cluster.insist(cluster, "/services/other", address="a", ttl=9999)  # A command ends all leases that are due.
+    assert cluster.ask(1, f"/leases/{lease}", ttl=9999)[0] == 404
+
+
+def test_leases_end_while_leaders_change():
+    cluster = Cluster("--grace", "1", ids=[1])
+    cluster.insist(cluster, "/services/web", "first", address="goes", ttl=1)
+
+    def is_gone_after_a_new_term():
+        cluster[1].kill_group()
+        time.sleep(1)  # The lease is due in each term.
+        cluster.start(1)
+        cluster.insist(cluster, "/services/other", address="a", ttl=9999)
+        return cluster.insist(cluster, "/services/web") == ["0"]
+
+    assert any(is_gone_after_a_new_term() for _ in range(4)), "it is extended more than three times"
 
 
 def test_long_polls():
