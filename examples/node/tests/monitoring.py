@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
-"""The HTTP port as its real clients see it: Chromium and promtool."""
+"""The HTTP port as its real clients see it: Chromium and promtool. Also the alert rules of guide/node_monitoring.md."""
 import contextlib
+import json
+import pathlib
+import re
 import subprocess
 
 from admin_socket import admin, insist
@@ -9,7 +12,10 @@ from harness import TIMEOUT, wait_until
 from history import Workload
 from http_port import HTTP_PORT, get, metrics, start, start_all
 from processes import main
+from rotation import issue, make_authority
 
+GUIDE = (pathlib.Path(__file__).resolve().parents[2] / "guide/node_monitoring.md").read_text()
+RULES, = re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)
 MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
 
 
@@ -18,6 +24,53 @@ def test_promtool(c):
     with Workload(c):
         for i in c:
             subprocess.run(["promtool", "check", "metrics"], input=get(c, i, "/metrics")[1].encode(), check=True, timeout=TIMEOUT)
+
+
+# The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
+HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
+           "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20"}
+GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
+DOWN = GONE | {"up": "1x5 0x14"}
+# What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
+SITUATIONS = {
+    "healthy": ([{}, {}, {}], []),
+    "all are down": ([DOWN] * 3, ["NoReplicaReady", "ReplicaDown"]),
+    "none is discovered": ([GONE] * 3, ["NoReplicaReady"]),
+    "one is down": ([DOWN, {"member_connected": "1x5 0x14"}, {}], ["ReplicaDown", "MemberNotConnected"]),
+    "no leader": ([{"ready": "1x5 0x14"}] * 3, ["NoReplicaReady", "ReplicaNotReady"]),
+    "one is replaced": ([{"term": "40x8 0 41x10", "ready": "1x8 0 1x10"}, {"term": "40x8 41x11"}, {"term": "40x8 41x11"}], []),
+    "one restarts": ([{"up": "1x11 0 1x7"}, {"member_connected": "1x11 0 1x7"}, {}], []),
+    "a recovery skips terms": ([{"term": "40x8 1000x11"}] * 3, []),
+    "leaders change": ([{"term": "40+1x20"}] * 3, ["LeaderKeepsChanging"]),
+    "diverged": ([{"diverged_members": "0x5 2x14"}, {}, {}], ["ReplicasDiverged"]),
+    "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
+    "certificate": ([{"certificate_expiry_timestamp_seconds": f"{6 * 86400}x20"}, {}, {}], ["CertificateExpires"]),
+}
+
+
+def promtool_test(name, replicas, alerts):
+    series = [{"series": f'{"" if metric == "up" else "little_raft_"}{metric}{{job="locks", instance="{i}"}}', "values": values}
+              for i, changes in enumerate(replicas) for metric, values in (HEALTHY | changes).items()]
+    firing = {"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "12m",
+              "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]}
+    return {"name": name, "interval": "1m", "input_series": series, "promql_expr_test": [firing]}
+
+
+def test_alert_rules(_):
+    assert set(re.findall(r"alert: (\w+)", RULES)) == {alert for _, alerts in SITUATIONS.values() for alert in alerts}
+    pathlib.Path("rules.yaml").write_text(RULES)
+    tests = [promtool_test(name, *situation) for name, situation in SITUATIONS.items()]
+    pathlib.Path("tests.yaml").write_text(json.dumps({"rule_files": ["rules.yaml"], "tests": tests}))
+    subprocess.run(["promtool", "test", "rules", "tests.yaml"], check=True, timeout=TIMEOUT)
+
+
+def test_alert_rules_name_real_metrics(c):
+    make_authority("authority")
+    issue("tls", "authority")
+    c.trust = ["--tls-ca", "tls/ca", "--tls-cert", "tls/cert", "--tls-key", "tls/key"]
+    start_all(c)
+    served = re.findall(r"^little_raft_\w+", get(c, 1, "/metrics")[1], re.MULTILINE)
+    assert set(re.findall(r"little_raft_\w+", RULES)) <= set(served)
 
 
 def test_status_page(c):
