@@ -25,6 +25,7 @@ class LastCalls {
             clients_.submit(chosen_, world_.draw_command(), timeout, on_end,
                             {{}, leader.run()->machine.leadership()});
         });
+        retry_kept_keys();
         verify("verify finds equal states", &NodeVerification::same, members_.size());
         if (members_.size() > 1 && chosen_.run()) diverge();
         for (Computer* other : cluster_.active())
@@ -58,6 +59,18 @@ class LastCalls {
         world_.verdict.require(cluster_.run_until(has_succeeded, attempts_time), law, [this] {
             return fmt::format("not within a minute on replica {}", chosen_.id.value);
         });
+    }
+
+    /// The replica that is asked may have to get the answer from another member.
+    void retry_kept_keys() {
+        std::set<std::string> keys;
+        for (const Computer* member : members_)
+            for (std::string& key : world_.ledger.keys_kept_on(member->volume))
+                keys.insert(std::move(key));
+        for (const std::string& key : keys)
+            require_success(Ledger::first_answer_law, [&](const auto& on_end) {
+                clients_.submit(chosen_, world_.draw_command(), timeout, on_end, {key});
+            });
     }
 
     void verify(const char* law, std::vector<ReplicaId> NodeVerification::*list,

@@ -10,6 +10,7 @@
 
 #include "../api/request.hpp"
 #include "schedule.hpp"
+#include "volume.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -36,6 +37,7 @@ class Ledger {
  public:
     /// A timer counts as a command. Its number is this and that of its context.
     static constexpr std::uint64_t timer_mark = std::uint64_t{1} << 63;
+    static constexpr const char* first_answer_law = "a keyed retry gets its first answer";
 
     /// Both outlive this.
     Ledger(Verdict& verdict, const Setup& setup) : verdict_(verdict), setup_(setup) {}
@@ -68,6 +70,25 @@ class Ledger {
             return fmt::format("command {} gets {:.200} and {:.200}", number, *first, answer);
         });
         first = answer;
+    }
+
+    /// A replica has applied this position, and has had the time to store the answer on this
+    /// volume.
+    void on_kept(std::size_t position, const Volume& volume) {
+        if (position < order_.size()) order_[position].keepers[&volume] = volume.power_losses;
+    }
+    /// The keys that replicas must still know, and whose answer this volume must still have.
+    std::vector<std::string> keys_kept_on(const Volume& volume) const {
+        std::vector<std::string> kept;
+        for (const auto& [text, key] : keys_) {
+            if (key.positions.size() != 1 || keyed_ - key.keyed_before > setup_.tuning.keys_max)
+                continue;
+            const auto& keepers = order_[*key.positions.begin()].keepers;
+            const auto found = keepers.find(&volume);
+            if (found != keepers.end() && found->second == volume.power_losses)
+                kept.push_back(text);
+        }
+        return kept;
     }
 
     void on_load(const CommandNumbers& numbers) {
@@ -113,6 +134,7 @@ class Ledger {
     void on_error(std::uint64_t number, const NodeError& error) {
         commands_[number].is_denied = !error.may_have_happened();
         require_not_denied(number);
+        if (error.is_answer_gone()) check_gone_answer(number);
     }
 
     void on_read(std::size_t seen_before, std::size_t count) {
@@ -137,6 +159,7 @@ class Ledger {
         Term term;
         WallTime time;
         std::optional<std::string> answer = {};
+        std::map<const Volume*, std::uint64_t> keepers = {};  // With their power losses until then.
     };
     struct Key {
         std::set<std::size_t> positions;
@@ -151,6 +174,7 @@ class Ledger {
 
     void check_context(const NodeApplyContext& context) {
         auto detail = [&] { return fmt::format("not that of number {}", context.number); };
+        // Also from one cluster to the next.
         verdict_.require(std::exchange(last_number_, context.number) < context.number,
                          "the numbers of commands rise", detail);
         const WallTime began = wall_time_at({});
@@ -201,6 +225,18 @@ class Ledger {
         return is_same;
     }
 
+    void check_gone_answer(std::uint64_t number) {
+        const Command& command = commands_[number];
+        const std::string& key = command.conditions.key;
+        auto detail = [&] { return fmt::format("the answer to command {} is gone", number); };
+        verdict_.require(command.position || keys_.contains(key), "a gone answer was applied",
+                         detail);
+        const std::vector<std::string> kept = keys_kept_on(Process::current->volume);
+        verdict_.require(
+            setup_.keeping == Keeping::database && std::count(kept.begin(), kept.end(), key) == 0,
+            first_answer_law, detail);
+    }
+
     void require_not_denied(std::uint64_t number) {
         const Command& command = commands_[number];
         verdict_.require(
@@ -217,7 +253,6 @@ class Ledger {
         for (const Applied& applied : std::exchange(order_, {}))
             if (applied.number < timer_mark) commands_[applied.number].position.reset();
         keys_.clear();
-        last_number_ = 0;
         next_applied_.clear();
         for (std::uint64_t number : numbers) append(number);
         seen_ = numbers.size();

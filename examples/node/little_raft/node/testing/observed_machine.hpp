@@ -115,16 +115,30 @@ class ObservedMachine {
 
     Answer take(const ObservedInput& input) {
         const std::size_t position = read();
+        note_kept_answer(position);
         const Answer users = state_.apply(input);
         if (is_watched())
             world_.ledger.on_apply(position, input.number_in_ledger(), input.context(),
                                    input.command ? world_.subject.describe_answer(users) : "");
         if (keeping_ == Keeping::database) {
             database_.append(to_bytes(input));
-            position_ = input.context().position();
+            store_position(input);
         }
         const std::uint64_t digest = mix(users.digest + program_, position + answers_diverge);
         return {.bytes = to_bytes(position), .digest = static_cast<std::uint32_t>(digest)};
+    }
+
+    /// The node has finished with the command before this position.
+    void note_kept_answer(std::size_t position) {
+        const Volume& volume = Process::current->volume;
+        const auto finished = std::exchange(last_taken_, position);
+        if (finished && is_watched() && volume.errors_injected + volume.shortages == 0)
+            world_.ledger.on_kept(*finished, volume);
+    }
+
+    void store_position(const ObservedInput& input) {
+        if (input.command || world_.setup.timers_store_position)
+            position_ = input.context().position();
     }
 
     void add_bytes(Service& service) {
@@ -181,7 +195,7 @@ class ObservedMachine {
         for (const std::string& record : database_.open(directory)) {
             const auto input = decoded<ObservedInput>(record, "a record");
             state_.apply(input);
-            position_ = input.context().position();
+            store_position(input);
         }
         if (has_started_) on_loaded();
     }
@@ -206,6 +220,7 @@ class ObservedMachine {
     ObservedState state_{world_.subject};
     SimulatedDatabase database_;
     std::string position_;
+    std::optional<std::size_t> last_taken_;
     std::optional<NodeLeadership> leadership_;
     bool has_started_ = false, is_lent_ = false;
 };
