@@ -38,7 +38,8 @@ std::string numbered_text(std::size_t size) {
     return text;
 }
 
-/// One end of a connection. Its socket takes less than a record, so most writes are repeated.
+/// One end of a connection. The client's socket takes less than a record, so its writes are
+/// repeated.
 struct End : CountingContext {
     tcp::socket socket;
     TlsSession session;
@@ -48,7 +49,7 @@ struct End : CountingContext {
     End(tcp::socket connected, bool is_client, std::uint64_t limit)
         : socket(std::move(connected)), session(socket, context, is_client, limit) {
         socket.non_blocking(true);
-        socket.set_option(asio::socket_base::send_buffer_size(4096));
+        if (is_client) socket.set_option(asio::socket_base::send_buffer_size(4096));
     }
 
     static bool is_done(std::error_code error) {
