@@ -99,10 +99,11 @@ std::pair<std::size_t, std::size_t> exchange_text(const std::string& text,
         if (!client_is_done) client_is_done = client.shake_hands();
     for (int turn = 0; client.received.size() + server.received.size() < 2 * text.size(); ++turn) {
         REQUIRE(turn < 100'000);
-        for (End* end : {&client, &server}) {
-            end->write(text);
-            end->read_all();
-        }
+        client.write(text);
+        client.read_all();
+        // An update leaves with a write, so the server must not finish early.
+        if (server.sent < client.sent) server.write(text);
+        server.read_all();
     }
     CHECK((client.received == text && server.received == text));
     return {client.updates, server.updates};
