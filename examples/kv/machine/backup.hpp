@@ -33,6 +33,8 @@ class Backup {
         if (machine.is_loading()) return "TRYAGAIN this replica is loading its leader's snapshot";
         if (const std::string why = node::detail::refusal_to_replace(path_); !why.empty())
             return "ERR " + why;
+        if (std::error_code absent; std::filesystem::is_symlink(path_ + ".new", absent))
+            return "ERR " + node::detail::refusal_to_replace(path_ + ".new");
         ended_ = std::move(ended);
         const node::detail::SnapshotHead<Membership> head{{status.term, status.last_applied},
                                                           membership};

@@ -87,6 +87,8 @@ TEST_CASE("backup_keeps_links") {
     CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).show().find("is a link") != std::string::npos);
     CHECK(std::filesystem::is_symlink(link));
     CHECK(std::filesystem::is_symlink(outside));
+    std::filesystem::rename(link, link.string() + ".new");
+    CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).show().find("is a link") != std::string::npos);
 }
 
 TEST_CASE("survives_a_hangup") {

@@ -65,6 +65,18 @@ TEST_CASE("rollback_needs_proof") {
     CHECK(before_identity.believes(entry_20_of_term_5));
 }
 
+TEST_CASE("rollback_reminder_spares_a_new_replica") {
+    const auto believes = [](std::uint64_t term, const char* founded) {
+        Guarded replica(term, 0);
+        replica.own_identity.clear();
+        replica.said.mark.identity = founded;
+        return replica.believes(entry_20_of_term_5);
+    };
+    CHECK_FALSE(believes(0, ""));
+    CHECK_FALSE(believes(1, "another"));
+    CHECK(believes(0, "own"));
+}
+
 TEST_CASE("rollback_is_announced_once_durable") {
     Guarded replica(5, 19);
     REQUIRE(replica.believes(entry_20_of_term_5));

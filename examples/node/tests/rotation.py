@@ -113,6 +113,22 @@ def test_intermediate_authority(c):
                                                                ignore=shutil.ignore_patterns("ca")))
 
 
+def test_highest_authority_in_the_file_counts(c):
+    """The certificate's end is that of an authority above it: the root if it is in the file, or else the intermediate."""
+    make_authority("root", days=10)
+    make_authority("ours", days=20, by="root")
+    c.trust = FILES
+    for name, authorities, days in ("with_root", ["ours", "root"], 10), ("without_root", ["ours"], 20):
+        files = issue(name, "ours")
+        (files / "ca").write_text("".join(pathlib.Path(each).read_text() for each in authorities))
+        put_in_force(files)
+        replica = c.start(1, c.members([1]))
+        replica.insist("length")
+        ends = {time.strftime("%Y-%m-%d", time.gmtime(time.time() + days * DAY - margin)) for margin in (0, 3600)}
+        wait_until(lambda: any(f"valid until {end}" in replica.log for end in ends), "it names that authority's end")
+        replica.stop()
+
+
 def test_bad_certificates(c):
     """Each replica gets another bad file, and still takes new connections."""
     for name in "ours", "theirs":

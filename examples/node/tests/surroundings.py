@@ -90,6 +90,7 @@ def test_backup_targets(c):
             assert (os.lstat(target + suffix), os.listdir()) == before
 
     os.link(precious, "kept.new")
+    os.link(precious, "kept.types.new")
     os.mkdir("data1/backups")
     for target in "kept", "kept", "data1/backups/kept", "data1/../beside":
         assert replica.ask(f"backup {target}") == "ok"

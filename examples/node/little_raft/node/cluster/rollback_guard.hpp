@@ -68,12 +68,17 @@ class RollbackGuard {
                 transport_.remind(id, {status_.term, match, std::min(match, status_.commit_index)});
     }
 
-    /// Safety: terms and indexes of another cluster prove nothing. A disk may have gone back to a
-    /// time before the cluster had its identity.
+    /// Terms and indexes of another cluster prove nothing. A replica that has neither an identity
+    /// nor a log may be new, so FirstStart decides for it.
+    bool belongs_to(const std::string& cluster) const {
+        if (!storage_.identity().empty()) return storage_.identity() == cluster;
+        // Safety: the disk may have gone back to a time before the replica knew the identity.
+        const std::string& founded = transport_.introduction().mark.identity;
+        return founded.empty() ? status_.term > Term{} : founded == cluster;
+    }
+
     void check_reminder(const Introduction& said) {
-        const bool is_own_cluster =
-            storage_.identity().empty() || storage_.identity() == said.identity;
-        if (has_rolled_back() || !is_own_cluster) return;
+        if (has_rolled_back() || !belongs_to(said.identity)) return;
         if (said.you_acknowledged->proves_loss(status_.term, status_.last_log_index))
             storage_.save_forgotten(*said.you_acknowledged);
     }
@@ -87,6 +92,9 @@ class RollbackGuard {
             "copy. It no longer has entry {}, which it had acknowledged in term {}, so its vote "
             "could lose acknowledged writes. A restart does not change that",
             storage_.forgotten()->index.value, storage_.forgotten()->term.value);
+        log_.critical(
+            "If its latest disk still exists, put that back, and then transfer the leadership. If "
+            "the other replicas are no majority, run --alone on the best of those");
         log_.critical("To replace it, stop it, empty {}, and {}", storage_.directory(),
                       tell_commands_ ? "add a replica with a new id. The commands follow when "
                                        "another replica is connected"

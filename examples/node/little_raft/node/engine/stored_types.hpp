@@ -36,6 +36,7 @@ class StoredTypes {
         StoredTypes(backup + ".types", shape).check(false, true);
     }
     static void record_backup(const std::string& backup, const std::string& shape) {
+        Disk::discard(backup + ".types.new");  // An existing draft would keep its mode and owner.
         StoredTypes(backup + ".types", shape).record();
     }
 

@@ -37,11 +37,22 @@ inline int find_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate) 
     return found;
 }
 
-/// Each authority of the context is trusted by itself, so an intermediate authority needs no root.
+/// OpenSSL reports this error when a chain has reached an authority of the file, and the file lacks
+/// that authority's issuer. The chain may end there. Safety: the flag is not set from the start,
+/// because a root in the file would then go unchecked, with its expiry and its constraints.
+inline int accept_highest_authority(int is_valid, X509_STORE_CTX* check) {
+    if (is_valid || X509_STORE_CTX_get_error(check) != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT)
+        return is_valid;
+    X509_STORE_CTX_set_flags(check, X509_V_FLAG_PARTIAL_CHAIN);  // So its validity is checked.
+    X509_STORE_CTX_set_error(check, X509_V_OK);
+    return 1;
+}
+
+/// An intermediate authority of the context needs no root.
 inline void trust_each_authority(SSL_CTX* context) {
-    // On the store, this flag would also shorten the chain that is sent to peers.
-    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-    X509_STORE_set_get_issuer(SSL_CTX_get_cert_store(context), find_issuer);
+    X509_STORE* authorities = SSL_CTX_get_cert_store(context);
+    X509_STORE_set_verify_cb(authorities, accept_highest_authority);
+    X509_STORE_set_get_issuer(authorities, find_issuer);
 }
 
 }  // namespace little_raft::node::detail

@@ -91,8 +91,6 @@ struct CertificateFacts {
         if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(native),
                                           SSL_CTX_get0_certificate(native), sent) != 1)
             throw std::bad_alloc();
-        X509_STORE_CTX_set_flags(check.get(),
-                                 X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(native)));
         X509_STORE_CTX_set_purpose(check.get(), purpose);
         if (X509_verify_cert(check.get()) != 1)
             refusal = X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
