@@ -1,6 +1,7 @@
 // Keys, timers, leader work, watches and verify(), for each kind of machine, through restarts,
 // snapshots and recoveries.
 #include "journal.hpp"
+#include "little_raft/node/engine/replicated_state.hpp"
 
 namespace {
 
@@ -166,13 +167,16 @@ void skip_failing_timer(const M& machine) {
     replay.replay = alone.alone = true;
     replay.on_event = [&](const node::Event& event) { last_line = event.text; };
     CHECK_THROWS(Node<M>::recover(replay, machine));
-    REQUIRE(last_line.starts_with("applying timer timer."));
+    REQUIRE(last_line.starts_with("applying timer."));
     alone.skip = {last_line.substr(last_line.rfind(' ') + 1)};
     CHECK(fault.find("--alone --skip " + alone.skip[0] + ")") != std::string::npos);
     Node<M>::recover(alone, machine);
 
-    // The timer is still due. It rests, also after a restart, until a command has mended the state.
-    for (int start = 0; start < 2; ++start) {
+    // The timer is still due. It rests, also after a restart and another recovery, until a command
+    // has mended the state.
+    alone.skip.clear();
+    for (int start = 0; start < 3; ++start) {
+        if (start == 2) Node<M>::recover(alone, machine);
         Node<M> node(first, machine);
         for (int i = 0; i < 5; ++i, std::this_thread::sleep_for(10ms)) node.submit(0).get();
         CHECK(node.read(&M::due).get() == Jobs::unlucky);
@@ -199,6 +203,9 @@ TEST_CASE("features_of_a_database_whose_timers_store_no_position") {
 }
 
 TEST_CASE("timers_of_a_database_fire_once") {
+    bool is_of_earlier_version = false;
+    SUBCASE("after a restart") {}
+    SUBCASE("after an upgrade from 0.2.0") { is_of_earlier_version = true; }
     for (const JobsOnDisk& machine : {JobsOnDisk(), with_timers_that_store_no_position()}) {
         Scratch scratch;
         NodeOptions alone = sole_voter(scratch);
@@ -215,6 +222,8 @@ TEST_CASE("timers_of_a_database_fire_once") {
             node.read_when([](const Jobs& jobs) { return jobs.done > 5; }, &Jobs::done).get();
         }
         const int before = machine.timers->exchange(0);
+        bool is_rebuilt = !machine.timers_store_position;
+        if (is_of_earlier_version) is_rebuilt = fs::remove(alone.directory + "/state.timers");
         Node<JobsOnDisk> node(alone, machine);
         const int done = node.read(&Jobs::done).get();
         // Each timer has an entry, and a rebuild repeats the earlier timers on an empty database.
@@ -222,11 +231,24 @@ TEST_CASE("timers_of_a_database_fire_once") {
         CHECK((done >= before && done < entries));
         CHECK(machine.timers_store_position == (warnings == 0));
         CHECK(node.read([&](const JobsOnDisk& jobs) { return jobs.done - *jobs.timers; }).get() ==
-              (machine.timers_store_position ? before : 0));
+              (is_rebuilt ? 0 : before));
     }
 }
 
 TEST_CASE("timer_that_fails_everywhere_is_skipped") {
     skip_failing_timer(Jobs());
     skip_failing_timer(JobsOnDisk());
+}
+
+TEST_CASE("timer_that_was_skipped_outlasts_an_earlier_timer") {
+    std::optional<WallTime> due;
+    node::Service service{[](std::string_view) { return node::Answer{}; }, {}, {}};
+    service.next_timer = [&] { return due; };
+    node::detail::ReplicatedState state(service, [](const auto&) {});
+    state.cluster.skipped_timer = WallTime(10s);
+    for (const auto time : {5s, 10s, 11s}) {
+        due = WallTime(time);
+        state.apply({.command = node::Batch{}}, [] { return false; });
+        CHECK(state.cluster.skipped_timer.has_value() == (time <= 10s));
+    }
 }

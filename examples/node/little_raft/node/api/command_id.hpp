@@ -37,7 +37,7 @@ struct CommandId {
                           : fmt::format("{}.{}.{}", session, sequence, offset);
     }
     /// For messages.
-    std::string kind_and_text() const { return (is_timer() ? "timer " : "command ") + text(); }
+    std::string kind_and_text() const { return (is_timer() ? "" : "command ") + text(); }
 
     friend auto operator<=>(const CommandId&, const CommandId&) = default;
 

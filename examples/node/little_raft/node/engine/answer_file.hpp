@@ -37,8 +37,8 @@ class AnswerFile {
         const std::optional<Found> found = std::exchange(found_, std::nullopt);
         if (!found) return;
         head_ = "little_raft answers 1\n" + cluster;
-        supply(found->older);
-        written_ = supply(found->newer);
+        supply(found->older, path_ + ".old");
+        written_ = supply(found->newer, path_);
         if (writes)
             table_.on_answer = [this](const KeyUse& use, const Answer& answer) {
                 append({use, answer});
@@ -79,16 +79,22 @@ class AnswerFile {
     }
 
     /// Returns the part of the file that is valid.
-    Extent supply(std::string_view bytes) {
+    Extent supply(std::string_view bytes, const std::string& path) {
         Reader in(bytes);
         Extent valid;
-        if (take_record(in) != head_) return valid;
-        while (const auto content = take_record(in)) {
+        const auto head = take_record(in);
+        if (head && head != head_) return valid;
+        while (const auto content = head ? take_record(in) : std::nullopt) {
             std::optional<KeptAnswer> kept = from_bytes<KeptAnswer>(*content);
             if (!kept) break;
             valid.add(kept->answer, bytes.size() - in.remaining());
             table_.supply(std::move(*kept));
         }
+        if (valid.bytes < bytes.size())
+            log_.warn(
+                "{} is torn or damaged at byte {}: the later answers of idempotency keys are asked "
+                "of the other members",
+                path, valid.bytes);
         return valid;
     }
 

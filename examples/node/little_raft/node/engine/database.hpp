@@ -17,6 +17,7 @@
 #include "../storage/checkpoint_files.hpp"
 #include "../storage/permissions.hpp"
 #include "../util/numbers.hpp"
+#include "timer_mark.hpp"
 
 namespace little_raft::node::detail {
 
@@ -65,24 +66,27 @@ class Database {
 
     DatabasePosition position() const { return DatabasePosition::parse(calls_.position()); }
 
-    /// At a start without a snapshot.
-    void open() {
-        if (Disk::exists(marker_)) return replace([] {});
-        Disk::make_directories(directory_);
-        try {
-            open_as_it_is();
-        } catch (const std::exception& failure) {
-            throw std::runtime_error(fmt::format(
-                "the database in {} does not open (if you remove that directory, it is rebuilt "
-                "from the snapshot and the log): {}",
-                directory_, failure.what()));
-        }
+    /// For a machine with timers, before open().
+    void track_timers() { timer_mark_.emplace(directory_ + ".timers"); }
+
+    /// At a start without a snapshot. `cluster` is this cluster's identity, if that is known.
+    void open(std::string_view cluster) {
+        using Mark = TimerMark<Disk>;
+        const auto mark =
+            timer_mark_ && Disk::exists(directory_) ? timer_mark_->read() : Mark::covered;
+        if (Disk::exists(marker_) || mark == Mark::in_doubt) return replace([] {});
+        open_existing();
+        // Nothing is known of the timers of version 0.2.0. Another cluster's database is left
+        // alone.
+        if (mark == Mark::absent && (position().number == 0 || position().cluster == cluster))
+            return replace([] {});
+        if (timer_mark_) timer_mark_->set_covered();
     }
 
     /// At a start with a snapshot. `cluster` is this cluster's identity.
     void open(const Snapshot& snapshot, const CheckpointFront& front, std::string_view cluster,
               const OnBytes& on_bytes) {
-        open();
+        open(cluster);
         const DatabasePosition has = position(), needs = front.position;
         // After a recovery, the snapshot's position is still one of the old cluster. Safety: a
         // database with that same position may have commands that the recovery has skipped.
@@ -109,13 +113,15 @@ class Database {
     }
 
     /// Calls `fire()`, which calls on_timer with this context. Returns whether the position was
-    /// stored. Safety: until on_timer is known to store it, the marker covers a kill in between.
+    /// stored. Safety: until on_timer is known to store it, the mark comes first, in case of a
+    /// kill.
     bool run_timer(const NodeApplyContext& context, const auto& fire) {
-        if (timers_ == Timers::unknown) try_to_mark();
+        if (timers_ == Timers::unknown && timer_mark_) timer_mark_->set_in_doubt();
         fire();
         const bool is_stored = calls_.position() == context.position();
         const Timers found = is_stored ? Timers::store_position : Timers::store_none;
-        if (std::exchange(timers_, found) != found) is_stored ? Disk::discard(marker_) : mark();
+        if (std::exchange(timers_, found) != found && timer_mark_)
+            is_stored ? timer_mark_->set_covered() : timer_mark_->set_in_doubt();
         has_timers_without_position_ = !is_stored;
         return is_stored;
     }
@@ -128,6 +134,18 @@ class Database {
     /// What on_timer did last, since the files were opened.
     enum class Timers { unknown, store_position, store_none };
 
+    void open_existing() {
+        Disk::make_directories(directory_);
+        try {
+            open_as_it_is();
+        } catch (const std::exception& failure) {
+            throw std::runtime_error(fmt::format(
+                "the database in {} does not open (if you remove that directory, it is rebuilt "
+                "from the snapshot and the log): {}",
+                directory_, failure.what()));
+        }
+    }
+
     void open_as_it_is() {
         calls_.open(directory_);
         is_open_ = true;
@@ -135,25 +153,11 @@ class Database {
         make_private<Disk>(directory_);  // It may be of version 0.2.0, or the machine made it anew.
     }
 
-    /// The marker tells the next start to rebuild the database.
-    void mark() const {
-        typename Disk::File(marker_, O_WRONLY | O_CREAT).sync();
-        sync_parent();
-    }
-
-    /// A shortage does not stop the replica.
-    void try_to_mark() const {
-        try {
-            mark();
-        } catch (const DiskError& error) {
-            if (!error.is_shortage()) throw;
-        }
-    }
-
-    /// Safety: after a crash in between, the directory holds only a part of the files.
+    /// Safety: the marker tells the next start that the directory holds only a part of the files.
     void replace(const auto& fill) {
         close();
-        mark();
+        typename Disk::File(marker_, O_WRONLY | O_CREAT).sync();
+        sync_parent();
         Disk::remove_tree(directory_);
         Disk::make_directories(directory_);
         fill();
@@ -161,6 +165,7 @@ class Database {
         Disk::remove(marker_);
         sync_parent();
         open_as_it_is();
+        if (timer_mark_) timer_mark_->set_covered();
     }
 
     void sync_parent() const {
@@ -170,6 +175,7 @@ class Database {
     DatabaseCalls calls_;
     std::string directory_, marker_ = directory_ + ".incomplete";
     bool is_open_ = false;
+    std::optional<TimerMark<Disk>> timer_mark_;
     Timers timers_ = Timers::unknown;
     bool has_timers_without_position_ = false;
 };

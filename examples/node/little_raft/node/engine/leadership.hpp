@@ -39,8 +39,8 @@ class Leadership {
             service_.on_leadership(NodeLeadership{term_, cluster});
         if (is_ready_ && skipped_timer())
             log_.warn(
-                "a recovery has skipped a timer that is still due. No timer fires until a command "
-                "changes what next_timer() returns");
+                "a recovery has skipped a timer that is still due. No later timer fires until a "
+                "command has removed or postponed it");
     }
 
     std::optional<WallTime> skipped_timer() const { return machine_.state().cluster.skipped_timer; }

@@ -63,9 +63,7 @@ class ReplicatedState {
         Answers answers = std::move(batch_->answers);
         batch_.reset();
         if (!answers.empty()) runner_.end_entry();
-        if (cluster.skipped_timer && service_.next_timer &&
-            runner_.next_timer() != cluster.skipped_timer)
-            cluster.skipped_timer.reset();
+        if (cluster.skipped_timer) forget_skipped_timer_if_gone();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
         return true;
     }
@@ -76,8 +74,11 @@ class ReplicatedState {
     }
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
-        cluster = {identity, {id}, version_after_recovery()};
-        cluster.skipped_timer = runner_.skipped_timer();
+        const auto skipped = runner_.skipped_timer();
+        cluster = {.identity = identity,
+                   .ids = {id},
+                   .version = version_after_recovery(),
+                   .skipped_timer = skipped ? skipped : cluster.skipped_timer};
         runner_.set_cluster(to_hex(identity));
         is_recovered_ = true;
         sessions_.close_all();
@@ -159,6 +160,12 @@ class ReplicatedState {
                        answer.bytes);
         timer_has_thrown_ = answer.threw;
         runner_.end_entry();
+    }
+
+    /// An earlier timer only hides it.
+    void forget_skipped_timer_if_gone() {
+        const auto due = service_.next_timer ? runner_.next_timer() : std::nullopt;
+        if (!due || due > cluster.skipped_timer) cluster.skipped_timer.reset();
     }
 
     /// The first one counts. Two leaders may have proposed one each.

@@ -37,6 +37,7 @@ class StateFiles {
         : state_(state), storage_(storage), log_(std::move(log)) {
         if (!service_.database) return;
         database_.emplace(*service_.database, storage.directory() + "/state");
+        if (service_.on_timer) database_->track_timers();
         answers_.emplace(storage.directory(), state.runner().keys, log_);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
     }
@@ -207,7 +208,7 @@ class StateFiles {
     }
 
     void open_database() {
-        database_->open();
+        database_->open(to_hex(storage_.identity()));
         skip_up_to(database_->position(), {});
     }
 

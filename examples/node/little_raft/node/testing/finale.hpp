@@ -180,10 +180,9 @@ class Finale {
         return find_leftover(member.volume);
     }
     /// The checkpoint before a leader's snapshot stays until the next one.
-    const char* find_leftover(const Volume& volume) const {
+    static const char* find_leftover(const Volume& volume) {
         for (const std::string& name : volume.list(Computer::directory))
-            if (name.starts_with("snapshot.") ||
-                (name.ends_with(".incomplete") && world_.setup.timers_store_position))
+            if (name.starts_with("snapshot.") || name.ends_with(".incomplete"))
                 return "keeps a draft";
         const std::size_t state_and_checkpoints = volume.list(Computer::directory, true).size();
         return state_and_checkpoints > 3 ? "keeps old checkpoints" : nullptr;
