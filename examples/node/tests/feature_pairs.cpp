@@ -1,7 +1,6 @@
 // Keys, timers, leader work, watches and verify(), for each kind of machine, through restarts,
 // snapshots and recoveries.
 #include "journal.hpp"
-#include "little_raft/node/engine/replicated_state.hpp"
 
 namespace {
 
@@ -240,15 +239,46 @@ TEST_CASE("timer_that_fails_everywhere_is_skipped") {
     skip_failing_timer(JobsOnDisk());
 }
 
-TEST_CASE("timer_that_was_skipped_outlasts_an_earlier_timer") {
-    std::optional<WallTime> due;
-    node::Service service{[](std::string_view) { return node::Answer{}; }, {}, {}};
-    service.next_timer = [&] { return due; };
-    node::detail::ReplicatedState state(service, [](const auto&) {});
-    state.cluster.skipped_timer = WallTime(10s);
-    for (const auto time : {5s, 10s, 11s}) {
-        due = WallTime(time);
-        state.apply({.command = node::Batch{}}, [] { return false; });
-        CHECK(state.cluster.skipped_timer.has_value() == (time <= 10s));
+TEST_CASE("timers_that_were_skipped_outlast_earlier_timers") {
+    /// A command sets or removes the timer of a second in 1970. Those of even seconds fail.
+    struct Alarms {
+        using Command = int;
+        void apply(Command second) {
+            second > 0 ? void(due.insert(second)) : void(due.erase(-second));
+        }
+        std::optional<WallTime> next_timer() const {
+            return due.empty() ? std::nullopt : std::optional(WallTime(*due.begin() * 1s));
+        }
+        void on_timer(const NodeApplyContext& context) {
+            for (; next_timer() && next_timer() <= context.time; due.erase(due.begin()))
+                if (*due.begin() % 2 == 0) throw ReplicaFault("no such row");
+        }
+        std::set<int> due;
+    };
+    Scratch scratch;
+    NodeOptions first = sole_voter(scratch), alone = first;
+    alone.alone = true;
+    for (const int second : {40, 20}) {
+        {
+            Node<Alarms> node(first);
+            node.submit(second).wait();
+            REQUIRE(node.wait() == 1);
+            const std::string fault = node.status().fault;
+            const std::size_t name = fault.find("timer.");
+            alone.skip = {fault.substr(name, fault.find(' ', name) - name)};
+        }
+        Node<Alarms>::recover(alone);
     }
+    Node<Alarms> node(first);
+    const auto fire = [&](int second, std::size_t left) {
+        node.submit(second).get();
+        node.read_when([=](const Alarms& alarms) { return alarms.due.size() == left; },
+                       &Alarms::due)
+            .get();
+    };
+    fire(11, 2);
+    node.submit(-20).get();
+    fire(31, 1);
+    node.submit(-40).get();
+    fire(51, 0);
 }

@@ -74,7 +74,9 @@ TEST_CASE("rollback_reminder_spares_a_new_replica") {
     };
     CHECK_FALSE(believes(0, ""));
     CHECK_FALSE(believes(1, "another"));
+    CHECK_FALSE(believes(10'000'006, ""));
     CHECK(believes(0, "own"));
+    CHECK(believes(5, ""));
 }
 
 TEST_CASE("rollback_is_announced_once_durable") {

@@ -68,17 +68,20 @@ class RollbackGuard {
                 transport_.remind(id, {status_.term, match, std::min(match, status_.commit_index)});
     }
 
-    /// Terms and indexes of another cluster prove nothing. A replica that has neither an identity
-    /// nor a log may be new, so FirstStart decides for it.
-    bool belongs_to(const std::string& cluster) const {
-        if (!storage_.identity().empty()) return storage_.identity() == cluster;
+    /// Terms and indexes of another cluster prove nothing.
+    bool belongs_to_cluster_of(const Introduction& said) const {
+        if (!storage_.identity().empty()) return storage_.identity() == said.identity;
         // Safety: the disk may have gone back to a time before the replica knew the identity.
         const std::string& founded = transport_.introduction().mark.identity;
-        return founded.empty() ? status_.term > Term{} : founded == cluster;
+        if (!founded.empty()) return founded == said.identity;
+        // A replica without a term may be new, and FirstStart decides for it. A replica with a
+        // later term and no log may be receiving its first snapshot, in a recovered cluster.
+        return status_.last_log_index > Index{} ||
+               (status_.term > Term{} && status_.term <= said.you_acknowledged->term);
     }
 
     void check_reminder(const Introduction& said) {
-        if (has_rolled_back() || !belongs_to(said.identity)) return;
+        if (has_rolled_back() || !belongs_to_cluster_of(said)) return;
         if (said.you_acknowledged->proves_loss(status_.term, status_.last_log_index))
             storage_.save_forgotten(*said.you_acknowledged);
     }

@@ -3,6 +3,8 @@
 #ifndef LITTLE_RAFT_NODE_COMMAND_RUNNER_HPP
 #define LITTLE_RAFT_NODE_COMMAND_RUNNER_HPP
 
+#include <set>
+
 #include "../api/command_id.hpp"
 #include "../api/erased_machine.hpp"
 #include "../codec/digest.hpp"
@@ -50,8 +52,8 @@ class CommandRunner {
 
     /// Of the last entry with commands or a timer.
     WallTime time() const { return WallTime(time_); }
-    /// When the timer was due that a recovery has left out last.
-    std::optional<WallTime> skipped_timer() const { return skipped_timer_; }
+    /// When the timers were due that a recovery has left out.
+    const std::set<WallTime>& skipped_timers() const { return skipped_timers_; }
 
     void begin_entry(LogPosition position, std::chrono::microseconds time) {
         position_ = position;
@@ -152,8 +154,8 @@ class CommandRunner {
         const bool fires = due && *due <= context.time;
         digest_.add_number(fires);
         if (!fires) return {};
-        if (is_skipped) skipped_timer_ = due;
-        if (skipped_timer_ == due) return {};
+        if (is_skipped) skipped_timers_.insert(*due);
+        if (skipped_timers_.contains(*due)) return {};
         Answer answer = call_timer(context);
         note(answer);
         return answer;
@@ -202,7 +204,7 @@ class CommandRunner {
     std::string cluster_;
     DatabasePosition in_database_;
     bool has_checked_position_ = false;
-    std::optional<WallTime> skipped_timer_;
+    std::set<WallTime> skipped_timers_;
 
     // Of the entry that is being applied.
     LogPosition position_;

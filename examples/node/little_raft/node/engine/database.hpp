@@ -53,8 +53,8 @@ class Database {
     using Snapshot = std::shared_ptr<const OpenSnapshot<Membership, Disk>>;
 
  public:
-    Database(DatabaseCalls calls, std::string directory)
-        : calls_(std::move(calls)), directory_(std::move(directory)) {}
+    Database(DatabaseCalls calls, std::string directory, Logger log = {})
+        : calls_(std::move(calls)), directory_(std::move(directory)), log_(std::move(log)) {}
     Database(const Database&) = delete;
     ~Database() {
         try {
@@ -74,12 +74,13 @@ class Database {
         using Mark = TimerMark<Disk>;
         const auto mark =
             timer_mark_ && Disk::exists(directory_) ? timer_mark_->read() : Mark::covered;
-        if (Disk::exists(marker_) || mark == Mark::in_doubt) return replace([] {});
+        if (Disk::exists(marker_)) return replace([] {});
+        if (mark == Mark::in_doubt) return discard_for_timers();
         open_existing();
         // Nothing is known of the timers of version 0.2.0. Another cluster's database is left
         // alone.
         if (mark == Mark::absent && (position().number == 0 || position().cluster == cluster))
-            return replace([] {});
+            return discard_for_timers();
         if (timer_mark_) timer_mark_->set_covered();
     }
 
@@ -134,6 +135,11 @@ class Database {
     /// What on_timer did last, since the files were opened.
     enum class Timers { unknown, store_position, store_none };
 
+    void discard_for_timers() {
+        log_.info("{} may have timers beyond its position, so it is rebuilt", directory_);
+        replace([] {});
+    }
+
     void open_existing() {
         Disk::make_directories(directory_);
         try {
@@ -174,6 +180,7 @@ class Database {
 
     DatabaseCalls calls_;
     std::string directory_, marker_ = directory_ + ".incomplete";
+    Logger log_;
     bool is_open_ = false;
     std::optional<TimerMark<Disk>> timer_mark_;
     Timers timers_ = Timers::unknown;

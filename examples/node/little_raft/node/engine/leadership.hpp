@@ -37,13 +37,15 @@ class Leadership {
         is_ready_ = status_.last_applied >= own_entry_ && !cluster.empty();
         if (is_ready_ && service_.on_leadership)
             service_.on_leadership(NodeLeadership{term_, cluster});
-        if (is_ready_ && skipped_timer())
+        if (is_ready_ && !skipped_timers().empty())
             log_.warn(
                 "a recovery has skipped a timer that is still due. No later timer fires until a "
                 "command has removed or postponed it");
     }
 
-    std::optional<WallTime> skipped_timer() const { return machine_.state().cluster.skipped_timer; }
+    const std::set<WallTime>& skipped_timers() const {
+        return machine_.state().cluster.skipped_timers;
+    }
 
     /// ProposalQueue drops it while the last one is in the log and not yet applied.
     bool maybe_propose_timer(Time now) {
@@ -55,7 +57,7 @@ class Leadership {
             due_ = machine_.next_timer();
         if (!due_ || *due_ > std::chrono::floor<std::chrono::microseconds>(Env::wall_time()))
             return false;
-        if (due_ == skipped_timer()) return false;
+        if (skipped_timers().contains(*due_)) return false;
         machine_.propose({}, {.command = TimerTick{}});
         return true;
     }

@@ -174,7 +174,7 @@ class BasicMachine {
 
     std::vector<Proposal> get_pending_transitions() {
         std::vector<Proposal> taken = proposals_.take();
-        for (Proposal& proposal : taken) proposal.stamp(Env::wall_time());
+        for (Proposal& proposal : taken) proposal.stamp(time_for(proposal));
         return taken;
     }
     void register_raft_position(LogPosition position) { state_.set_position(position); }
@@ -255,6 +255,14 @@ class BasicMachine {
  private:
     static constexpr std::chrono::milliseconds step_time{2};
     static constexpr std::uint64_t overdue_growth = 3;
+
+    /// The entry of a timer stays before all timers that a recovery has skipped. So it fires none
+    /// of those, whatever the commands before that entry do.
+    WallTime time_for(const Proposal& proposal) const {
+        const WallTime now = Env::wall_time();
+        if (cluster_.skipped_timers.empty() || !proposal.holds<TimerTick>()) return now;
+        return std::min(now, *cluster_.skipped_timers.begin() - std::chrono::microseconds(1));
+    }
 
     RaftApplyStep take_digest(const Proposal& entry) {
         const Index index = state_.position().index;

@@ -18,8 +18,8 @@ struct ClusterState {
     std::uint64_t version = first_cluster_version;
     // Version 0.2.0 ignores the following. What is applied depends on neither.
     std::optional<WallTime> saved_at = {};  ///< By the clock of the replica that saved the state.
-    /// A recovery has skipped the timer of this time. No leader proposes that timer again.
-    std::optional<WallTime> skipped_timer = {};
+    /// A recovery has skipped the timers of these times. No leader lets them become due.
+    std::set<WallTime> skipped_timers = {};
 };
 
 /// If a member throws, nobody knows the state any more.
@@ -63,7 +63,7 @@ class ReplicatedState {
         Answers answers = std::move(batch_->answers);
         batch_.reset();
         if (!answers.empty()) runner_.end_entry();
-        if (cluster.skipped_timer) forget_skipped_timer_if_gone();
+        if (!cluster.skipped_timers.empty()) forget_removed_timers();
         if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
         return true;
     }
@@ -74,11 +74,9 @@ class ReplicatedState {
     }
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
-        const auto skipped = runner_.skipped_timer();
-        cluster = {.identity = identity,
-                   .ids = {id},
-                   .version = version_after_recovery(),
-                   .skipped_timer = skipped ? skipped : cluster.skipped_timer};
+        std::set<WallTime> skipped = runner_.skipped_timers();
+        skipped.merge(cluster.skipped_timers);
+        cluster = {identity, {id}, version_after_recovery(), {}, std::move(skipped)};
         runner_.set_cluster(to_hex(identity));
         is_recovered_ = true;
         sessions_.close_all();
@@ -160,12 +158,14 @@ class ReplicatedState {
                        answer.bytes);
         timer_has_thrown_ = answer.threw;
         runner_.end_entry();
+        if (!cluster.skipped_timers.empty()) forget_removed_timers();
     }
 
-    /// An earlier timer only hides it.
-    void forget_skipped_timer_if_gone() {
+    /// A skipped timer is gone once the next timer is later. An earlier timer only hides it.
+    void forget_removed_timers() {
         const auto due = service_.next_timer ? runner_.next_timer() : std::nullopt;
-        if (!due || due > cluster.skipped_timer) cluster.skipped_timer.reset();
+        std::erase_if(cluster.skipped_timers,
+                      [&](WallTime skipped) { return !due || *due > skipped; });
     }
 
     /// The first one counts. Two leaders may have proposed one each.

@@ -36,7 +36,7 @@ class StateFiles {
     StateFiles(ReplicatedState& state, Storage& storage, Logger log = {})
         : state_(state), storage_(storage), log_(std::move(log)) {
         if (!service_.database) return;
-        database_.emplace(*service_.database, storage.directory() + "/state");
+        database_.emplace(*service_.database, storage.directory() + "/state", log_);
         if (service_.on_timer) database_->track_timers();
         answers_.emplace(storage.directory(), state.runner().keys, log_);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };

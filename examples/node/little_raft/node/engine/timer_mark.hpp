@@ -25,7 +25,7 @@ class TimerMark {
     /// The file stays open, so that a later shortage of descriptors or room does no harm.
     void set_covered() {
         const bool is_first = !file_;
-        if (is_first) file_.emplace(path_, O_WRONLY | O_CREAT);
+        if (is_first) file_.emplace(path_, O_WRONLY | O_CREAT | O_TRUNC);
         write("y");
         if (!is_first) return;
         file_->sync();
