@@ -1,5 +1,4 @@
 // Leases for a node's machine that outlast an outage of the cluster.
-//
 // Time goes on while the cluster is down, but holders cannot renew. So a lease that is due gets a
 // grace period if the leader has changed since its renewal, or if its timer is late.
 #pragma once
@@ -18,14 +17,16 @@ struct LeaseTable {
     using Leases = std::map<std::uint64_t, std::pair<std::string, Time>>;  // A name, and the end.
     using Ends = std::set<std::pair<Time, std::uint64_t>>;  // Leases, the earliest first.
     using Graces = std::map<std::uint64_t, Grace>;          // By lease.
+    static constexpr std::uint16_t automatic = UINT16_MAX;
 
-    // With a grace period of 0, an outage does not extend the lease.
-    void renew(std::uint64_t lease, std::chrono::system_clock::time_point end,
-               std::uint16_t grace_seconds, const Context& context) {
+    // `grace` is in seconds. `automatic` is 5 s while `leases` has the entry 0, and otherwise none.
+    // A renewal without grace may come from a program that knows no grace, and removes that entry.
+    void renew(std::uint64_t lease, auto end, std::uint16_t grace, const Context& context) {
+        if (grace == automatic) grace = leases.contains(0) ? 5 : 0;
+        if (grace == 0) leases.erase(0);
         set_end(lease, end);
         graces.erase(lease);
-        if (grace_seconds > 0)
-            graces[lease] = {std::chrono::seconds(grace_seconds), context.term.value};
+        if (grace > 0) graces[lease] = {std::chrono::seconds(grace), context.term.value};
     }
 
     // Removes the leases that have ended, and returns them with their names.

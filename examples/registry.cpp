@@ -32,12 +32,11 @@ void list(Node<Registry>& node, const Request& in, Response& out) {
 
 int main(int argc, char** argv) {
     std::string host = "127.0.0.1";
-    std::uint16_t port = 8500, grace = 5;
-    Node<Registry> node(little_raft::node_options(
-        argc, argv, {.cluster = "registry"},
-        {{{"--host IP", &host, "for clients (127.0.0.1)"},
-          {"--port N", &port, "(8500)"},
-          {"--grace SECONDS", &grace, "to renew a lease after an outage (5)"}}}));
+    std::uint16_t port = 8500, grace = LeaseTable::automatic;
+    const little_raft::NodeProgramOptions own = {{{"--host IP", &host, "for clients (127.0.0.1)"},
+                                                  {"--port N", &port, "(8500)"},
+                                                  {"--grace SECONDS", &grace, "after an outage"}}};
+    Node<Registry> node(little_raft::node_options(argc, argv, {.cluster = "registry"}, own));
     httplib::Server server;
     server.new_task_queue = [] { return new httplib::ThreadPool(128); };  // A long poll holds one.
     server.set_payload_max_length(4096);

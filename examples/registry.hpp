@@ -46,7 +46,8 @@ struct Registry {
     LeaseTable table() { return {leases, ends, graces}; }
 
     std::map<std::string, Service> services;
-    LeaseTable::Leases leases;  // Each has the name of its service.
+    // Each has the name of its service. Entry 0 marks a new cluster: 0.2.0's snapshots lack it.
+    LeaseTable::Leases leases = {{0, {}}};
     LeaseTable::Ends ends;
     LeaseTable::Graces graces;
 };

@@ -138,11 +138,33 @@ def test_leases_outlast_a_pause_of_the_leader():
                                         lambda _: process.send_signal(signal.SIGCONT)))
 
 
-def test_leases_without_grace():
-    cluster = Cluster("--grace", "0", ids=[1])
+def check_no_grace(cluster):
     lease = outlast_leases(cluster, lambda i: cluster[i].kill_group(), cluster.start)
     cluster.insist(cluster, "/services/other", address="a", ttl=9999)  # A command ends all leases that are due.
     assert cluster.ask(1, f"/leases/{lease}", ttl=9999)[0] == 404
+
+
+def test_leases_without_grace():
+    check_no_grace(Cluster("--grace", "0", ids=[1]))
+
+
+def upgraded_cluster(*options):
+    """With --grace 0 the program writes what version 0.2.0 writes. No lease is left of that."""
+    cluster = Cluster("--grace", "0", ids=[1])
+    cluster.insist(cluster, "/services/old", address="a", ttl=0)
+    cluster[1].kill_group()
+    cluster.options = options
+    cluster.start(1)
+    return cluster
+
+
+def test_upgraded_cluster_has_no_grace_by_default():
+    check_no_grace(upgraded_cluster())
+
+
+def test_upgraded_cluster_has_grace_on_request():
+    cluster = upgraded_cluster("--grace", "5")
+    check_grace(cluster, outlast_leases(cluster, lambda i: cluster[i].kill_group(), cluster.start))
 
 
 def test_leases_end_while_leaders_change():
