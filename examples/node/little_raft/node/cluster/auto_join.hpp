@@ -44,23 +44,16 @@ class JoinRequester {
     }
 
     /// A successor finds its predecessor by --address, so the membership must have that address.
-    /// Throws std::invalid_argument before the first start. A replica with a log is only warned,
-    /// because its cluster may need it.
+    /// Throws std::invalid_argument before the first start. A replica with a log may start,
+    /// because its cluster may need it. Storage warns of the mismatch then.
     void check_own_address(bool has_log) const {
         const auto own = transport_.members().find(id_);
-        if (!is_enabled_ || own == transport_.members().end()) return;
+        if (!is_enabled_ || has_log || own == transport_.members().end()) return;
         if (own->second.overlaps(transport_.address())) return;
-        const std::string mismatch =
-            fmt::format("--address is {}, but the membership has this replica at {}",
-                        transport_.address().text(), own->second.text());
-        if (!has_log)
-            throw std::invalid_argument(mismatch +
-                                        ": --auto-join needs the same address in both. Change "
-                                        "--address, or run --init again with that address");
-        log_.warn(
-            "{}. If it loses its disk, you may have to remove it yourself. Start it with the "
-            "address of the membership",
-            mismatch);
+        throw std::invalid_argument(fmt::format(
+            "--address is {}, but the membership has this replica at {}: --auto-join needs the "
+            "same address in both. Change --address, or run --init again with that address",
+            transport_.address().text(), own->second.text()));
     }
 
     /// Called in each turn of the loop.

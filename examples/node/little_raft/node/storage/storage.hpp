@@ -359,7 +359,8 @@ class DiskStorage {
         if (!told.address.empty() && !is_outdated) origin_.address = told.address;
         if (!stored_address_.empty() && origin_.address != stored_address_)
             Logger{options.on_event}.warn(
-                "this replica was started at {}, but the others look for it at {}: see --move",
+                "this replica was started at {}, but the others look for it at {}. Start it with "
+                "that address, or see --move if all replicas have new addresses",
                 origin_.address, stored_address_);
         if (told.members) origin_.members = *told.members;
         start_ = {origin_.address, origin_.members};
