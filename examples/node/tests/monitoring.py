@@ -26,9 +26,11 @@ def test_promtool(c):
             subprocess.run(["promtool", "check", "metrics"], input=get(c, i, "/metrics")[1].encode(), check=True, timeout=TIMEOUT)
 
 
+CLIENT_EXPIRY = "kv_client_certificate_expiry_timestamp_seconds"
 # The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
-           "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20"}
+           "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
+           CLIENT_EXPIRY: f"{8 * 86400}x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
 # What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
@@ -45,11 +47,15 @@ SITUATIONS = {
     "diverged": ([{"diverged_members": "0x5 2x14"}, {}, {}], ["ReplicasDiverged"]),
     "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
     "certificate": ([{"certificate_expiry_timestamp_seconds": f"{6 * 86400}x20"}, {}, {}], ["CertificateExpires"]),
+    "certificate for clients": ([{CLIENT_EXPIRY: f"{6 * 86400}x20"}, {}, {}], ["ClientCertificateExpires"]),
 }
 
 
 def promtool_test(name, replicas, alerts):
-    series = [{"series": f'{"" if metric == "up" else "little_raft_"}{metric}{{job="locks", instance="{i}"}}', "values": values}
+    def full_name(metric):
+        return metric if metric in ("up", CLIENT_EXPIRY) else f"little_raft_{metric}"
+
+    series = [{"series": f'{full_name(metric)}{{job="locks", instance="{i}"}}', "values": values}
               for i, changes in enumerate(replicas) for metric, values in (HEALTHY | changes).items()]
     firing = {"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "12m",
               "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]}
