@@ -72,6 +72,7 @@ class Kubelet:
         self.pods = {}
         self.replicas = {}  # Of the StatefulSet's running pods, by number.
         self.held_unready = set()  # The names of pods whose probe fails.
+        self.on_dead_machine = set()  # The uids of pods that no longer run, and whose deletion nobody finishes.
         self.stopping = threading.Event()
         os.mkdir("mounts")
         self.thread = beside(self.run)
@@ -84,7 +85,9 @@ class Kubelet:
         while not self.stopping.is_set():
             claims = self.plane.objects("persistentvolumeclaims")
             for name, pod in self.plane.objects("pods").items():
-                if is_being_deleted(pod):
+                if pod["metadata"]["uid"] in self.on_dead_machine:
+                    self.stop(name)
+                elif is_being_deleted(pod):
                     self.finish_deletion(name, pod["metadata"]["uid"])
                 elif name in self.pods:
                     self.report(self.pods[name])
@@ -111,9 +114,12 @@ class Kubelet:
             self.plane.change_pod("PATCH", f"{running.name}/status", {"status": status})
             running.reported = status
 
-    def finish_deletion(self, name, uid):
+    def stop(self, name):
         if running := self.pods.pop(name, None):
             for number in [number for number, replica in self.replicas.items() if replica is running.replica]:
                 del self.replicas[number]
             running.stop()
+
+    def finish_deletion(self, name, uid):
+        self.stop(name)
         self.plane.change_pod("DELETE", name, {"gracePeriodSeconds": 0, "preconditions": {"uid": uid}})

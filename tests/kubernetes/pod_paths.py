@@ -1,9 +1,10 @@
 """Maps the names and paths inside a pod to loopback addresses and to the current directory.
 
-As a program it stands for `kubectl exec`: pod_paths.py NETWORK [-i] POD -- COMMAND...
+As a program it stands for `kubectl exec`: pod_paths.py NETWORK [--stdin=true] POD -- COMMAND...
 """
 import os
 import re
+import subprocess
 import sys
 
 from harness import PORT
@@ -35,7 +36,9 @@ def main():
     if not os.path.exists(f"mounts/{pod}"):
         sys.exit(f"the pod {pod} does not run")
     command = on_host(sys.argv[separator + 1:], pod, network)
-    os.execvp(command[0], command)
+    # Like kubectl, it takes all of its input or none, whatever the command reads.
+    takes_input = {"-i", "--stdin=true"} & set(sys.argv[2:separator])
+    sys.exit(subprocess.run(command, input=sys.stdin.buffer.read() if takes_input else b"").returncode)
 
 
 if __name__ == "__main__":

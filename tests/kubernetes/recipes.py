@@ -5,6 +5,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import signal
 import sys
 
 from control_plane import TOOLS, ControlPlane
@@ -42,16 +43,20 @@ class Installation:
 
     def __init__(self, plane, kubelet):
         self.plane, self.kubelet, self.words = plane, kubelet, []
-        offline = re.search(r"^offline\(\).*?^}\n", PAGE, re.DOTALL | re.MULTILINE)[0]
         exec_in_pod = shlex.join([sys.executable, str(HERE / "pod_paths.py"), kubelet.network])
         kubectl = shlex.join([str(TOOLS / "kubectl"), "--kubeconfig", str(plane.config), "--cache-dir", "cache"])
         self.functions = (f'kubectl() {{ if [[ $1 == exec ]]; then {exec_in_pod} "${{@:2}}"; else {kubectl} "$@"; fi; }}\n'
-                          + recipe("Shell functions") + offline)
+                          + recipe("Shell functions"))
         self.follow("Install")
         self.check(voters=3)
 
     def command(self, script):
-        return ["bash", "-eu", "-c", self.functions + script]
+        """The script is bash's standard input, so a command that reads that input swallows the rest."""
+        return ["bash", "-c", 'exec bash -eu <<<"$0"', self.functions + script]
+
+    def begin(self, script, **variables):
+        with open("background.log", "w") as log:
+            return Process(self.command(script), stdout=log, stderr=log, env=os.environ | variables)
 
     def shell(self, script, **variables):
         return run(self.command(script), env=os.environ | variables)
@@ -83,6 +88,9 @@ class Installation:
         self.kubelet.held_unready.add(pod)
         self.shell(f"kubectl wait pdb/locks --timeout=60s --for=jsonpath='{{.status.currentHealthy}}'={ready}")
 
+    def is_being_deleted(self, pod):
+        return "deletionTimestamp" in self.plane.objects("pods")[pod]["metadata"]
+
     def check(self, voters):
         """The pods are the voters, have all acknowledged words, and take another word."""
         replicas = self.kubelet.replicas
@@ -108,8 +116,13 @@ def test_growth_and_shrinking(site):
     site.wait_for_controller()
     assert site.shell("pod_count") == "5" and site.uids("pods") == pods
 
-    site.follow("Stop all replicas")
+    assert "--replicas 5" in site.follow("Stop all replicas")
     assert not site.uids("pods")
+    site.shell("kubectl scale statefulset locks --replicas 3; wait_for_pods")
+    pods = site.uids("pods")
+    assert "There are 5 voters" in site.refuses("Replace a volume", N="0")
+    assert "There are 5 voters" in site.refuses("Upgrade or restart")
+    assert site.uids("pods") == pods
     site.follow("Grow")
     site.check(voters=5)
     assert site.claims() == claims
@@ -120,6 +133,30 @@ def test_growth_and_shrinking(site):
     assert site.claims() == claims
     site.follow("Grow")
     site.check(voters=5)
+
+    site.shell(f"admin 0 remove {site.ids()[4]}")  # As after a removal that failed, and took effect later.
+    site.hold_unready("locks-4", ready=4)
+    site.hold_unready("locks-1", ready=3)
+    shrink = site.begin(recipe("Shrink"))
+    wait_until(lambda: "locks-0 condition met" in pathlib.Path("background.log").read_text(), "it waits for the pods")
+    site.wait_for_controller()
+    assert shrink.poll() is None and site.shell("pod_count") == "5"
+    site.kubelet.held_unready.clear()
+    assert shrink.wait(TIMEOUT) == 0
+    site.check(voters=4)
+
+
+def test_dead_machine(site):
+    ids = site.ids()
+    site.hold_unready("locks-1", ready=2)
+    site.kubelet.on_dead_machine.add(site.uids("pods")["locks-1"])
+    replacement = site.begin(recipe("Replace a volume"), N="1")
+    wait_until(lambda: site.is_being_deleted("locks-1") and 1 not in site.kubelet.replicas, "the deletion is stuck")
+    site.kubelet.held_unready.clear()
+    site.follow("Release a pod on a dead machine", N="1")
+    assert replacement.wait(TIMEOUT) == 0
+    site.check(voters=3)
+    assert site.ids()[1] != ids[1]
 
 
 def test_volumes(site):
@@ -153,10 +190,8 @@ def test_upgrade(site):
     pods, ids = site.uids("pods"), site.ids()
     site.hold_unready("locks-1", ready=2)
     edit_manifest("image: locks:1", "image: locks:2")
-    output = pathlib.Path("upgrade.log")
-    with output.open("w") as log:
-        upgrade = Process(site.command(recipe("Upgrade or restart")), stdout=log, stderr=log)
-    wait_until(lambda: output.read_text().count("disruption budget") >= 2, "evictions are refused")
+    upgrade = site.begin(recipe("Upgrade or restart"))
+    wait_until(lambda: pathlib.Path("background.log").read_text().count("disruption budget") >= 2, "evictions are refused")
     site.wait_for_controller()
     assert site.uids("pods") == pods
 
@@ -183,6 +218,7 @@ def test_older_stateful_set(site):
     site.shell("kubectl apply -f locks.yaml")
     site.wait_for_controller()
     claims, pods = site.claims(), site.uids("pods")
+    assert "Replace locks.yaml first" in site.refuses("Take over an older StatefulSet")
     shutil.copy("current.yaml", "locks.yaml")
     site.follow("Take over an older StatefulSet")
     site.wait_for_controller()
@@ -193,11 +229,14 @@ def test_older_stateful_set(site):
     site.check(voters=3)
     assert site.claims() == claims
 
+    # A StatefulSet from `kubectl create` lacks this annotation.
+    site.shell("kubectl annotate statefulset locks kubectl.kubernetes.io/last-applied-configuration-")
+    site.follow("Take over an older StatefulSet")
+    assert site.shell("pod_count") == "3"
+
 
 def test_recovery(site):
-    site.follow("Back up")
-    in_backup = list(site.words)
-    site.check(voters=3)
+    assert "Stop all replicas first" in site.refuses("Work on a stopped replica", N="2")
     assert site.kubelet.replicas[2].insist("list").split()[-1] == site.words[-1]
     site.follow("Stop all replicas")
     site.shell("kubectl delete pvc/data-locks-0")
@@ -207,7 +246,32 @@ def test_recovery(site):
     site.check(voters=3)
 
     site.follow("Stop all replicas")
-    site.follow("Restore a backup", OTHERS="0 1 2")
+    interrupted = site.begin("offline 0 sh -c 'echo working; sleep 600'")
+    wait_until(lambda: "working" in pathlib.Path("background.log").read_text(), "the command runs")
+    os.killpg(interrupted.pid, signal.SIGINT)
+    wait_until(lambda: not site.uids("pods"), "the pod releases the volume")
+
+
+def test_backup(site):
+    site.follow("Back up")
+    archive, in_backup = pathlib.Path("locks-backup.tar"), list(site.words)
+    content = archive.read_bytes()
+    assert archive.stat().st_mode & 0o777 == 0o600
+    site.check(voters=3)
+    assert "Stop all replicas first" in site.refuses("Restore a backup", VOLUMES="0 1 2")
+
+    site.follow("Stop all replicas")
+    site.refuses("Back up")
+    site.shell("admin() { true; }\n" + recipe("Back up") + "true")  # Only the copy fails.
+    assert archive.read_bytes() == content
+
+    site.shell("echo damaged >backup; tar -cf locks-backup.tar backup")
+    site.refuses("Restore a backup", VOLUMES="0 1 2")
+    assert len(list(pathlib.Path("volumes").glob("*/replica"))) == 3
+    archive.write_bytes(content)
+    site.shell(recipe("Restore a backup").partition("offline 0 mv")[0], VOLUMES="0 1")  # It is interrupted.
+    site.follow("Restore a backup", VOLUMES="0 1 2")
+    assert len(list(pathlib.Path("volumes").glob("*/replica.old-*"))) == 3
     site.words = in_backup
     site.check(voters=3)
 
