@@ -206,7 +206,10 @@ class Driver {
     /// While this replica takes no part, it promises nothing.
     Time stand_aside() {
         transport_.receive_messages();
-        if (status().leader || status().role != Role::follower) leave_role();
+        // A founder that waits for the others again must keep term 0, which shows that it has no
+        // log.
+        if (rollback_.has_rolled_back() && (status().leader || status().role != Role::follower))
+            leave_role();
         return now() + std::chrono::milliseconds(20);
     }
 

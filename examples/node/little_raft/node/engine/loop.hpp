@@ -32,10 +32,7 @@ class BasicLoop {
           on_end_(std::move(on_end)),
           service_(std::move(service)) {
         // Version 0.2.0 has not recorded the cluster version of a backup when it restored it.
-        if (storage_.cluster_version() > options_.cluster_version_max)
-            throw DiskError(
-                fmt::format("{} needs cluster version {}: start it without --cluster-version-max",
-                            options_.directory, storage_.cluster_version()));
+        storage_.require_version(storage_.cluster_version(), options_.cluster_version_max);
         commands_.close_first({storage_.session()});
         if (has_database_) commands_.look_up_gone_answers(answer_exchange_);
         transport_.on_note = [this](ReplicaId from, std::string_view note) { on_note(from, note); };

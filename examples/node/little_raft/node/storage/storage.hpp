@@ -69,7 +69,7 @@ class DiskStorage {
           directory_(Disk::absolute(options.directory)),
           lock_(directory_) {
         auto found = Origin::read_from<Disk>(directory_);
-        if (found) require_version(*found, options);
+        if (found) require_version(found->cluster_version, options.cluster_version_max);
         if (found) log_size({options.on_event});
         if (found && !Disk::exists(directory_ + "/raft.index"))
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
@@ -269,6 +269,13 @@ class DiskStorage {
         origin_.cluster_version = version;
         save_origin();
     }
+    void require_version(std::uint64_t needed, std::uint64_t version_max) const {
+        if (needed > version_max)
+            throw DiskError(
+                fmt::format("{} needs cluster version {}, and this program goes up to {}: start a "
+                            "later one, or raise --cluster-version-max",
+                            directory_, needed, version_max));
+    }
 
     // ----- What the loop asks --------------------------------------------------------------------
 
@@ -303,13 +310,6 @@ class DiskStorage {
         std::shared_ptr<const Snapshot> snapshot;
         std::shared_ptr<Draft> received;
     };
-
-    void require_version(const Origin& found, const StorageOptions& options) const {
-        if (found.cluster_version > options.cluster_version_max)
-            throw DiskError(fmt::format(
-                "{} needs cluster version {}, and this program goes up to {}: start a later one",
-                directory_, found.cluster_version, options.cluster_version_max));
-    }
 
     void log_size(const Logger& log) const {
         double of_log = 0, of_snapshot = 0;
