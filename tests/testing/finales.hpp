@@ -38,7 +38,7 @@ class Finales {
     /// Heals a random majority, and then plays the finale of the configuration.
     void run() {
         Random random(mix(s_.configuration_.seed, 0xc0e));
-        Set core = healing_.draw_core(random);
+        Set core = s_.faults_.crash ? healing_.draw_core(random) : everybody();
         healing_.bring_up(core);
         std::size_t leader = healing_.settle(core, s_.nodes_.size());
         if (s_.failure()) return;

@@ -253,8 +253,11 @@ class Healing {
     /// - an old answer comes again: see settle_echo.
     void settle_reads(const Set& core, std::size_t leader, Time limit) {
         Random random(mix(s_.configuration_.seed, 0xead));
-        if (core.size() > 1 && random.one_in(5)) return settle_echo(core, leader, limit, random);
-        bool loses = core.size() > 1 && random.one_in(3);
+        // An echo is a duplicate, and arrives out of order.
+        bool may_echo = s_.faults_.duplicate && s_.faults_.reorder;
+        if (may_echo && core.size() > 1 && random.one_in(5))
+            return settle_echo(core, leader, limit, random);
+        bool loses = s_.faults_.drop && core.size() > 1 && random.one_in(3);
         Set askers = core;
         if (loses || random.one_in(2)) askers = {core[random.index(core.size())]};
         while (loses && askers.front() == leader) askers = {core[random.index(core.size())]};
@@ -333,7 +336,7 @@ class Healing {
             return s_.ghost_.read_fate(number).ended;
         };
         s_.roomy_ = true;
-        bool restarts = s_.configuration_.finale == 0 && random.one_in(4);
+        bool restarts = s_.faults_.crash && s_.configuration_.finale == 0 && random.one_in(4);
         auto is_ready = [&] {
             return !restarts || check_time(start_again(i, core, leader, limit), i,
                                            "a follower that is started again does not catch up");

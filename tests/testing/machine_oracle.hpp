@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "diagnosis.hpp"
 #include "history.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
@@ -53,7 +54,7 @@ class MachineOracle {
             s.ghost_.require(Law::state_machine_safety,
                              machine.inside || S::digest(*machine.machine) ==
                                                    model_.digests[as_size(index.value)],
-                             "a machine's state is not what its transitions make", i);
+                             wrong_state, i);
         } else {
             Shadow& shadow = shadows_[i];
             if (!shadow.machine || shadow.index > index) {
@@ -63,7 +64,7 @@ class MachineOracle {
             while (shadow.index < index) apply_to(s, *shadow.machine, ++shadow.index);
             s.ghost_.require(Law::state_machine_safety,
                              machine.inside || Traits::equal(*machine.machine, *shadow.machine),
-                             "a machine's state is not what its transitions make", i);
+                             wrong_state, i);
         }
         if (s.record_ && s.failure()) show_states(s, i, index);
         if constexpr (Traits::observes) check_answers(s, i);
@@ -104,6 +105,8 @@ class MachineOracle {
     std::vector<std::uint64_t> answered_now;  ///< The transitions that this poll has answered.
 
  private:
+    static constexpr const char* wrong_state = "a machine's state is not what its transitions make";
+
     /// One machine that applies everything that commits; its digests tell what each state should
     /// be.
     struct Model {
@@ -126,20 +129,19 @@ class MachineOracle {
         Shadow(Shadow&&) = default;
     };
 
-    /// What the machine is, and what it should be.
-    void show_states([[maybe_unused]] Simulator<S>& s, [[maybe_unused]] std::size_t i,
-                     [[maybe_unused]] Index index) {
-        if constexpr (Traits::shows_machine) {
-            std::unique_ptr<typename Traits::M> right(new typename Traits::M(Traits::machine()));
-            for (Index k{1}; k <= index; ++k) {
-                std::uint64_t number = s.ghost_.committed_at(k).mark.number;
-                if (!is_hidden(number))
-                    Traits::apply(*right, s.transition(number), s.ghost_.position_of(k));
-            }
-            s.ghost_.explain("The machine of " + s.name_of(i) + ": " + S::show(s.machine(i)) +
-                             "\nOne that applied the same: " + S::show(std::as_const(*right)) +
-                             "\n");
+    /// Tells what the machine's state is, what it should be, and why the two may differ.
+    void show_states(Simulator<S>& s, std::size_t i, Index index) {
+        const detail::Diagnosis<S> diagnosis(s, index);
+        std::string text;
+        if constexpr (Traits::shows_machine || Traits::has_state) {
+            text =
+                "The machine of " + s.name_of(i) + ": " + Traits::show_state(s.machine(i)) +
+                "\nOne that applied the same: " + Traits::show_state(*diagnosis.correct_machine()) +
+                '\n';
         }
+        if (s.failure()->detail == wrong_state)
+            text += "Likely cause: " + diagnosis.likely_cause(s.nodes_[i].machine.restored) + '\n';
+        if (!text.empty()) s.ghost_.explain(std::move(text));
     }
 
     void apply_to(Simulator<S>& s, typename Traits::M& machine, Index index) {

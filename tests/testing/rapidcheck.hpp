@@ -1,30 +1,182 @@
-// For those who have rapidcheck: it draws and shrinks schedules, and draws the transitions of
-// subjects that do not. Empty where it is missing.
+// Property tests with rapidcheck, which generates and shrinks the schedules and the transitions:
+//
+//     auto result = check_with_rapidcheck<StoreTest>({.drop = true, .reorder = true});
+//     CHECK_MESSAGE(result.passed, result.text);
+//
+// This header is empty where rapidcheck is missing.
 #pragma once
 
 #if __has_include(<rapidcheck.h>)
 
 #include <rapidcheck.h>
+#include <rapidcheck/detail/TestListenerAdapter.h>
 
+#include <algorithm>
+#include <climits>
 #include <cstdint>
+#include <cstdlib>
+#include <optional>
 #include <ostream>
+#include <string>
 
-#include "random.hpp"
-#include "schedule.hpp"
-#include "subject.hpp"
+#include "rapidcheck_cases.hpp"
+#include "swarm.hpp"
 
 namespace little_raft::testing {
 
 inline void showValue(const Op& op, std::ostream& out) { out << to_text(op); }
 
-/// Any transition that rc::Arbitrary makes. Its id must be as good as unique.
-template <class T>
-struct DrawTransition {
-    static T draw(Random& random) {
-        constexpr int size = 100;
-        return rc::gen::arbitrary<T>()(rc::Random(random.next()), size).value();
+/// Prints the two arguments of `replay`.
+inline void showValue(const Case& what, std::ostream& out) {
+    out << '"' << what.configuration.to_text() << "\",\n\"";
+    for (const std::string& word : detail::replay_words(what.schedule, what.transitions))
+        out << word << ' ';
+    out << '"';
+}
+
+namespace detail {
+
+/// One run of rapidcheck. rc::check only prints its result, so this class uses the calls on which
+/// rapidcheck's own adapters for test frameworks are built.
+class RapidcheckSearch {
+ public:
+    /// RC_PARAMS overrides the settings.
+    explicit RapidcheckSearch(const Settings& settings) : name_(settings.title) {
+        rc::detail::TestParams& params = configuration_.testParams;
+        params.seed = settings.seed;
+        params.maxSuccess = static_cast<int>(std::min<std::uint64_t>(settings.schedules, INT_MAX));
+        params.disableShrinking = !settings.shrinks;
+        if (const char* text = std::getenv("RC_PARAMS"))
+            configuration_ = rc::detail::configFromString(text, configuration_);
     }
+
+    rc::detail::TestResult run(const TrialSubject& subject, InjectedFaults faults) {
+        auto property = rc::gen::map(generate_trials(subject, faults), [&](const Trial& trial) {
+            return judge(trial, subject.run(trial.what));
+        });
+        rc::detail::TestListenerAdapter silent;
+        return rc::detail::checkProperty(property, {name_, name_}, configuration_.testParams,
+                                         silent, configuration_.reproduce);
+    }
+
+    std::uint64_t seed() const { return configuration_.testParams.seed; }
+
+    /// The value of RC_PARAMS that runs only the shrunk case.
+    std::string reproduction(const rc::detail::FailureResult& failure) const {
+        rc::detail::Configuration only;
+        only.reproduce.emplace(name_, failure.reproduce);
+        only.testParams.seed = seed();
+        return rc::detail::configToMinimalString(only);
+    }
+
+    Coverage coverage;            ///< Of the generated cases, without their shrinks.
+    std::uint64_t schedules = 0;  ///< How many cases were generated.
+    std::size_t generated_steps = 0;
+    Case smallest;         ///< The last case that failed,
+    TrialOutcome outcome;  ///< ... and how it failed.
+
+ private:
+    /// A shrink must break the same law, so that one bug does not turn into another.
+    rc::detail::CaseDescription judge(const Trial& trial, const TrialOutcome& ended) {
+        if (!trial.is_shrunk && !outcome.failed()) {
+            ++schedules;
+            coverage.add(ended.coverage);
+            generated_steps = trial.what.schedule.size();
+        }
+        bool fails = ended.failed() && (!trial.is_shrunk || ended.law() == trial.law);
+        if (fails) {
+            smallest = trial.what;
+            outcome = ended;
+        }
+        using Type = rc::detail::CaseResult::Type;
+        rc::detail::CaseDescription description;
+        description.result = rc::detail::CaseResult(fails ? Type::Failure : Type::Success);
+        description.example = [] { return rc::detail::Example(); };
+        return description;
+    }
+
+    std::string name_;
+    rc::detail::Configuration configuration_;
 };
+
+/// The report of the case that a search has shrunk.
+template <class S>
+Result report_smallest(const RapidcheckSearch& search, const Settings& settings) {
+    Case smallest = search.smallest;
+    const std::uint64_t index = search.schedules > 0 ? search.schedules - 1 : 0;
+    Result result;
+    if (search.outcome.failure) {
+        std::size_t used = as_size(search.outcome.coverage[Event::proposed]);
+        erase_between(smallest.transitions, used, smallest.transitions.size());
+        result = confirm<S>(smallest, smallest, *search.outcome.failure, settings, index);
+    } else {
+        result.passed = false;
+        result.failed = index;
+        result.shortest = smallest;
+        result.text = "An exception was thrown: " + search.outcome.exception.value_or("") +
+                      "\nTo repeat it:\n\n" +
+                      replay_test(type_name<S>(), smallest.configuration, smallest.schedule,
+                                  "an exception", smallest.transitions);
+    }
+    if (search.generated_steps > smallest.schedule.size()) {
+        result.text += "rapidcheck shrank the schedule from " +
+                       std::to_string(search.generated_steps) + " steps to " +
+                       std::to_string(smallest.schedule.size()) + ".\n";
+    }
+    return result;
+}
+
+template <class S>
+Result run_rapidcheck(InjectedFaults faults, Settings settings) {
+    Watch watch;
+    if (settings.title.empty()) settings.title = type_name<S>();
+    settings.title += " with " + faults.to_text();
+    RapidcheckSearch search(settings);
+    settings.seed = search.seed();
+    const rc::detail::TestResult verdict = search.run(trial_subject<S>(), faults);
+    Result result;
+    if (search.outcome.failed()) {
+        result = report_smallest<S>(search, settings);
+    } else if (!verdict.is<rc::detail::SuccessResult>()) {
+        result.passed = false;
+        result.text = "The case in RC_PARAMS does not fail any more. Unset RC_PARAMS.\n";
+    } else if (search.schedules == 0) {
+        result.text = "No schedule ran, because RC_PARAMS selects none for this check.\n";
+    } else {
+        result.text =
+            summary(search.schedules, search.coverage, SubjectTraits<S>::absent(), settings);
+    }
+    if (verdict.is<rc::detail::FailureResult>()) {
+        result.text += "To reproduce it, run the test with RC_PARAMS=\"" +
+                       search.reproduction(verdict.get<rc::detail::FailureResult>()) + "\"\n";
+    }
+    result.coverage = search.coverage;
+    result.schedules = search.schedules;
+    return result;
+}
+
+}  // namespace detail
+
+/// Runs clusters of the subject's machine under schedules that rapidcheck generates, with only the
+/// given faults. If a law breaks, rapidcheck shrinks the schedule and its transitions, and the
+/// result's text explains the failure. Throws if RC_PARAMS is malformed.
+template <class S>
+Result check_with_rapidcheck(
+    [[maybe_unused]] InjectedFaults faults = InjectedFaults::all(),
+    [[maybe_unused]] const Settings& settings = Settings::from_environment()) {
+    if constexpr (detail::accepts_subject<S>) {
+        return detail::run_rapidcheck<S>(faults, settings);
+    } else {
+        return {};
+    }
+}
+
+/// Generates and shrinks the cases of check_with_rapidcheck, for your own properties.
+template <class S>
+rc::Gen<Case> simulation_cases(InjectedFaults faults = InjectedFaults::all()) {
+    return rc::gen::map(detail::generate_trials(detail::trial_subject<S>(), faults),
+                        [](const detail::Trial& trial) { return trial.what; });
+}
 
 }  // namespace little_raft::testing
 

@@ -7,9 +7,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 #include "invariants.hpp"
 #include "record.hpp"
@@ -35,18 +37,20 @@ std::string type_name() {
 
 /// A test case, in doctest's and Catch2's words, that repeats a run.
 inline std::string replay_test(const std::string& subject, const Configuration& configuration,
-                               const Schedule& schedule, const std::string& title) {
+                               const Schedule& schedule, const std::string& title,
+                               const std::vector<TransitionChoice>& choices = {}) {
     std::string text = "TEST_CASE(\"" + title +
                        "\") {\n    auto result = little_raft::testing::replay<" + subject +
                        ">(\n        \"" + configuration.to_text() + "\",\n";
     std::string line;
-    for (std::size_t k = 0; k < schedule.size(); ++k) {
-        line += to_text(schedule[k]) + ' ';
-        if (line.size() < 70 && k + 1 < schedule.size()) continue;
+    const std::vector<std::string> words = detail::replay_words(schedule, choices);
+    for (std::size_t k = 0; k < words.size(); ++k) {
+        line += words[k] + ' ';
+        if (line.size() < 70 && k + 1 < words.size()) continue;
         text += "        \"" + line + "\"\n";
         line.clear();
     }
-    if (schedule.empty()) text += "        \"\"\n";
+    if (words.empty()) text += "        \"\"\n";
     text.insert(text.size() - 1, ");");
     return text + "    INFO(result.text);\n    CHECK(result.passed);\n}\n";
 }
@@ -77,16 +81,37 @@ inline bool is_worth_telling(const Record::Event& event, bool is_ordinary) {
     }
 }
 
-/// "replica 1: votes for 2, is follower; replica 2: is leader". Nothing is said twice.
+namespace detail {
+
+/// Whether a long step may leave this event out. Snapshots, crashes and the like always stay.
+inline bool is_routine(const Record::Event& event) {
+    using enum Record::What;
+    for (Record::What routine :
+         {blocked, read, disk, role, term, vote, append, commit, apply, state})
+        if (event.what == routine) return true;
+    return false;
+}
+
+}  // namespace detail
+
+/// "replica 1: votes for 2, is follower; replica 2: is leader". Nothing is said twice. A long step
+/// only counts its later routine events, except those of the replica at which a law broke in it.
 inline std::string words_of(const Record::Step& step, bool is_ordinary) {
     constexpr std::size_t told_max = 16;
+    std::optional<std::size_t> violator;
+    for (const Record::Event& event : step.events)
+        if (event.what == Record::What::violation) violator = event.replica;
     std::string line;
     const Record::Event* last = nullptr;
     std::size_t told = 0;
+    std::size_t omitted = 0;
     for (const Record::Event& event : step.events) {
         if (!is_worth_telling(event, is_ordinary)) continue;
         if (last && last->replica == event.replica && last->text == event.text) continue;
-        if (++told > told_max && event.what != Record::What::violation) continue;
+        if (++told > told_max && detail::is_routine(event) && event.replica != violator) {
+            ++omitted;
+            continue;
+        }
         if (last && last->replica == event.replica) {
             line += ", ";
         } else {
@@ -97,8 +122,8 @@ inline std::string words_of(const Record::Step& step, bool is_ordinary) {
         line += event.text;
         last = &event;
     }
-    if (told > told_max) line += "; and " + std::to_string(told - told_max) + " more events";
-    return line;
+    if (omitted == 0) return line;
+    return line + " (" + std::to_string(omitted) + " routine events are only in the timeline)";
 }
 
 /// The steps of a run with what came of each. After the faults, steps in which nothing happened

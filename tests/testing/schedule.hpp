@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "injected_faults.hpp"
 #include "random.hpp"
 
 namespace little_raft::testing {
@@ -96,6 +97,74 @@ inline std::optional<Schedule> schedule_of(const std::string& text) {
     }
     return schedule;
 }
+
+/// Selects a transition: the seed from which it is generated, and the way from there through
+/// rapidcheck's shrinks.
+struct TransitionChoice {
+    std::uint32_t seed = 0;
+    std::vector<std::uint32_t> shrinks = {};
+    friend bool operator==(const TransitionChoice&, const TransitionChoice&) = default;
+};
+
+namespace detail {
+
+/// Whether a step can happen where only these faults are injected.
+inline bool is_allowed(Step step, const InjectedFaults& faults) {
+    switch (step) {
+        case Step::drop:
+        case Step::corrupt:
+            return faults.drop;
+        case Step::duplicate:
+            return faults.duplicate;
+        case Step::crash:
+        case Step::fail_sync:
+        case Step::restart:
+            return faults.crash;
+        case Step::partition:
+        case Step::one_way:
+        case Step::heal:
+            return faults.partition;
+        case Step::pause:
+        case Step::resume:
+            return faults.pause;
+        case Step::clock_rate:
+        case Step::clock_jump:
+            return faults.clock_skew;
+        case Step::slow_disk:
+            return faults.slow_disk;
+        default:
+            return true;
+    }
+}
+
+/// The second argument of `replay`, in pieces: the steps and, after a bar, each choice as
+/// "SEED.SHRINK.SHRINK".
+inline std::vector<std::string> replay_words(const Schedule& schedule,
+                                             const std::vector<TransitionChoice>& choices) {
+    std::vector<std::string> words;
+    for (const Op& op : schedule) words.push_back(to_text(op));
+    if (!choices.empty()) words.emplace_back("|");
+    for (const TransitionChoice& choice : choices) {
+        words.push_back(std::to_string(choice.seed));
+        for (std::uint32_t shrink : choice.shrinks) words.back() += '.' + std::to_string(shrink);
+    }
+    return words;
+}
+
+/// Reads what follows the bar. Nothing if the text is no list of choices.
+inline std::optional<std::vector<TransitionChoice>> choices_of(const std::string& text) {
+    std::vector<TransitionChoice> choices;
+    std::istringstream in(text);
+    while (!(in >> std::ws).eof()) {
+        TransitionChoice& choice = choices.emplace_back();
+        in >> choice.seed;
+        while (in.good() && in.peek() == '.') in.ignore() >> choice.shrinks.emplace_back();
+        if (in.fail()) return std::nullopt;
+    }
+    return choices;
+}
+
+}  // namespace detail
 
 // ----- Configurations ----------------------------------------------------------------------------
 
@@ -185,6 +254,8 @@ struct Configuration {
     /// 1: a poll often takes in several messages, and entries arrive together with a snapshot.
     std::uint64_t batches = 0;
     std::uint64_t scenario = 0;  ///< Of the finale with costs; see timed::Scenario.
+    /// The faults that never happen: InjectedFaults::spared(). Steps that need them do nothing.
+    std::uint64_t spared = 0;
 
     struct Field {
         const char* name;
@@ -192,7 +263,7 @@ struct Configuration {
         std::uint64_t max;
         bool is_cost = false;
     };
-    static constexpr std::array<Field, 37> fields() {
+    static constexpr std::array<Field, 38> fields() {
         constexpr std::uint64_t many = 1'000'000;
         return {{{"replicas", &Configuration::replicas, replicas_max},
                  {"newcomers", &Configuration::newcomers, replicas_max - 1},
@@ -230,7 +301,8 @@ struct Configuration {
                  {"dead", &Configuration::dead, replicas_max, true},
                  {"back_ms", &Configuration::back_ms, many, true},
                  {"heir", &Configuration::heir, replicas_max, true},
-                 {"scenario", &Configuration::scenario, scenarios, true}}};
+                 {"scenario", &Configuration::scenario, scenarios, true},
+                 {"spared", &Configuration::spared, InjectedFaults{}.spared()}}};
     }
     friend bool operator==(const Configuration&, const Configuration&) = default;
 
@@ -273,11 +345,27 @@ struct Configuration {
         return drawn;
     }
 
+    /// Turns off every field that would cause a spared fault.
+    Configuration without_spared_faults() const {
+        if (spared == 0) return *this;
+        const InjectedFaults faults = InjectedFaults::except(spared);
+        Configuration kept = *this;
+        kept.finale = kept.scenario = 0;  // Finales inject faults of their own.
+        if (!faults.drop) kept.flying_max = 1'000'000;
+        if (!faults.reorder) kept.fifo = 1;
+        // A batch may contain entries that are also in a message on its way.
+        if (!faults.duplicate || !faults.reorder) kept.batches = 0;
+        if (!faults.crash) kept.late = kept.next_lives = 0;
+        if (!faults.clock_skew) kept.leases = kept.origins = 0;
+        return kept;
+    }
+
     /// Without the costs that there are not.
     std::string to_text() const {
         std::string text;
         for (const Field& field : fields()) {
-            if (field.is_cost && this->*field.value == Configuration{}.*field.value) continue;
+            bool is_optional = field.is_cost || field.value == &Configuration::spared;
+            if (is_optional && this->*field.value == Configuration{}.*field.value) continue;
             if (!text.empty()) text += ' ';
             text += field.name;
             text += '=' + std::to_string(this->*field.value);

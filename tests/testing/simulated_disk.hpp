@@ -390,7 +390,7 @@ auto SimulatedDisk<S>::sync()
         Duration time = std::chrono::milliseconds(std::exchange(slow, 0));
         if (simulator->configuration_.long_polls != 0) {
             simulator->meanwhile(node, time);
-        } else if (simulator->has_leases()) {
+        } else if (simulator->has_leases() || !simulator->faults_.clock_skew) {
             simulator->pass(time);
         } else {
             owner.delay = time;

@@ -56,6 +56,7 @@ struct SimulatedMachineBase {
     std::optional<Saved> saved;     // On disk.
     LogPosition position;           // Of a state that it keeps on disk.
     std::uint64_t saved_bytes = 0;
+    std::optional<Saved> restored;  // The last that this process was given; only for a record.
     /// Where `saved` has a handle, which ends with the process: what the next one finds on disk.
     typename detail::Streams<S>::Copy saved_chunks;
     /// However quick the user's worker is, it has the state until so many more polls have begun.
@@ -149,6 +150,7 @@ struct SimulatedMachine<S, true> : SimulatedMachineBase<S> {
 template <class S>
 void SimulatedMachineBase<S>::start() {
     machine.reset(new typename Traits::M(Traits::machine()));
+    restored.reset();
     pending.clear();
     reads.clear();
     inside = false;
@@ -214,12 +216,10 @@ void SimulatedMachineBase<S>::crash(std::uint64_t entropy) {
 
 template <class S>
 void SimulatedMachineBase<S>::restore(const Saved& snapshot) {
-    if constexpr (std::is_same_v<typename Traits::Given, Saved>) {
-        machine->set_snapshot(snapshot);
-    } else {
-        machine->set_snapshot({snapshot.last_included, snapshot.data});
-    }
-    Traits::await_state(*machine);
+    Traits::restore(*machine, snapshot);
+    if (!simulator->record_) return;
+    restored = snapshot;
+    if (Traits::streams) restored->data = {};  // A handle would keep the snapshot's files open.
 }
 
 template <class S>
@@ -458,7 +458,12 @@ void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
     this->saved = snapshot;
     note_saved();
     this->maybe_become_busy(2);
-    if (s.nodes_[this->node].booting) return;
+    if (s.nodes_[this->node].booting) {
+        if (!s.record_) return;
+        return s.note(
+            Record::What::snapshot, this->node,
+            "loads its snapshot up to " + std::to_string(snapshot.last_included.index.value));
+    }
     s.ghost_.installed(this->node);
     ++s.coverage()[Event::snapshot_installed];
     if (s.record_) {
@@ -475,15 +480,15 @@ auto SimulatedMachine<S, true>::read_chunk(const SnapshotData& data, std::uint64
         !s.ghost_.require(Law::calls_as_promised, offset < data.get_raft_size() && bytes_max > 0,
                           "a chunk is asked for that has no bytes", this->node))
         return std::nullopt;
-    if (s.has_faults() && s.random_.one_in(4)) {
+    if (s.has_disk_faults() && s.random_.one_in(4)) {
         ++s.coverage()[Event::chunk_not_ready];
         return std::nullopt;
     }
-    if (s.has_faults() && s.random_.one_in(40)) {
+    if (s.has_disk_faults() && s.random_.one_in(40)) {
         ++s.coverage()[Event::snapshot_unreadable];
         return SnapshotData{};
     }
-    if (s.has_faults() && s.random_.one_in(4)) bytes_max = 1 + s.random_.below(bytes_max);
+    if (s.has_disk_faults() && s.random_.one_in(4)) bytes_max = 1 + s.random_.below(bytes_max);
     auto chunk = detail::Streams<S>::read(*this->machine, data, offset, bytes_max);
     s.ghost_.require(Law::snapshots_come_back, chunk.has_value(),
                      "read_raft_chunk returns no bytes, or too many", this->node);
@@ -498,7 +503,7 @@ bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk
         !s.ghost_.require(Law::calls_as_promised, chunk.offset == received.get_raft_size(),
                           "a machine is given a chunk that is not the next", this->node))
         return false;
-    if (s.has_faults() && s.random_.one_in(10)) {
+    if (s.has_disk_faults() && s.random_.one_in(10)) {
         const bool fails = s.random_.one_in(3);
         ++s.coverage()[fails ? Event::chunks_lost : Event::chunk_not_taken];
         if (fails) received = {};
@@ -512,7 +517,7 @@ bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk
             "after append_raft_chunk, the size is not that of what has arrived", this->node))
         return false;
     if (!chunk.done) return true;
-    if (s.has_faults() && s.random_.one_in(3)) return false;  // It syncs.
+    if (s.has_disk_faults() && s.random_.one_in(3)) return false;  // It syncs.
     arrived_ = chunk.last_included;
     return true;
 }

@@ -340,7 +340,7 @@ class Steps {
                     whose == 0 ? Simulator<S>::Timer::election : Simulator<S>::Timer::heartbeat;
             } else if (s_.has_leases()) {
                 pass_for(node, ahead);
-            } else if (whose == 3) {
+            } else if (whose == 3 || !s_.faults_.clock_skew) {
                 for (Node& each : s_.nodes_) each.now += ahead;
                 s_.time_ += ahead;
             } else {

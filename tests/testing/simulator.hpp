@@ -55,8 +55,12 @@ class Simulator {
     using Message = typename Traits::Message;
     using Replica = little_raft::Replica<Cluster, Machine, Disk>;
 
-    explicit Simulator(const Configuration& configuration, Record* record = nullptr)
-        : configuration_(configuration),
+    /// Starts the replicas. `choices` selects the first transitions; the others follow from the
+    /// seed.
+    explicit Simulator(const Configuration& configuration, Record* record = nullptr,
+                       std::vector<TransitionChoice> choices = {})
+        : configuration_(configuration.without_spared_faults()),
+          choices_(std::move(choices)),
           random_(configuration.seed),
           ghost_(as_size(configuration.replicas), limits_of(configuration)),
           nodes_(as_size(configuration.replicas)),
@@ -70,7 +74,7 @@ class Simulator {
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
             bind(i);
             if (has_leases()) nodes_[i].rate = bounded_rate(mix(configuration.seed, i));
-            if (configuration.late != i + 1) boot(i);
+            if (configuration_.late != i + 1) boot(i);
         }
         end_step();
     }
@@ -79,6 +83,7 @@ class Simulator {
     /// that can be copied and the kit's own disk.
     Simulator(const Simulator& other)
         : configuration_(other.configuration_),
+          choices_(other.choices_),
           random_(other.random_),
           ghost_(other.ghost_),
           nodes_(other.nodes_.size()),
@@ -165,7 +170,7 @@ class Simulator {
     void apply(const Op& op) {
         ++steps_;
         ++coverage()[Event::step];
-        Steps<S>(*this).apply(op);
+        if (detail::is_allowed(op.step, faults_)) Steps<S>(*this).apply(op);
     }
 
     /// Every fault ends; a random majority is up, the rest stays dead. It must elect a leader,
@@ -341,6 +346,7 @@ class Simulator {
 
     /// Whether a machine may keep its replica waiting. After the faults, work has deadlines.
     bool has_faults() const { return !healing_ && configuration_.untimed == 0; }
+    bool has_disk_faults() const { return has_faults() && faults_.slow_disk; }
 
     void trace(std::uint64_t what) { trace_ = mix(trace_, what); }
 
@@ -360,6 +366,11 @@ class Simulator {
     // ----- Transitions
 
     T draw_transition(std::uint64_t number) {
+        if (number > 0 && number <= choices_.size()) {
+            const TransitionChoice& choice = choices_[as_size(number - 1)];
+            Random random(choice.seed);
+            return Traits::transition(random, number, choice.shrinks);
+        }
         Random random(mix(configuration_.seed, number));
         return Traits::transition(random, number);
     }
@@ -371,8 +382,14 @@ class Simulator {
         for (std::uint64_t k = 0; known(transition.get_id()) && k < 100; ++k) {
             transition = draw_transition(mix(number, k));  // An id that was seen before.
         }
+        const bool had_failed = failure().has_value();
         ghost_.require(Law::committed_once, !known(transition.get_id()),
                        "the subject draws the same id again and again", i);
+        if (failure() && !had_failed) {
+            ghost_.explain(
+                "Likely cause: get_id() is not unique. Make it from the number that the subject's "
+                "transition or generator is given.\n");
+        }
         if constexpr (std::is_integral_v<typename Traits::Id>) {
             highest_id_ =
                 number == 1 ? transition.get_id() : (std::max)(highest_id_, transition.get_id());
@@ -868,6 +885,8 @@ class Simulator {
     }
 
     Configuration configuration_;
+    InjectedFaults faults_ = InjectedFaults::except(configuration_.spared);
+    std::vector<TransitionChoice> choices_;  // Of the transitions from number 1 on.
     Random random_;
     Ghost ghost_;
     OwnStorage<S> own_storage_;

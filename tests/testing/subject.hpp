@@ -5,11 +5,14 @@
 //         static bool equal(const Bank& a, const Bank& b) { return a.balances == b.balances; }
 //     };
 //
-// Members of a subject; each but the first two may be left out, and a member of the wrong form does
-// not compile:
+// Members of a subject. It needs a way to make transitions and a way to compare states; the other
+// members are optional. A member of the wrong form does not compile.
 // - `transition(random, number)`: one to propose. `number` is never the same twice in a run: make
-//   get_id() from it. Left out, rc::Arbitrary is asked, if you include "rapidcheck.hpp".
-// - `equal(a, b)`: whether two machines are in the same state. Left out, `operator==`.
+//   get_id() from it.
+// - `generator(number)`: the same as an rc::Gen, whose transitions shrink. Without either member,
+//   rc::Arbitrary is asked. Both need "rapidcheck.hpp".
+// - `state(machine)`: the replicated state, as a value that the kit compares and prints.
+// - `equal(a, b)`: whether two machines are in the same state. Left out, `state` or `operator==`.
 // - `digest(machine)`: a number that differs where the states do; faster than `equal`, and the one
 //   to have where the machine cannot be copied.
 // - `machine()`: a new machine. Left out, `M{}`. If it keeps files, each needs empty ones of its
@@ -45,6 +48,7 @@
 #include <vector>
 
 #include "little_raft.hpp"
+#include "printed.hpp"
 #include "random.hpp"
 #include "threads.hpp"
 #include "watch.hpp"
@@ -79,6 +83,11 @@ struct Subject {
 template <class T>
 struct DrawTransition;
 
+namespace detail {
+template <class S>
+struct GeneratedTransition;
+}
+
 /// What a subject has, told by its members.
 template <class S>
 struct SubjectTraits {
@@ -110,6 +119,12 @@ struct SubjectTraits {
     };
     static constexpr bool draws = requires(Random & random, std::uint64_t number) {
         { S::transition(random, number) } -> std::convertible_to<T>;
+    };
+    static constexpr bool generates = requires(std::uint64_t number) {
+        requires std::same_as<typename decltype(S::generator(number))::ValueType, T>;
+    };
+    static constexpr bool has_state = requires(const M& machine) {
+        { S::state(machine) == S::state(machine) } -> std::convertible_to<bool>;
     };
     static constexpr bool makes = requires {
         { S::machine() } -> std::same_as<M>;
@@ -187,7 +202,7 @@ struct SubjectTraits {
                           "little_raft: the subject's equal is not "
                           "static bool equal(const Machine&, const Machine&)");
         static_assert(
-            digests || equals || std::equality_comparable<M>,
+            digests || equals || has_state || std::equality_comparable<M>,
             "little_raft: the subject has neither a public digest nor equal, and its Machine has "
             "no operator==");
         if constexpr (requires { &S::machine; })
@@ -248,9 +263,13 @@ struct SubjectTraits {
         }
     }
 
-    static T transition(Random& random, std::uint64_t number) {
+    /// `shrinks` are those of a TransitionChoice.
+    static T transition(Random& random, std::uint64_t number,
+                        [[maybe_unused]] const std::vector<std::uint32_t>& shrinks = {}) {
         if constexpr (draws) {
             return S::transition(random, number);
+        } else if constexpr (generates) {
+            return detail::GeneratedTransition<S>::draw(random, number, shrinks).value();
         } else {
             return DrawTransition<T>::draw(random);
         }
@@ -302,6 +321,16 @@ struct SubjectTraits {
         }
     }
 
+    /// Calls set_snapshot, with the membership if the machine keeps it.
+    static void restore(M& machine, const Saved& snapshot) {
+        if constexpr (std::is_same_v<Given, Saved>) {
+            machine.set_snapshot(snapshot);
+        } else {
+            machine.set_snapshot({snapshot.last_included, snapshot.data});
+        }
+        await_state(machine);
+    }
+
     /// Waits for the snapshot that the machine makes in the background, and returns its size.
     static std::uint64_t await_snapshot(M& machine) requires background {
         return Watch::call("the machine's sync_snapshot()", [&] {
@@ -322,8 +351,18 @@ struct SubjectTraits {
             return S::digest(a) == S::digest(b);
         } else if constexpr (equals) {
             return S::equal(a, b);
+        } else if constexpr (has_state) {
+            return S::state(a) == S::state(b);
         } else {
             return a == b;
+        }
+    }
+
+    static std::string show_state(const M& machine) requires(shows_machine || has_state) {
+        if constexpr (shows_machine) {
+            return S::show(machine);
+        } else {
+            return detail::printed(S::state(machine));
         }
     }
 
@@ -348,6 +387,11 @@ struct SubjectTraits {
         }
     }
 };
+
+namespace detail {
+template <class S>
+inline constexpr bool accepts_subject = true;
+}
 
 template <class S>
 using AnswerOf =

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <initializer_list>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -168,6 +169,7 @@ inline Schedule draw_schedule(Random& random, std::size_t length,
 struct Case {
     Configuration configuration;
     Schedule schedule;
+    std::vector<TransitionChoice> transitions = {};  ///< Empty: they follow from the seed.
 };
 
 /// One in so many schedules ends with work that has costs, and another one with a scenario.
@@ -205,10 +207,11 @@ struct Settings {
     std::string title = {};               ///< Of the timeline.
     std::string timeline_directory = {};  ///< Empty: the working directory.
     bool shrinks = true;  ///< Whether a schedule that fails is made short, which takes a while.
+    bool prints_counters = false;  ///< Whether the text of a passing check has all counters.
 
-    /// LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS and LITTLE_RAFT_TIMELINE_DIR,
-    /// where they are set. Throws std::invalid_argument where a number is none, or 0 and not the
-    /// seed. Without exceptions it prints the same and aborts.
+    /// LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS, LITTLE_RAFT_TIMELINE_DIR and
+    /// LITTLE_RAFT_COUNTERS, where they are set. Throws std::invalid_argument where a number is
+    /// none, or 0 and not the seed. Without exceptions it prints the same and aborts.
     static Settings from_environment() { return from_environment(Settings{}); }
     static Settings from_environment(Settings otherwise) {
         number_from("LITTLE_RAFT_SEED", otherwise.seed);
@@ -216,6 +219,8 @@ struct Settings {
         number_from("LITTLE_RAFT_THREADS", otherwise.threads);
         const char* directory = std::getenv("LITTLE_RAFT_TIMELINE_DIR");
         if (directory && *directory) otherwise.timeline_directory = directory;
+        const char* counters = std::getenv("LITTLE_RAFT_COUNTERS");
+        if (counters && *counters) otherwise.prints_counters = counters != std::string_view("0");
         return otherwise;
     }
 
@@ -314,6 +319,33 @@ Coverage impossible_for() {
 
 // ----- Shrinking ---------------------------------------------------------------------------------
 
+namespace detail {
+
+/// Candidates to replace a step: smaller numbers, and ordinary steps for rare steps.
+inline std::array<Op, 8> simpler_ops(const Op& op) {
+    return {Op{op.step, 0, 0},
+            Op{op.step, 0, op.b},
+            Op{op.step, op.a, 0},
+            Op{op.step, op.a % 8, op.b},
+            Op{op.step, op.a, op.b % 8},
+            Op{op.step, op.a, op.b % 64},
+            Op{op.step == Step::crash ? Step::crash : Step::deliver, op.a, op.b},
+            Op{Step::time_out, op.a, op.b}};
+}
+
+inline bool is_simpler(const Op& a, const Op& b) {
+    auto cost = [](const Op& op) {
+        std::uint64_t rare = op.step == Step::deliver    ? 0
+                             : op.step == Step::time_out ? 1
+                             : Mix::is_fault(op.step)    ? 3
+                                                         : 2;
+        return rare << 40 | (std::uint64_t{op.a} + op.b);
+    };
+    return cost(a) < cost(b);
+}
+
+}  // namespace detail
+
 /// Looks for a shorter and simpler case that breaks the same law.
 template <class S>
 class Shrinker {
@@ -335,7 +367,7 @@ class Shrinker {
     bool try_case(Case candidate) {
         if (runs_left_ == 0) return false;
         --runs_left_;
-        Simulator<S> simulator(candidate.configuration);
+        Simulator<S> simulator(candidate.configuration, nullptr, candidate.transitions);
         if (simulator.run(candidate.schedule) || simulator.failure()->law != law_) return false;
         // What was to come after the failure is of no use.
         if (simulator.steps() < candidate.schedule.size())
@@ -347,7 +379,7 @@ class Shrinker {
     /// Steps that keep their meaning where others are taken out.
     void make_exact() {
         Case exact = best_;
-        Simulator<S> simulator(exact.configuration);
+        Simulator<S> simulator(exact.configuration, nullptr, exact.transitions);
         for (Op& op : exact.schedule) {
             op = simulator.resolve(op);
             simulator.apply(op);
@@ -386,7 +418,8 @@ class Shrinker {
             progress = try_case(std::move(smaller)) || progress;
         }
         for (const Configuration::Field& field : Configuration::fields()) {
-            if (field.value == &Configuration::replicas) continue;
+            if (field.value == &Configuration::replicas || field.value == &Configuration::spared)
+                continue;
             // Of costs half may do, and half of that.
             std::uint64_t half = best_.configuration.*field.value / 2;
             std::uint64_t usual = Configuration{}.*field.value;
@@ -404,14 +437,8 @@ class Shrinker {
     bool simplify_steps() {
         bool progress = false;
         for (std::size_t k = 0; k < best_.schedule.size(); ++k) {
-            Op op = best_.schedule[k];
-            bool crashes = op.step == Step::crash;
-            for (const Op& simpler : {Op{op.step, 0, 0}, Op{op.step, 0, op.b}, Op{op.step, op.a, 0},
-                                      Op{op.step, op.a % 8, op.b}, Op{op.step, op.a, op.b % 8},
-                                      Op{op.step, op.a, op.b % 64},
-                                      Op{crashes ? Step::crash : Step::deliver, op.a, op.b},
-                                      Op{Step::time_out, op.a, op.b}}) {
-                if (!is_simpler(simpler, best_.schedule[k])) continue;
+            for (const Op& simpler : detail::simpler_ops(best_.schedule[k])) {
+                if (!detail::is_simpler(simpler, best_.schedule[k])) continue;
                 Case candidate = best_;
                 candidate.schedule[k] = simpler;
                 progress = try_case(std::move(candidate)) || progress;
@@ -419,16 +446,6 @@ class Shrinker {
             }
         }
         return progress;
-    }
-    static bool is_simpler(const Op& a, const Op& b) {
-        auto cost = [](const Op& op) {
-            std::uint64_t rare = op.step == Step::deliver    ? 0
-                                 : op.step == Step::time_out ? 1
-                                 : Mix::is_fault(op.step)    ? 3
-                                                             : 2;
-            return rare << 40 | (std::uint64_t{op.a} + op.b);
-        };
-        return cost(a) < cost(b);
     }
 
     Case best_;
@@ -445,7 +462,7 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
     Result result;
     result.schedules = 1;
     Record& record = result.record;
-    Simulator<S> simulator(what.configuration, &record);
+    Simulator<S> simulator(what.configuration, &record, what.transitions);
     bool passed = simulator.run(what.schedule);
     result.coverage = simulator.coverage();
     result.failure = simulator.failure();
@@ -471,7 +488,8 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
     record.violator = result.failure->replica;
     record.replay = replay_test(type_name<S>(), what.configuration, what.schedule,
                                 std::string(law.name) + ", schedule " + std::to_string(index) +
-                                    " of seed " + std::to_string(settings.seed));
+                                    " of seed " + std::to_string(settings.seed),
+                                what.transitions);
     result.text = report(record);
     std::string directory = settings.timeline_directory.empty() ? "." : settings.timeline_directory;
     result.timeline = write_timeline(record, directory);
@@ -486,8 +504,12 @@ template <class S>
 Result replay(const std::string& configuration_text, const std::string& schedule_text,
               const Settings& settings = Settings::from_environment()) {
     auto configuration = Configuration::of(configuration_text);
-    auto schedule = schedule_of(schedule_text);
-    if (configuration && schedule) return repeat<S>({*configuration, *schedule}, settings);
+    const std::size_t bar = schedule_text.find('|');
+    auto schedule = schedule_of(schedule_text.substr(0, bar));
+    auto choices =
+        detail::choices_of(bar == std::string::npos ? "" : schedule_text.substr(bar + 1));
+    if (configuration && schedule && choices)
+        return repeat<S>({*configuration, *schedule, *choices}, settings);
     Result result;
     result.passed = false;
     result.text = configuration ? "This is no schedule: " + schedule_text
@@ -509,6 +531,7 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
             drawn.configuration.replicas = sizes[as_size(k % sizes.size())];
             drawn.configuration.newcomers %= drawn.configuration.replicas;
             drawn.configuration.finale = found.configuration.finale;
+            drawn.configuration.spared = found.configuration.spared;
             drawn.configuration.leases = found.configuration.leases;
             drawn.configuration.async_disk = found.configuration.async_disk;
             drawn.configuration.long_polls = found.configuration.long_polls;
@@ -519,6 +542,59 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
     }
     return std::nullopt;
 }
+
+namespace detail {
+
+/// Reports the shrunk form of a case that was `found` to fail. The result is a failure even if the
+/// case does not fail again.
+template <class S>
+Result confirm(const Case& shortest, const Case& found, const Failure& failure,
+               const Settings& settings, std::uint64_t index) {
+    Result result = repeat<S>(shortest, settings, index);
+    Simulator<S> again(shortest.configuration, nullptr, shortest.transitions);
+    if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == failure.law)
+        return result;
+    if (result.passed) {
+        result.passed = false;
+        result.failed = index;
+        result.failure = failure;
+        result.shortest = found;
+        result.text = std::string(text_of(failure.law).name) + " is broken: " + failure.detail +
+                      " (replica " + std::to_string(failure.replica + 1) + ").\n" +
+                      failure.explanation + "It was in schedule " + std::to_string(index) +
+                      " of seed " + std::to_string(settings.seed) + ".\n";
+    }
+    result.text += std::string("The same schedule does not break it each time. ") + unsteady;
+    return result;
+}
+
+/// The text of a check that passed. `absent` names the optional members that the subject lacks.
+inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
+                           const std::string& absent, const Settings& settings) {
+    auto counts = [&](std::initializer_list<Event> events) {
+        std::string line;
+        for (Event event : events) {
+            line += line.empty() ? "" : ", ";
+            line += std::to_string(coverage[event]) + ' ' + name_of(event);
+        }
+        return line + ".\n";
+    };
+    std::string text = std::to_string(schedules) + " schedules of seed " +
+                       std::to_string(settings.seed) + " broke no law.\n";
+    if (settings.prints_counters) {
+        text += coverage.to_text();
+    } else {
+        text += "Work: " + counts({Event::step, Event::election_won, Event::proposed,
+                                   Event::snapshot_installed});
+        text += "Faults: " + counts({Event::drop, Event::duplicate, Event::overtaken, Event::crash,
+                                     Event::blocked});
+        text += "Set LITTLE_RAFT_COUNTERS=1 to see all counters.\n";
+    }
+    if (absent.empty()) return text;
+    return text + "Not checked, since the subject does not have them: " + absent + ".\n";
+}
+
+}  // namespace detail
 
 /// Makes a failing case short, then tells it. One that does not fail each time has failed all the
 /// same.
@@ -534,24 +610,10 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
         auto cost = [](const Case& c) { return c.schedule.size() + 2 * c.configuration.replicas; };
         if (cost(other) < cost(shortest)) shortest = std::move(other);
     }
-    Result result = repeat<S>(shortest, settings, index);
-    if (settings.shrinks)
+    Result result = detail::confirm<S>(shortest, found, failure, settings, index);
+    if (settings.shrinks && !result.record.invariant.empty())
         result.text += "Shrunk from " + std::to_string(found.schedule.size()) + " steps to " +
                        std::to_string(shortest.schedule.size()) + ".\n";
-    Simulator<S> again(shortest.configuration);
-    if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == law)
-        return result;
-    if (result.passed) {
-        result.passed = false;
-        result.failed = index;
-        result.failure = failure;
-        result.shortest = found;
-        result.text = std::string(text_of(law).name) + " is broken: " + failure.detail +
-                      " (replica " + std::to_string(failure.replica + 1) + ").\n" +
-                      failure.explanation + "It was in schedule " + std::to_string(index) +
-                      " of seed " + std::to_string(settings.seed) + ".\n";
-    }
-    result.text += std::string("The same schedule does not break it each time. ") + unsteady;
     return result;
 }
 
@@ -581,13 +643,9 @@ Block run_block(const Settings& settings, std::uint64_t first, std::uint64_t end
     }
     return block;
 }
-}  // namespace swarm_detail
 
-/// Runs the schedules of a seed on clusters of the subject's machine, up to the first that breaks a
-/// law. Same settings, same result, however many threads.
 template <class S>
-Result check(const Settings& settings = Settings::from_environment()) {
-    using namespace swarm_detail;
+Result run_blocks(const Settings& settings) {
     std::vector<Block> blocks(
         static_cast<std::size_t>((settings.schedules + block_size - 1) / block_size));
     std::atomic<std::size_t> next{0};
@@ -616,16 +674,26 @@ Result check(const Settings& settings = Settings::from_environment()) {
         told.schedules = result.schedules;
         return told;
     }
-    result.text = std::to_string(result.schedules) + " schedules of seed " +
-                  std::to_string(settings.seed) + " broke no law.\n" + result.coverage.to_text();
-    if (std::string absent = SubjectTraits<S>::absent(); !absent.empty())
-        result.text += "Not checked, since the subject does not have them: " + absent + ".\n";
+    result.text =
+        detail::summary(result.schedules, result.coverage, SubjectTraits<S>::absent(), settings);
     if (!settings.wants_all_events || settings.schedules < 1'000) return result;
     for (const std::string& name : result.coverage.missing(impossible_for<S>())) {
         result.passed = false;
         result.text += "Never seen: " + name + ".\n";
     }
     return result;
+}
+}  // namespace swarm_detail
+
+/// Runs the schedules of a seed on clusters of the subject's machine, up to the first that breaks a
+/// law. Same settings, same result, however many threads.
+template <class S>
+Result check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
+    if constexpr (detail::accepts_subject<S>) {
+        return swarm_detail::run_blocks<S>(settings);
+    } else {
+        return {};
+    }
 }
 
 }  // namespace little_raft::testing

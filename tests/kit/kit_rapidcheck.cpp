@@ -1,0 +1,264 @@
+// check_with_rapidcheck: only the chosen faults happen, failures shrink and can be reproduced, and
+// the reports of typical mistakes name their causes.
+#include <doctest/doctest.h>
+#include <rapidcheck.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "../testing/rapidcheck.hpp"
+
+using namespace little_raft::testing;
+
+namespace {
+
+enum class Mistake { none, unsteady, omits, merges, same_ids, counts_reports, large_value, throws };
+Mistake mistake = Mistake::none;
+int calls_of_all_machines = 0;
+
+struct Put {
+    std::uint64_t id = 0;
+    int key = 0;
+    int value = 0;
+    std::uint64_t get_id() const { return id; }
+};
+
+struct Store {
+    using Transition = Put;
+    using SnapshotData = std::pair<std::map<int, int>, int>;
+
+    void apply_transition(const Put& put) {
+        if (mistake == Mistake::throws && put.value >= 50) throw std::runtime_error("too large");
+        values[put.key] = mistake == Mistake::unsteady ? ++calls_of_all_machines : put.value;
+        ++writes;
+    }
+    std::vector<Put> get_pending_transitions() { return {}; }
+    void register_transition_state(std::uint64_t, little_raft::TransitionState) {
+        if (mistake == Mistake::counts_reports) ++writes;
+    }
+
+    SnapshotData create_snapshot(little_raft::Index index, little_raft::Term term) {
+        saved = {{term, index}, {values, mistake == Mistake::omits ? 0 : writes}};
+        return saved->data;
+    }
+    std::optional<little_raft::Snapshot<SnapshotData>> get_snapshot() { return saved; }
+    void set_snapshot(const little_raft::Snapshot<SnapshotData>& snapshot) {
+        saved = snapshot;
+        if (mistake != Mistake::merges) values.clear();
+        values.insert(snapshot.data.first.begin(), snapshot.data.first.end());
+        writes = snapshot.data.second;
+    }
+
+    std::map<int, int> values;
+    int writes = 0;
+    std::optional<little_raft::Snapshot<SnapshotData>> saved;
+};
+
+struct StoreTest : Subject<Store> {
+    static rc::Gen<Put> generator(std::uint64_t id) {
+        using namespace rc::gen;
+        return construct<Put>(just(mistake == Mistake::same_ids ? id % 2 : id), inRange(0, 5),
+                              inRange(0, 1000));
+    }
+    static auto state(const Store& store) { return std::tie(store.values, store.writes); }
+    static std::string show(const Put& put) {
+        return std::to_string(put.key) + " = " + std::to_string(put.value);
+    }
+    static std::string invariant(const Store& store) {
+        for (const auto& entry : store.values)
+            if (mistake == Mistake::large_value && entry.second >= 990) return "a value is large";
+        return "";
+    }
+};
+
+constexpr InjectedFaults network = {.drop = true, .duplicate = true, .reorder = true};
+
+Settings some(std::uint64_t schedules) {
+    return {.schedules = schedules, .timeline_directory = "kit_rapidcheck_timelines"};
+}
+
+Result check_store(Mistake planted, InjectedFaults faults, const Settings& settings,
+                   const std::string& rc_params = "") {
+    mistake = planted;
+    setenv("RC_PARAMS", rc_params.c_str(), 1);
+    return check_with_rapidcheck<StoreTest>(faults, settings);
+}
+
+bool says(const Result& result, const std::string& words) {
+    return result.text.find(words) != std::string::npos;
+}
+
+std::string text_between(const std::string& text, const std::string& before, char after) {
+    REQUIRE(text.find(before) != std::string::npos);
+    std::size_t first = text.find(before) + before.size();
+    return text.substr(first, text.find(after, first) - first);
+}
+
+/// The faults of the network, from the sequence of messages that were sent and arrived.
+void observe_messages(const Record& record, std::size_t in_flight, InjectedFaults& seen) {
+    std::vector<int> arrivals(record.messages.size());
+    std::map<std::pair<std::size_t, std::size_t>, std::size_t> latest_on_link;
+    for (const Record::Step& step : record.steps) {
+        for (const Record::Event& event : step.events) {
+            using enum Record::What;
+            if (event.what != deliver && event.what != duplicate && event.what != blocked) continue;
+            const Record::Message& message = record.messages.at(event.message.value());
+            std::size_t& latest = latest_on_link[{message.from, message.to}];
+            seen.reorder |= *event.message < latest;
+            latest = *event.message;
+            seen.duplicate |= ++arrivals[*event.message] > 1;
+            seen.partition |= event.text == "cannot pass";
+        }
+    }
+    seen.drop |= std::count(arrivals.begin(), arrivals.end(), 0) > std::ptrdiff_t(in_flight);
+}
+
+/// The faults of replicas, from their states after each step.
+void observe_replicas(const Record& record, InjectedFaults& seen) {
+    for (const Record::Step& step : record.steps) {
+        for (const Record::State& state : step.states) {
+            seen.crash |= !state.alive || !state.fault.empty();
+            seen.pause |= state.paused;
+            // The clock of a new process starts anew.
+            if (!seen.crash) seen.clock_skew |= state.clock_ms != step.states.front().clock_ms;
+        }
+    }
+}
+
+/// Runs unfiltered schedules, which have steps of all kinds, in clusters that spare some faults.
+InjectedFaults observed_with(InjectedFaults injected) {
+    InjectedFaults seen;
+    for (std::uint64_t index = 0; index < 20; ++index) {
+        Case drawn = draw_case(1, index);
+        drawn.schedule.resize(150);
+        drawn.configuration.spared = injected.spared();
+        Record record;
+        Simulator<StoreTest> simulator(drawn.configuration, &record);
+        REQUIRE(simulator.run(drawn.schedule));
+        observe_messages(record, simulator.messages_in_flight(), seen);
+        observe_replicas(record, seen);
+        seen.crash |= simulator.coverage()[Event::crash] > 0;
+        seen.slow_disk |= simulator.coverage()[Event::slow_sync] > 0;
+    }
+    return seen;
+}
+
+}  // namespace
+
+TEST_CASE("a fault happens if and only if it is chosen") {
+    mistake = Mistake::none;
+    std::vector<InjectedFaults> choices = {{}, network, {.duplicate = true, .crash = true}};
+    for (std::uint64_t bit = 1; bit <= InjectedFaults{}.spared(); bit *= 2)
+        choices.push_back(InjectedFaults::except(~bit));
+    for (const InjectedFaults& faults : choices)
+        CHECK(observed_with(faults).to_text() == faults.to_text());
+}
+
+TEST_CASE("a correct machine passes with the faults of the network alone, in a few lines") {
+    Result result = check_store(Mistake::none, network, some(100));
+    CHECK_MESSAGE(result.passed, result.text);
+    CHECK(result.schedules == 100);
+    CHECK(std::count(result.text.begin(), result.text.end(), '\n') <= 5);
+    for (Event event : {Event::drop, Event::duplicate, Event::overtaken, Event::snapshot_installed})
+        CHECK_MESSAGE(result.coverage[event] > 0, name_of(event));
+    for (Event event : {Event::crash, Event::blocked, Event::paused, Event::clock_changed})
+        CHECK_MESSAGE(result.coverage[event] == 0, name_of(event));
+}
+
+TEST_CASE("a correct machine passes with all faults, and prints all counters on request") {
+    Settings settings = some(100);
+    settings.prints_counters = true;
+    Result result = check_store(Mistake::none, InjectedFaults::all(), settings);
+    CHECK_MESSAGE(result.passed, result.text);
+    CHECK(says(result, result.coverage.to_text()));
+    CHECK(result.coverage[Event::crash] > 0);
+    CHECK(result.coverage[Event::blocked] > 0);
+}
+
+TEST_CASE("RC_PARAMS overrides the settings, and must be well-formed") {
+    Result result = check_store(Mistake::none, network, some(100), "seed=7 max_success=3");
+    CHECK(says(result, "3 schedules of seed 7 "));
+    CHECK_THROWS(check_store(Mistake::none, network, some(1), "max_success=many"));
+}
+
+TEST_CASE("a failure shrinks to the smallest transition that causes it") {
+    Result result = check_store(Mistake::large_value, network, some(300));
+    INFO(result.text);
+    REQUIRE(!result.passed);
+    CHECK(result.shortest.schedule.size() <= 3);
+    CHECK(says(result, "applies 0 = 990"));
+    CHECK(std::filesystem::file_size(result.timeline) > 0);
+}
+
+TEST_CASE("a failure is reproduced by its RC_PARAMS and by its test case") {
+    Result result = check_store(Mistake::large_value, network, some(300));
+    const std::string rc_params = text_between(result.text, "RC_PARAMS=\"", '"');
+    Result again = check_store(Mistake::large_value, network, some(300), rc_params);
+    CHECK(!again.passed);
+    CHECK(steps_of(again.record) == steps_of(result.record));
+
+    std::string schedule = text_between(result.record.replay, "\",\n", ')');
+    std::erase(schedule, '"');
+    again = replay<StoreTest>(result.record.configuration, schedule, some(1));
+    CHECK(steps_of(again.record) == steps_of(result.record));
+    CHECK(says(replay<StoreTest>("", "| 1.x", some(1)), "This is no schedule"));
+
+    CHECK(says(check_store(Mistake::none, network, some(1), rc_params), "does not fail any more"));
+    CHECK(says(check_store(Mistake::none, {}, some(1), rc_params), "No schedule ran"));
+}
+
+TEST_CASE("the report of a typical mistake names its cause") {
+    const std::pair<Mistake, const char*> causes[] = {
+        {Mistake::unsteady, "Likely cause: apply_transition is not deterministic"},
+        {Mistake::omits, "Likely cause: create_snapshot omits a part of the state"},
+        {Mistake::merges, "Likely cause: set_snapshot keeps a part of the old state"},
+        {Mistake::same_ids, "Likely cause: get_id() is not unique"},
+        {Mistake::counts_reports, "Likely cause: the state depends on more than"},
+        {Mistake::throws, "An exception was thrown: too large"}};
+    for (const auto& cause : causes) {
+        Result result = check_store(cause.first, network, some(500));
+        INFO(result.text);
+        CHECK(!result.passed);
+        CHECK(says(result, cause.second));
+        CHECK(result.shortest.schedule.size() <= 40);
+        if (cause.first == Mistake::merges) CHECK(says(result, "installs a snapshot"));
+    }
+}
+
+TEST_CASE("a long step keeps its rare events, and all events of the replica that broke a law") {
+    Record::Step step;
+    for (int k = 0; k < 100; ++k)
+        step.events.push_back({Record::What::commit, 0, {}, "commits " + std::to_string(k)});
+    step.events.push_back({Record::What::install, 1, {}, "installs a snapshot"});
+    step.events.push_back({Record::What::apply, 2, {}, "7"});
+    step.events.push_back({Record::What::violation, 2, {}, "is wrong"});
+    CHECK(words_of(step, false)
+              .ends_with("commits 15; replica 2: installs a snapshot; replica 3: applies 7, is "
+                         "wrong (84 routine events are only in the timeline)"));
+}
+
+TEST_CASE("a state is printed whatever it consists of") {
+    struct Opaque {};
+    const std::map<std::string, std::vector<int>> lists = {{"a", {1, 2}}};
+    const std::optional<int> nothing;
+    CHECK(detail::printed(std::tuple(lists, nothing, std::optional(1.5), Opaque{},
+                                     Mistake::omits)) == "({(\"a\", {1, 2})}, none, 1.5, ?, 2)");
+}
+
+TEST_CASE("generated cases serve a property of the user's own") {
+    mistake = Mistake::none;
+    const Case drawn = simulation_cases<StoreTest>(network)(rc::Random(1), 50).value();
+    Simulator<StoreTest> simulator(drawn.configuration, nullptr, drawn.transitions);
+    CHECK(simulator.run(drawn.schedule));
+    CHECK(simulator.steps() > 100);
+    CHECK(rc::toString(drawn).find(" spared=248\",") != std::string::npos);
+}

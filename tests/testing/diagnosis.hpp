@@ -1,0 +1,94 @@
+// Finds the likely cause of a wrong state, by experiments on new machines.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "invariants.hpp"
+#include "little_raft.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+class Simulator;
+
+namespace detail {
+
+/// Examines the machine of a replica that has applied the committed log up to `applied`.
+template <class S>
+class Diagnosis {
+ public:
+    using Traits = SubjectTraits<S>;
+    using M = typename Traits::M;
+    using Saved = typename Traits::Saved;
+
+    Diagnosis(const Simulator<S>& simulator, Index applied) : s_(simulator), applied_(applied) {}
+
+    /// A new machine that has applied the same log, without snapshots.
+    std::unique_ptr<M> correct_machine() const {
+        std::unique_ptr<M> machine(new M(Traits::machine()));
+        catch_up(*machine, Index{});
+        return machine;
+    }
+
+    /// `restored` is the last snapshot that the wrong machine was given, if there was any.
+    std::string likely_cause(const std::optional<Saved>& restored) const {
+        if (!is_deterministic()) {
+            return "apply_transition is not deterministic. New machines that apply the same "
+                   "transitions reach different states. Look for a clock, a random number, an "
+                   "address, a global variable or a member that is not initialized.";
+        }
+        if (!restored) {
+            return "the state depends on more than the applied transitions. Check whether another "
+                   "call, such as register_transition_state or create_snapshot, changes it, and "
+                   "whether the subject compares members that are not replicated.";
+        }
+        std::string given = "The machine was given the snapshot up to index " +
+                            std::to_string(restored->last_included.index.value) + ". ";
+        if constexpr (Traits::snapshotting && !Traits::streams) {
+            if (restores_new_machine(*restored)) {
+                return "set_snapshot keeps a part of the old state, but must replace all of it. " +
+                       given + "A new machine reaches the correct state from that snapshot.";
+            }
+            return "create_snapshot omits a part of the state, or set_snapshot does not restore "
+                   "it. " +
+                   given + "A new machine also reaches a wrong state from that snapshot.";
+        } else {
+            return "a snapshot is not saved, transferred or restored completely. " + given;
+        }
+    }
+
+ private:
+    void catch_up(M& machine, Index index) const {
+        while (index < applied_) {
+            std::uint64_t number = s_.ghost().committed_at(++index).mark.number;
+            if (!is_hidden(number))
+                Traits::apply(machine, s_.transition(number), s_.ghost().position_of(index));
+        }
+    }
+
+    bool is_deterministic() const {
+        constexpr int attempts = 20;
+        const std::unique_ptr<M> first = correct_machine();
+        for (int attempt = 0; attempt < attempts; ++attempt)
+            if (!Traits::equal(*first, *correct_machine())) return false;
+        return true;
+    }
+
+    bool restores_new_machine(const Saved& snapshot) const requires Traits::snapshotting {
+        std::unique_ptr<M> machine(new M(Traits::machine()));
+        Traits::await_state(*machine);
+        Traits::restore(*machine, snapshot);
+        catch_up(*machine, snapshot.last_included.index);
+        return Traits::equal(*machine, *correct_machine());
+    }
+
+    const Simulator<S>& s_;
+    Index applied_;
+};
+
+}  // namespace detail
+}  // namespace little_raft::testing

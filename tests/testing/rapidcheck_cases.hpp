@@ -1,0 +1,283 @@
+// rapidcheck generators for transitions and for whole cases, with their shrinks. Users include
+// "rapidcheck.hpp".
+#pragma once
+
+#if __has_include(<rapidcheck.h>)
+
+#include <rapidcheck.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "swarm.hpp"
+
+namespace little_raft::testing {
+
+/// Any transition that rc::Arbitrary makes. Its id must be as good as unique.
+template <class T>
+struct DrawTransition {
+    static T draw(Random& random) {
+        return rc::gen::arbitrary<T>()(rc::Random(random.next()), rc::kNominalSize).value();
+    }
+};
+
+namespace detail {
+
+/// The transitions of a subject that has a `generator`.
+template <class S>
+struct GeneratedTransition {
+    using T = typename S::Machine::Transition;
+
+    /// Follows `shrinks` as far as they exist: the generator may have changed since they were kept.
+    static rc::Shrinkable<T> draw(Random& random, std::uint64_t number,
+                                  const std::vector<std::uint32_t>& shrinks) {
+        rc::Shrinkable<T> drawn = S::generator(number)(rc::Random(random.next()), rc::kNominalSize);
+        for (std::uint32_t position : shrinks) {
+            rc::Maybe<rc::Shrinkable<T>> smaller = rc::seq::at(drawn.shrinks(), position);
+            if (!smaller) break;
+            drawn = *smaller;
+        }
+        return drawn;
+    }
+};
+
+/// How a run ended.
+struct TrialOutcome {
+    std::optional<Failure> failure;
+    std::optional<std::string> exception;  ///< What the user's code threw.
+    Coverage coverage;
+
+    bool failed() const { return failure || exception; }
+    std::optional<Law> law() const { return failure ? std::optional(failure->law) : std::nullopt; }
+};
+
+/// What generating and shrinking need to know of a subject. They are no templates, so they are
+/// compiled once for all subjects of a file.
+struct TrialSubject {
+    bool members_change = false;
+    TrialOutcome (*run)(const Case&) = nullptr;
+    /// The same case, in steps that keep their meaning when other steps are deleted.
+    Case (*exact)(const Case&) = nullptr;
+    /// How many shrinks a transition has.
+    std::size_t (*count_shrinks)(const TransitionChoice&, std::uint64_t number) = nullptr;
+};
+
+/// A case while rapidcheck works on it.
+struct Trial {
+    Case what;
+    bool is_shrunk = false;
+    std::optional<Law> law = {};  ///< The law that the generated case broke.
+    std::size_t first_edit = 0;   ///< The edits before this one have just been tried in vain.
+};
+
+using CaseEdit = std::function<void(Case&)>;
+
+/// How many transitions the first `steps` steps propose, if their replicas are alive.
+inline std::size_t proposed_by(const Schedule& schedule, std::size_t steps) {
+    std::size_t count = 0;
+    for (std::size_t k = 0; k < steps; ++k)
+        if (schedule[k].step == Step::propose) count += 1 + schedule[k].b % 4;
+    return count;
+}
+
+template <class Element>
+void erase_between(std::vector<Element>& elements, std::size_t first, std::size_t end) {
+    auto at = [&](std::size_t k) {
+        return elements.begin() + static_cast<std::ptrdiff_t>((std::min)(k, elements.size()));
+    };
+    elements.erase(at(first), at(end));
+}
+
+/// Deletes runs of steps, long runs first. Their transitions go too, so the other steps keep
+/// theirs.
+inline void add_deletions(const Case& what, std::vector<CaseEdit>& edits) {
+    const std::size_t size = what.schedule.size();
+    for (std::size_t length = size; length > 0; length /= 2) {
+        for (std::size_t first = 0; first < size; first += length) {
+            edits.push_back([first, end = (std::min)(first + length, size)](Case& edited) {
+                erase_between(edited.transitions, proposed_by(edited.schedule, first),
+                              proposed_by(edited.schedule, end));
+                erase_between(edited.schedule, first, end);
+            });
+        }
+    }
+}
+
+/// Fewer replicas, and default values for the other fields.
+inline void add_simpler_configurations(const Case& what, std::vector<CaseEdit>& edits) {
+    auto add = [&](const Configuration& changed) {
+        Configuration simpler = changed.without_spared_faults();
+        simpler.newcomers %= simpler.replicas;
+        if (simpler == what.configuration) return;
+        edits.push_back([simpler](Case& edited) { edited.configuration = simpler; });
+    };
+    Configuration smaller = what.configuration;
+    for (smaller.replicas = 1; smaller.replicas < what.configuration.replicas; ++smaller.replicas)
+        add(smaller);
+    for (const Configuration::Field& field : Configuration::fields()) {
+        if (field.value == &Configuration::replicas || field.value == &Configuration::spared)
+            continue;
+        Configuration usual = what.configuration;
+        usual.*field.value = Configuration{}.*field.value;
+        add(usual);
+    }
+}
+
+/// Simpler steps, and proposals with one transition fewer.
+inline void add_simpler_steps(const Case& what, std::vector<CaseEdit>& edits) {
+    for (std::size_t k = 0; k < what.schedule.size(); ++k) {
+        const Op& op = what.schedule[k];
+        for (const Op& simpler : simpler_ops(op)) {
+            if (is_simpler(simpler, op))
+                edits.push_back([k, simpler](Case& edited) { edited.schedule[k] = simpler; });
+        }
+        if (op.step != Step::propose || op.b % 4 == 0) continue;
+        for (std::size_t place = 0; place <= op.b % 4; ++place) {
+            edits.push_back([k, place](Case& edited) {
+                std::size_t deleted = proposed_by(edited.schedule, k) + place;
+                erase_between(edited.transitions, deleted, deleted + 1);
+                --edited.schedule[k].b;
+            });
+        }
+    }
+}
+
+/// The shrinks of a trial, one for each call: first the edits, then smaller transitions.
+class TrialShrinks {
+ public:
+    TrialShrinks(const TrialSubject& subject, Trial trial)
+        : subject_(subject), trial_(std::move(trial)) {
+        add_deletions(trial_.what, edits_);
+        add_simpler_configurations(trial_.what, edits_);
+        add_simpler_steps(trial_.what, edits_);
+    }
+
+    rc::Maybe<Trial> operator()() {
+        Trial next = trial_;
+        if (!trial_.is_shrunk) {
+            trial_.is_shrunk = true;
+            trial_.law = subject_.run(trial_.what).law();
+            return Trial{subject_.exact(trial_.what), true, trial_.law};
+        }
+        if (edits_tried_ < edits_.size()) {
+            next.first_edit = (trial_.first_edit + edits_tried_++) % edits_.size();
+            edits_[next.first_edit](next.what);
+            return next;
+        }
+        for (; transition_ < next.what.transitions.size(); ++transition_, shrink_ = 0) {
+            TransitionChoice& choice = next.what.transitions[transition_];
+            if (shrink_ == 0) shrinks_ = subject_.count_shrinks(choice, transition_ + 1);
+            if (shrink_ == shrinks_) continue;
+            choice.shrinks.push_back(shrink_++);
+            return next;
+        }
+        return rc::Nothing;
+    }
+
+ private:
+    TrialSubject subject_;
+    Trial trial_;
+    std::vector<CaseEdit> edits_;
+    std::size_t edits_tried_ = 0;
+    std::size_t transition_ = 0;  // The transition whose shrinks are offered,
+    std::uint32_t shrink_ = 0;    // ... the next of them,
+    std::size_t shrinks_ = 0;     // ... and their number.
+};
+
+/// The schedule grows with rapidcheck's size, to about 500 steps at the default maximum.
+inline Case generate_case(rc::Random source, int size, InjectedFaults faults, bool members_change) {
+    constexpr std::size_t proposed_while_healing = 4;
+    Random random(source.next());
+    Case drawn;
+    drawn.configuration = Configuration::draw(random, members_change);
+    drawn.configuration.spared = faults.spared();
+    drawn.configuration = drawn.configuration.without_spared_faults();
+    std::size_t length = 20 + 5 * static_cast<std::size_t>(size);
+    drawn.schedule = draw_schedule(random, length, drawn.configuration, members_change);
+    std::erase_if(drawn.schedule, [&](const Op& op) { return !is_allowed(op.step, faults); });
+    drawn.transitions.resize(proposed_by(drawn.schedule, drawn.schedule.size()) +
+                             proposed_while_healing);
+    for (TransitionChoice& choice : drawn.transitions)
+        choice.seed = static_cast<std::uint32_t>(random.next());
+    return drawn;
+}
+
+inline rc::Gen<Trial> generate_trials(const TrialSubject& subject, InjectedFaults faults) {
+    return [subject, faults](const rc::Random& random, int size) {
+        Trial trial{generate_case(random, size, faults, subject.members_change)};
+        return rc::shrinkable::shrinkRecur(std::move(trial), [subject](const Trial& parent) {
+            return rc::Seq<Trial>(TrialShrinks(subject, parent));
+        });
+    };
+}
+
+/// Describes the exception that is being handled.
+inline std::string current_exception_text() {
+    try {
+        throw;
+    } catch (const std::exception& error) {
+        return error.what();
+    } catch (const rc::detail::CaseResult& assertion) {
+        return assertion.description;
+    } catch (...) {
+        return "not a std::exception";
+    }
+}
+
+template <class S>
+TrialOutcome run_trial(const Case& what) {
+    try {
+        Simulator<S> simulator(what.configuration, nullptr, what.transitions);
+        simulator.run(what.schedule);
+        return {simulator.failure(), std::nullopt, simulator.coverage()};
+    } catch (...) {
+        return {std::nullopt, current_exception_text(), {}};
+    }
+}
+
+/// Also leaves out proposals to dead replicas, and the steps after a failure.
+template <class S>
+Case exact_case(const Case& what) {
+    Case exact{what.configuration, {}, what.transitions};
+    try {
+        Simulator<S> simulator(what.configuration, nullptr, what.transitions);
+        for (std::size_t k = 0; k < what.schedule.size() && !simulator.failure(); ++k) {
+            Op op = simulator.resolve(what.schedule[k]);
+            if (op.step == Step::propose && !simulator.is_alive(op.a)) continue;
+            exact.schedule.push_back(op);
+            simulator.apply(op);
+        }
+    } catch (...) {
+        // The step that threw is the last one, and run_trial reports the exception.
+    }
+    return exact;
+}
+
+template <class S>
+std::size_t count_shrinks([[maybe_unused]] const TransitionChoice& choice,
+                          [[maybe_unused]] std::uint64_t number) {
+    if constexpr (SubjectTraits<S>::draws || !SubjectTraits<S>::generates) {
+        return 0;
+    } else {
+        Random random(choice.seed);
+        return rc::seq::length(
+            GeneratedTransition<S>::draw(random, number, choice.shrinks).shrinks());
+    }
+}
+
+template <class S>
+TrialSubject trial_subject() {
+    return {SubjectTraits<S>::members_change, run_trial<S>, exact_case<S>, count_shrinks<S>};
+}
+
+}  // namespace detail
+}  // namespace little_raft::testing
+
+#endif
