@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
-"""Holds the header to its size.
+"""Holds the header's algorithm to its size, and keeps the header's interface closed.
 
     tests/build/budget.py FILE        checks FILE
     tests/build/budget.py --self-test checks this program's own reading of C++
 
-Rules: at most 2100 lines of code (as cloc counts them), of which at most 1000 are for the algorithm of the paper;
-no function over 40, the median at most 10. The limits keep features out; never compress code for them. The other lines
-stand in sections whose rulers say "(optional)" or, for what goes beyond the paper, "(extension)":
+Rules: at most 1000 lines of code (as cloc counts them) for the algorithm of the paper; no function over 40, the median at
+most 10. Never compress code for these limits. The total is printed and has no limit. The other lines stand in sections
+whose rulers say "(optional)" or, for what goes beyond the paper, "(extension)":
 
     // ----- Reads (optional) ----------------------------------------------------------------------
 
 A function's lines are those from the first of its declaration to its closing brace that are neither blank nor comment; a
 lambda inside it is a part of it. The ratio of comment to code is printed, not judged.
+
+Two lists are pinned: the optional members of users' types, and the fields of Options. Neither list may change.
 """
 
 import re
@@ -19,10 +21,40 @@ import statistics
 import subprocess
 import sys
 
-LINES_MAX = 2100
 CORE_LINES_MAX = 1000
 FUNCTION_MAX = 40
 MEDIAN_MAX = 10
+
+REQUIRED_MEMBERS = {
+    "get_id", "Transition", "register_transition_state", "apply_transition", "get_pending_transitions",
+    "send_message", "receive_messages", "halt", "register_leader",
+}  # fmt: skip
+OPTIONAL_MEMBERS = {
+    "get_size", "register_raft_position",
+    "SnapshotData", "create_snapshot", "get_snapshot", "set_snapshot",
+    "sync_snapshot", "has_raft_snapshot_failed", "defers_raft_snapshot",
+    "get_raft_size", "read_raft_chunk", "append_raft_chunk", "is_raft_state_busy",
+    "register_log_position", "get_durable_position",
+    "Read", "get_pending_reads", "apply_read", "abandon_read",
+    "get_raft_time", "register_raft_event", "register_lost_disk", "get_pending_transfer",
+    "get_pending_membership", "register_membership",
+    "load", "save_vote", "append", "compact", "sync",
+}  # fmt: skip
+OPTIONS_FIELDS = [
+    "heartbeat_timeout", "election_timeout_range", "snapshot_delta", "snapshot_trailing", "snapshot_chunk_bytes",
+    "append_bytes_max", "inflight_messages_max", "inflight_bytes_max", "uncommitted_entries_max", "uncommitted_bytes_max",
+    "lease_reads", "seed", "incarnation", "log_bytes_max", "snapshot_growth_percent", "incremental_snapshots",
+]  # fmt: skip
+
+# The ways in which the header names a member of a user's type.
+MEMBER_USES = [
+    r"LITTLE_RAFT_HAS\([^,]+,\s*(\w+)",
+    r"(?:&|typename )[MCSTD]::(\w+)",
+    r"\b(?:machine_|cluster_|storage_)->(\w+)",
+    r"\b(?:machine|cluster|storage|transition)(?:\.|->)(\w+)\(",
+]
+REQUIRES_EXPRESSION = re.compile(r"\brequires\s*\([^(){};]*\)\s*\{((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*)\}")
+BYTE_STRING = re.compile(r"concept ByteString = .*?\n\};", re.DOTALL)  # It describes standard containers.
 
 TOKEN = re.compile(r"[A-Za-z_]\w*|\d[\w.']*|::|->|&&|<=>|<<|[<>=!+\-*/%&|^]=|\[\[|\]\]|\S")
 COMMENT_OR_LITERAL = re.compile(
@@ -188,6 +220,37 @@ def keep_literal(match):
     return blank(match) if match.group().startswith("/") else match.group()
 
 
+def members_of_user_types(text: str) -> set[str]:
+    """The members that the header detects or calls, or that a requires-expression asks for."""
+    code = BYTE_STRING.sub("", without_comments(text))
+    names = {name for pattern in MEMBER_USES for name in re.findall(pattern, code)}
+    for body in REQUIRES_EXPRESSION.findall(code):
+        names.update(re.findall(r"(?:\.|->)(\w+)\(", body))
+    return names
+
+
+def fields_of_options(text: str) -> list[str]:
+    body = re.findall(r"^struct Options \{(.*?)^\};", without_comments(text), re.MULTILINE | re.DOTALL)[0]
+    declarators = [re.split(r"[={]", declaration)[0] for declaration in body.split(";")[:-1]]
+    return [declarator.split()[-1] for declarator in declarators]
+
+
+def pinned(what: str, found: list[str], expected: list[str]) -> tuple[bool, str]:
+    if found == expected:
+        return True, f"{what}: the {len(found)} that are pinned"
+    changes = [f"{name} is new" for name in found if name not in expected]
+    changes += [f"{name} is gone" for name in expected if name not in found]
+    return False, f"{what}: {', '.join(changes) or 'the order has changed'}"
+
+
+def interface_checks(text: str) -> list[tuple[bool, str]]:
+    optional = members_of_user_types(text) - REQUIRED_MEMBERS
+    return [
+        pinned("optional members of users' types", sorted(optional), sorted(OPTIONAL_MEMBERS)),
+        pinned("fields of Options", fields_of_options(text), OPTIONS_FIELDS),
+    ]
+
+
 def lines_by_cloc(path):
     """(code, comment)"""
     out = subprocess.run(["cloc", "--quiet", "--csv", path], check=True, capture_output=True, text=True).stdout
@@ -207,11 +270,12 @@ def check(path):
     median = statistics.median(lengths)
     longest = sorted(functions, key=lambda function: -function[2])
     checks = [
-        (code <= LINES_MAX, f"lines of code: {code}, at most {LINES_MAX}"),
         (core <= CORE_LINES_MAX, f"without options and extensions: {core}, at most {CORE_LINES_MAX}"),
         (max(lengths) <= FUNCTION_MAX, f"longest function: {max(lengths)} lines, at most {FUNCTION_MAX}"),
         (median <= MEDIAN_MAX, f"median of {len(functions)} functions: {median:g} lines, at most {MEDIAN_MAX}"),
+        *interface_checks(text),
     ]
+    print(f"     lines of code: {code}")
     for good, text in checks:
         print(("ok   " if good else "FAIL ") + text)
     print("     optional: " + ", ".join(f"{title} {lines}" for title, lines in optional))
@@ -296,6 +360,19 @@ int e = 5;
 #define F \
     "// ----- Not one either -----"
 """
+INTERFACE = """
+template <class M> concept A = requires(M& m, const D& d) { { m.first(Index{}) } -> std::same_as<int>; d.part.second(); };
+template <class M>
+struct Options {
+    Duration timeout = std::chrono::seconds(1);  // int commented = 0;
+    std::uint64_t bare;
+    Range braces{1, 2};
+};
+void f() {
+    if constexpr (LITTLE_RAFT_HAS(detail::DataOf<M>, third, ()) || requires { &C::fourth; }) cluster_->fifth();
+    typename M::Sixth sixth = storage.seventh(log_.own());  // machine_->commented()
+}
+"""
 EXPECTED = [
     ("fail", 4), ("Thing", 4), ("~Thing", 1), ("operator ( )", 1), ("trailing", 1), ("constrained", 9),
     ("defaulted", 4), ("operator <=>", 1), ("Thing", 1), ("Thing", 2), ("Thing", 3), ("operator bool", 1), ("operator =", 1), ("get", 1),
@@ -316,7 +393,20 @@ def self_test():
     if sections != [("Reads", 2), ("2 What you may add", 2)]:
         print(f"FAIL read the sections {sections}")
         return False
-    return True
+    return self_test_of_interface()
+
+
+def self_test_of_interface() -> bool:
+    results = [
+        (members_of_user_types(INTERFACE), {"first", "second", "third", "fourth", "fifth", "Sixth", "seventh"}),
+        (fields_of_options(INTERFACE), ["timeout", "bare", "braces"]),
+        (pinned("x", ["a", "c"], ["a", "b"]), (False, "x: c is new, b is gone")),
+        (pinned("x", ["b", "a"], ["a", "b"]), (False, "x: the order has changed")),
+    ]
+    for got, expected in results:
+        if got != expected:
+            print(f"FAIL expected {expected}, read {got}")
+    return all(got == expected for got, expected in results)
 
 
 if __name__ == "__main__":
