@@ -103,7 +103,7 @@ struct Sessioned {
     struct Id {
         ClientId client;
         std::uint64_t sequence;
-        std::optional<std::decay_t<decltype(std::declval<const T&>().get_id())>> transition;
+        std::optional<detail::IdOf<T>> transition;
         friend bool operator==(const Id&, const Id&) = default;
     };
     Id get_id() const {
@@ -291,32 +291,71 @@ template <class M>
 inline constexpr bool has_part_of_encoding = (requires { &M::encode_answer; }) ||
                                              (requires { &M::decode_answer; });
 
-/// Says what is missing.
+// Each function x_mistake() returns Noop or the first mistake, as those of little_raft.hpp do.
+#define LITTLE_RAFT_MISTAKE(text) \
+    []<bool correct = false>()->void { static_assert(correct, "little_raft: " text); }
+
+template <class M, class T = detail::TransitionOf<M>>
+constexpr auto required_mistake() {
+    if constexpr (Sessionable<M, T> && !detail::LacksTransition<M>)
+        return Noop{};
+    else if constexpr (requires(M & m, const T& transition, TransitionState state) {
+                           requires Transition<T>;
+                           m.register_transition_state(transition.get_id(), state);
+                           m.apply_transition(transition);
+                       })
+        return LITTLE_RAFT_MISTAKE(
+            "a Sessionable machine needs std::vector<Sessioned<Transition>> "
+            "get_pending_transitions(), or a vector of Transition");
+    else
+        return detail::machine_mistake<M, T, false>();
+}
+
+/// Sessions would hide these capabilities from the replica.
 template <class M>
-constexpr bool check() {
-    static_assert(Sessionable<M>, "little_raft: the machine below Sessions is no Sessionable");
-    using A = AnswerOf<M>;
-    if constexpr (has_part_of_snapshotting<M>) static_assert(Snapshotting<M>, "a part is missing");
+constexpr auto capability_mistake() {
     // The sessions would be lost in a restart, or would not be those of the snapshot.
     constexpr bool keeps_state = KeepsOwnState<M> || (requires { &M::get_durable_position; }) ||
                                  (requires { &M::register_log_position; });
-    static_assert(!keeps_state && !BackgroundSnapshots<M>,
-                  "little_raft: the machine below Sessions must not save its state by itself");
-    static_assert(!std::is_same_v<A, RaftApplyStep>,
-                  "little_raft: the machine below Sessions must apply a transition in one call");
-    static_assert(!has_part_of_streaming<M>,
-                  "little_raft: the machine below Sessions must have its snapshots in memory");
-    static_assert(!may_be_busy<M>,
-                  "little_raft: the machine below Sessions must not give its state to a worker");
-    if constexpr (has_part_of_reads<M>) static_assert(LinearizableReads<M>, "a part is missing");
-    if constexpr (requires { &M::register_answer; })
-        static_assert(RegistersAnswers<M, A>, "little_raft: register_answer is amiss");
+    if constexpr (keeps_state || BackgroundSnapshots<M>)
+        return LITTLE_RAFT_MISTAKE("the machine below Sessions must not save its state by itself");
+    else if constexpr (std::is_same_v<AnswerOf<M>, RaftApplyStep>)
+        return LITTLE_RAFT_MISTAKE(
+            "the machine below Sessions must apply a transition in one call");
+    else if constexpr (has_part_of_streaming<M>)
+        return LITTLE_RAFT_MISTAKE("the machine below Sessions must have its snapshots in memory");
+    else if constexpr (may_be_busy<M>)
+        return LITTLE_RAFT_MISTAKE(
+            "the machine below Sessions must not give its state to a worker");
+    else
+        return Noop{};
+}
+
+template <class M, class A = AnswerOf<M>>
+constexpr auto answer_mistake() {
     constexpr bool in_bytes = detail::ByteString<detail::SnapshotDataOf<M>>;
     constexpr bool plain = Number<A> || detail::ByteString<A> || std::is_same_v<A, NoAnswer>;
-    if constexpr (has_part_of_encoding<M> || (in_bytes && !plain))
-        static_assert(EncodesAnswers<M, A>, "little_raft: how answers become bytes is not said");
-    return true;
+    if constexpr ((requires { &M::register_answer; }) && !RegistersAnswers<M, A>)
+        return LITTLE_RAFT_MISTAKE(
+            "a machine that RegistersAnswers needs void register_answer(const "
+            "SessionAnswer<Answer>&), where Answer is what apply_transition returns");
+    else if constexpr ((has_part_of_encoding<M> || (in_bytes && !plain)) && !EncodesAnswers<M, A>)
+        return LITTLE_RAFT_MISTAKE(
+            "to put answers into snapshots, a machine that EncodesAnswers needs std::string "
+            "encode_answer(const Answer&) const and std::optional<Answer> "
+            "decode_answer(std::string_view) const");
+    else
+        return Noop{};
 }
+
+#undef LITTLE_RAFT_MISTAKE
+
+template <class M>
+using Mistake = decltype(detail::first_mistake(
+    required_mistake<M>(),
+    detail::only_if<has_part_of_snapshotting<M>>(detail::snapshots_mistake<M>()),
+    capability_mistake<M>(), detail::only_if<has_part_of_reads<M>>(detail::reads_mistake<M>()),
+    answer_mistake<M>()));
 
 // Bytes come as char, unsigned char or std::byte, and all can be looked at as char; but not made
 // from it in one way.
@@ -454,14 +493,14 @@ class Table {
 ///     }
 template <class M>
 class Sessions : public session_detail::SnapshotType<M>, public session_detail::ReadType<M> {
-    static_assert(session_detail::check<M>());
+    static_assert(detail::Verdict<session_detail::Mistake<M>>::explain());
 
  public:
     /// What M's apply_transition returns.
     using Answer = session_detail::AnswerOf<M>;
 
  private:
-    using T = typename M::Transition;
+    using T = detail::TransitionOf<M>;
     using D = detail::SnapshotDataOf<M>;
     using Question = decltype(detail::read_of(static_cast<M*>(nullptr)));
     using Data = detail::SnapshotDataOf<session_detail::SnapshotType<M>>;
@@ -736,6 +775,10 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
         snapshotting, std::optional<Snapshot<SessionState<Answer>>>, NoAnswer>
         saved_;  // The sessions in the latest snapshot.
 };
+
+/// After a mistake in M, a Replica compiles no call of Sessions<M>, so no other error follows.
+template <class M>
+struct detail::MistakeInWrapped<Sessions<M>> : std::type_identity<session_detail::Mistake<M>> {};
 
 }  // namespace little_raft
 

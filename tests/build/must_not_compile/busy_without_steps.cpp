@@ -1,4 +1,4 @@
-// expect: ReportsRaftStateBusy
+// expect: ReportsRaftStateBusy needs RaftApplyStep apply_transition\(const Transition&\)
 // Other machines are told that a batch is committed, and must then apply it whatever happens.
 #include "minimal.hpp"
 

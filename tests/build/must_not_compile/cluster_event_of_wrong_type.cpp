@@ -1,4 +1,4 @@
-// expect: \bRaftEvent\b
+// expect: needs void register_raft_event\(const RaftEvent&\)
 // A hook with a wrong type is an error, and not switched off.
 #include "minimal.hpp"
 

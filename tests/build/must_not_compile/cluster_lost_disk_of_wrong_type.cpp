@@ -1,4 +1,4 @@
-// expect: register_lost_disk
+// expect: needs void register_lost_disk\(ReplicaId\)
 // A Cluster whose register_lost_disk takes something else: it would never be told.
 #include "minimal.hpp"
 

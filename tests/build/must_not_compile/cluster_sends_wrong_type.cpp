@@ -1,5 +1,4 @@
-// expect: Cluster
-// expect: \bsend_message\b
+// expect: a Cluster needs void send_message\(ReplicaId, MessageOf<Machine>\)
 // A Cluster whose send_message takes some other type.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: LeadershipTransfer
-// expect: \bget_pending_transfer\b
+// expect: LeadershipTransfer needs std::optional<ReplicaId> get_pending_transfer\(\)
 // A Cluster whose get_pending_transfer always names somebody.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Cluster
-// expect: \bhalt\b
+// expect: a Cluster needs bool halt\(\) const
 // A Cluster without halt.
 #include "minimal.hpp"
 

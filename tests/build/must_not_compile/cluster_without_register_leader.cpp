@@ -1,5 +1,4 @@
-// expect: Cluster
-// expect: \bregister_leader\b
+// expect: a Cluster needs void register_leader\(std::optional<ReplicaId>\)
 // A Cluster without register_leader.
 #include "minimal.hpp"
 

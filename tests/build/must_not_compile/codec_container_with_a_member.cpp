@@ -1,3 +1,4 @@
+// errors: any
 // expect: little_raft: this type adds members
 #include "examples/node/little_raft/node/codec/codec.hpp"
 

@@ -1,3 +1,4 @@
+// errors: any
 // expect: little_raft: this type is its own value_type
 #include <nlohmann/json.hpp>
 

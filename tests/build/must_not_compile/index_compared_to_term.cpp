@@ -1,3 +1,4 @@
+// errors: any
 // expect: \bIndex\b
 // expect: \bTerm\b
 // An Index and a Term have no order between them.

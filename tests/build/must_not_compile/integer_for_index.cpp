@@ -1,3 +1,4 @@
+// errors: any
 // expect: \bIndex\b
 // An integer does not become an Index by itself.
 #include "minimal.hpp"

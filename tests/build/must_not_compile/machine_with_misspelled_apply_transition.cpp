@@ -1,5 +1,4 @@
-// expect: StateMachine
-// expect: \bapply_transition\b
+// expect: a StateMachine needs void apply_transition\(const Transition&\)
 // A slip of the finger: apply_transition is missing all the same.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: StateMachine
-// expect: \bapply_transition\b
+// expect: a StateMachine needs void apply_transition\(const Transition&\)
 // A StateMachine without apply_transition.
 #include "minimal.hpp"
 

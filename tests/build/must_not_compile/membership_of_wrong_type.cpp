@@ -1,5 +1,4 @@
-// expect: Reconfigurable
-// expect: \bget_pending_membership\b
+// expect: Reconfigurable cluster needs std::optional<Membership> get_pending_membership\(\)
 // A Cluster whose get_pending_membership always wants something.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Cluster
-// expect: \bsend_message\b
+// expect: a Cluster needs void send_message.*MessageOf<Machine, Membership>
 // A Cluster whose members change, of messages that cannot say so.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Reconfigurable
-// expect: \bregister_membership\b
+// expect: Reconfigurable cluster needs void register_membership\(const Membership&,
 // get_pending_membership without register_membership.
 #include "minimal.hpp"
 

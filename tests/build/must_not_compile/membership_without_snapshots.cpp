@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bcreate_snapshot\b
+// expect: Snapshotting .* create_snapshot\(Index, Term, const Membership&\)
 // A machine that is to save the membership with its snapshots, and is not given it.
 #include "minimal.hpp"
 

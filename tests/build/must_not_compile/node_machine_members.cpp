@@ -1,3 +1,4 @@
+// errors: any
 // expect: little_raft: NodeCodec<T> needs static std::string encode
 // expect: little_raft: NodeCodec<T> needs static std::optional<T> decode
 // expect: little_raft: a NodeCodec must not match numbers

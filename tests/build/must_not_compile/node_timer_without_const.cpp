@@ -1,3 +1,4 @@
+// errors: any
 // expect: little_raft: a machine with timers needs void on_timer
 #include "examples/node/little_raft/node/api/erased_machine.hpp"
 

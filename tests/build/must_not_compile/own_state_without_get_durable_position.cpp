@@ -1,5 +1,4 @@
-// expect: KeepsOwnState
-// expect: \bget_durable_position\b
+// expect: KeepsOwnState needs LogPosition get_durable_position\(\)
 // With this member misspelled, everything would be applied twice.
 #include "minimal.hpp"
 

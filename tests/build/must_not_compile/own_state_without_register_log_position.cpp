@@ -1,5 +1,4 @@
-// expect: KeepsOwnState
-// expect: \bregister_log_position\b
+// expect: KeepsOwnState needs void register_log_position\(LogPosition\)
 // A machine that says how far it is, and is never told.
 #include "minimal.hpp"
 

@@ -1,4 +1,4 @@
-// expect: \bStorage\b
+// expect: KeepsOwnState needs a Storage
 // A machine on disk beside a log in memory.
 #include "minimal.hpp"
 

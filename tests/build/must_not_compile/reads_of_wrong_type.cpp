@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bget_pending_reads\b
+// expect: a machine with LinearizableReads needs std::vector<Read> get_pending_reads\(\)
 // All four are there, but what is pending is not of the type that is read.
 #include "minimal.hpp"
 

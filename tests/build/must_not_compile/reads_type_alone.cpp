@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bget_pending_reads\b
+// expect: a machine with LinearizableReads needs void apply_read\(const Read&\)
 // A Read and nothing that reads.
 #include "minimal.hpp"
 

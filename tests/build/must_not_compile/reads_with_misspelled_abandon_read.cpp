@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \babandon_read\b
+// expect: a machine with LinearizableReads needs void abandon_read\(const Read&\)
 // A slip of the finger: abandon_read is missing all the same.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \babandon_read\b
+// expect: a machine with LinearizableReads needs void abandon_read\(const Read&\)
 // Reads that nobody would hear of when they are abandoned.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bapply_read\b
+// expect: a machine with LinearizableReads needs void apply_read\(const Read&\)
 // get_pending_reads and abandon_read without apply_read.
 #include "minimal.hpp"
 

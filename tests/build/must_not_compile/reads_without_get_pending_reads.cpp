@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bget_pending_reads\b
+// expect: a machine with LinearizableReads needs std::vector<Read> get_pending_reads\(\)
 // apply_read and abandon_read without get_pending_reads.
 #include "minimal.hpp"
 

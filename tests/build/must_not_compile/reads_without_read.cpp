@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bRead\b
+// expect: a machine with LinearizableReads needs using Read =
 // All three members, but no type of what they read.
 #include "minimal.hpp"
 

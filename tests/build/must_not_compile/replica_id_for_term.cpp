@@ -1,3 +1,4 @@
+// errors: any
 // expect: \bReplicaId\b
 // expect: \bTerm\b
 // A ReplicaId where a Term is wanted.

@@ -1,5 +1,4 @@
-// expect: EncodesAnswers
-// expect: \bdecode_answer\b
+// expect: EncodesAnswers needs .* decode_answer\(std::string_view\) const
 // encode_answer without decode_answer.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

@@ -1,5 +1,4 @@
-// expect: EncodesAnswers
-// expect: \bencode_answer\b
+// expect: EncodesAnswers needs std::string encode_answer\(const Answer&\) const
 // The snapshots are bytes, and nobody says how an answer becomes some.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

@@ -1,5 +1,4 @@
-// expect: RegistersAnswers
-// expect: \bregister_answer\b
+// expect: RegistersAnswers needs void register_answer\(const SessionAnswer<Answer>&\)
 // The machine answers an int, and wants to be told of a string.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

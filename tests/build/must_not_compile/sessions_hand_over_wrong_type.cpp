@@ -1,5 +1,4 @@
-// expect: Sessionable
-// expect: \bget_pending_transitions\b
+// expect: Sessionable machine needs std::vector<Sessioned<Transition>> get_pending_transitions
 // What is handed over is neither a transition nor one of a session.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

@@ -1,3 +1,4 @@
+// errors: 2
 // expect: must have its snapshots in memory
 // expect: must not give its state to a worker
 // Sessions would hide these members from the replica.

@@ -1,5 +1,4 @@
-// expect: Sessionable
-// expect: \bapply_transition\b
+// expect: needs void apply_transition\(const Transition&\)
 // Sessions over a machine that is none: apply_transition is missing.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

@@ -1,5 +1,4 @@
-// expect: LinearizableReads
-// expect: \bapply_read\b
+// expect: LinearizableReads needs void apply_read\(const Read&\)
 // Sessions over a machine with a part of LinearizableReads: it must not quietly lose it.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bget_snapshot\b
+// expect: Snapshotting .* std::optional<Snapshot<SnapshotData>> get_snapshot\(\)
 // Sessions over a machine with a part of Snapshotting: it must not quietly lose it.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

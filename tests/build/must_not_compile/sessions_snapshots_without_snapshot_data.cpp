@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bSnapshotData\b
+// expect: a Snapshotting machine needs using SnapshotData =
 // Sessions over a machine with a part of Snapshotting: the type is missing.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"

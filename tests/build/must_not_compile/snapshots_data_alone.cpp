@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bget_snapshot\b
+// expect: a Snapshotting machine needs SnapshotData create_snapshot\(Index, Term\)
 // SnapshotData alone: the functions are missing.
 #include "minimal.hpp"
 

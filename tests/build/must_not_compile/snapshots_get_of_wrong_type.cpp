@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bget_snapshot\b
+// expect: Snapshotting .* std::optional<Snapshot<SnapshotData>> get_snapshot\(\)
 // All four are there, but get_snapshot gives a Snapshot, not an optional one.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bcreate_snapshot\b
+// expect: a Snapshotting machine needs SnapshotData create_snapshot\(Index, Term\)
 // get_snapshot without create_snapshot.
 #include "minimal.hpp"
 

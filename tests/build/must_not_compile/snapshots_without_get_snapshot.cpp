@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bget_snapshot\b
+// expect: Snapshotting .* std::optional<Snapshot<SnapshotData>> get_snapshot\(\)
 // create_snapshot and set_snapshot without get_snapshot.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bset_snapshot\b
+// expect: a Snapshotting machine needs void set_snapshot\(const Snapshot<SnapshotData>&\)
 // get_snapshot without set_snapshot.
 #include "minimal.hpp"
 

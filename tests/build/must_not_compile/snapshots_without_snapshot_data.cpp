@@ -1,5 +1,4 @@
-// expect: Snapshotting
-// expect: \bSnapshotData\b
+// expect: a Snapshotting machine needs using SnapshotData =
 // The functions of snapshots without the type SnapshotData.
 #include "minimal.hpp"
 

@@ -1,4 +1,4 @@
-// expect: needs sync_snapshot
+// expect: needs std::optional<std::uint64_t> sync_snapshot\(\)
 // A snapshot that is begun, and of which nobody says when it is durable.
 #include "minimal.hpp"
 

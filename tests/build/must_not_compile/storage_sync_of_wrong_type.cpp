@@ -1,5 +1,4 @@
-// expect: Storage
-// expect: \bsync\b
+// expect: a Storage needs bool sync\(\)
 // A sync that returns a text of what went wrong: there is no telling which text means success.
 #include "minimal.hpp"
 

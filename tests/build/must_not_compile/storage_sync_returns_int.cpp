@@ -1,5 +1,4 @@
-// expect: Storage
-// expect: \bsync\b
+// expect: a Storage needs bool sync\(\)
 // A sync that returns what fsync did: 0 is success there, and would be a failure here.
 #include "minimal.hpp"
 

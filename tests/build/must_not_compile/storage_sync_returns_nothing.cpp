@@ -1,5 +1,4 @@
-// expect: Storage
-// expect: \bsync\b
+// expect: a Storage needs bool sync\(\)
 // A sync that returns nothing: it could not tell of a failure.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: Storage
-// expect: \bcompact\b
+// expect: a Storage needs void compact\(LogPosition\)
 // A Storage without compact.
 #include "minimal.hpp"
 

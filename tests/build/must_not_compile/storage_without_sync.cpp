@@ -1,5 +1,4 @@
-// expect: Storage
-// expect: \bsync\b
+// expect: a Storage needs bool sync\(\)
 // A Storage without sync.
 #include "minimal.hpp"
 

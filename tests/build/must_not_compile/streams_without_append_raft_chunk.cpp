@@ -1,5 +1,4 @@
-// expect: StreamsRaftSnapshots
-// expect: \bappend_raft_chunk\b
+// expect: StreamsRaftSnapshots needs bool append_raft_chunk\(SnapshotData&, const Install
 // With this member misspelled, a follower would take a handle for the whole snapshot.
 #include "minimal.hpp"
 

@@ -1,5 +1,4 @@
-// expect: StreamsRaftSnapshots
-// expect: \bget_raft_size\b
+// expect: StreamsRaftSnapshots needs std::uint64_t get_raft_size\(\) const
 // The replica would cut the string itself, and never call these members.
 #include "minimal.hpp"
 

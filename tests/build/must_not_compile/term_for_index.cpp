@@ -1,3 +1,4 @@
+// errors: any
 // expect: \bTerm\b
 // expect: \bIndex\b
 // A Term where an Index is wanted.

@@ -1,4 +1,4 @@
-// expect: Transition
+// expect: a Transition needs Id get_id\(\) const, .* not std::string_view
 // An id that is a view into the transition would outlive what it looks at.
 #include <string_view>
 

@@ -1,5 +1,4 @@
-// expect: Transition
-// expect: \bget_id\b
+// expect: a Transition needs Id get_id\(\) const
 // A Transition without get_id.
 #include "minimal.hpp"
 
