@@ -1,0 +1,23 @@
+cmake_minimum_required(VERSION 3.21)
+project(starter LANGUAGES CXX)
+
+set(LITTLE_RAFT "" CACHE STRING "The git URL of little_raft; a local clone is file:///path")
+set(REVISION "" CACHE STRING "The commit or tag of little_raft")
+if(LITTLE_RAFT STREQUAL "" OR REVISION STREQUAL "")
+    message(FATAL_ERROR "Say where little_raft is: -DLITTLE_RAFT=<git URL> -DREVISION=<commit or tag>")
+endif()
+
+include(FetchContent)
+FetchContent_Declare(little_raft GIT_REPOSITORY "${LITTLE_RAFT}" GIT_TAG "${REVISION}")
+FetchContent_MakeAvailable(little_raft)
+
+find_package(doctest REQUIRED)
+find_package(rapidcheck REQUIRED)
+
+add_executable(store_test store_test.cpp)
+target_link_libraries(store_test PRIVATE little_raft::testing doctest::doctest rapidcheck)
+# Simulated clusters are slow without optimization, so turn it on if no build type is set.
+target_compile_options(store_test PRIVATE $<$<CONFIG:>:-O1>)
+
+enable_testing()
+add_test(NAME store COMMAND store_test)

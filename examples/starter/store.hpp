@@ -1,0 +1,37 @@
+// A replicated map with snapshots. Replace it with your own state machine.
+#pragma once
+
+#include <little_raft.hpp>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+struct Put {
+    std::uint64_t id = 0;
+    int key = 0, value = 0;
+    std::uint64_t get_id() const { return id; }
+};
+
+struct Store {
+    using Transition = Put;
+    using SnapshotData = std::map<int, int>;
+
+    void apply_transition(const Put& put) { values[put.key] = put.value; }
+    std::vector<Put> get_pending_transitions() { return std::exchange(pending, {}); }
+    void register_transition_state(std::uint64_t, little_raft::TransitionState) {}
+
+    SnapshotData create_snapshot(little_raft::Index index, little_raft::Term term) {
+        saved = {{term, index}, values};
+        return values;
+    }
+    std::optional<little_raft::Snapshot<SnapshotData>> get_snapshot() { return saved; }
+    void set_snapshot(const little_raft::Snapshot<SnapshotData>& snapshot) {
+        saved = snapshot;
+        values = snapshot.data;
+    }
+
+    std::map<int, int> values;  // the replicated state
+    std::vector<Put> pending;   // what the leader will replicate
+    std::optional<little_raft::Snapshot<SnapshotData>> saved;
+};
