@@ -35,3 +35,5 @@ struct Store {
     std::vector<Put> pending;   // what the leader will replicate
     std::optional<little_raft::Snapshot<SnapshotData>> saved;
 };
+
+static_assert(little_raft::InMemoryRaftProfile<Store>);  // finds a missing or misspelled member
