@@ -1,4 +1,4 @@
-// errors: 12
+// errors: 18
 // expect: needs std::uint64_t get_size\(\) const
 // expect: needs std::optional<ReplicaId> get_pending_transfer\(\)
 // expect: needs void register_lost_disk\(ReplicaId\)
@@ -11,6 +11,12 @@
 // expect: needs using SnapshotData =
 // expect: a Storage needs StoredState<Transition> load\(\)
 // expect: a Cluster needs bool halt\(\) const
+// expect: needs using Read =
+// expect: needs void register_membership\(const Membership&, MembershipState\)
+// expect: needs void register_log_position\(LogPosition\)
+// expect: needs RaftApplyStep apply_transition\(const Transition&\)
+// expect: needs void create_snapshot\(Index, Term\)
+// expect: needs std::uint64_t get_raft_size\(\) const
 // A Replica takes a single optional member for absent if its name is misspelled. A profile finds
 // each of the nine.
 #include "minimal.hpp"
@@ -138,3 +144,17 @@ static_assert(InMemoryRaftProfile<NAME(Small, minimal::Machine)>);
 using Members = minimal::MemberMachine;
 static_assert(InMemoryRaftProfile<Members>);
 static_assert(InMemoryRaftProfile<Members, minimal::MemberNetwork<Members>>);
+
+// A capability that is asked for, and of which the types have no member.
+struct Database : minimal::Machine {
+    void register_log_position(LogPosition);
+    LogPosition get_durable_position();
+};
+using enum RaftCapability;
+static_assert(HasRaftCapability<reads, NAME(minimal::ReadMachine, Small)>);
+static_assert(
+    HasRaftCapability<membership, Members, NAME(minimal::MemberNetwork<Members>, Net<Members>)>);
+static_assert(HasRaftCapability<own_state, NAME(Database, Small)>);
+static_assert(HasRaftCapability<steps, NAME(Streaming<Sized>, Small)>);
+static_assert(HasRaftCapability<background_snapshots, NAME(Streaming<Sized>, Small)>);
+static_assert(HasRaftCapability<streamed_snapshots, NAME(Streaming<Sized>, Small)>);
