@@ -150,11 +150,11 @@ struct Database : minimal::Machine {
     void register_log_position(LogPosition);
     LogPosition get_durable_position();
 };
-using enum RaftCapability;
-static_assert(HasRaftCapability<reads, NAME(minimal::ReadMachine, Small)>);
+static_assert(HasRaftCapability<RaftCapability::reads, NAME(minimal::ReadMachine, Small)>);
+static_assert(HasRaftCapability<RaftCapability::membership, Members,
+                                NAME(minimal::MemberNetwork<Members>, Net<Members>)>);
+static_assert(HasRaftCapability<RaftCapability::own_state, NAME(Database, Small)>);
+static_assert(HasRaftCapability<RaftCapability::steps, NAME(Streaming<Sized>, Small)>);
 static_assert(
-    HasRaftCapability<membership, Members, NAME(minimal::MemberNetwork<Members>, Net<Members>)>);
-static_assert(HasRaftCapability<own_state, NAME(Database, Small)>);
-static_assert(HasRaftCapability<steps, NAME(Streaming<Sized>, Small)>);
-static_assert(HasRaftCapability<background_snapshots, NAME(Streaming<Sized>, Small)>);
-static_assert(HasRaftCapability<streamed_snapshots, NAME(Streaming<Sized>, Small)>);
+    HasRaftCapability<RaftCapability::background_snapshots, NAME(Streaming<Sized>, Small)>);
+static_assert(HasRaftCapability<RaftCapability::streamed_snapshots, NAME(Streaming<Sized>, Small)>);
