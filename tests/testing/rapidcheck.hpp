@@ -164,7 +164,8 @@ template <class S>
 Result check_with_rapidcheck(
     [[maybe_unused]] InjectedFaults faults = InjectedFaults::all(),
     [[maybe_unused]] const Settings& settings = Settings::from_environment()) {
-    if constexpr (detail::accepts_subject<S>) {
+    static_assert(detail::SubjectCheck<S>::explain());
+    if constexpr (detail::SubjectCheck<S>::passes) {
         return detail::run_rapidcheck<S>(faults, settings);
     } else {
         return {};

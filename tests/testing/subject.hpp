@@ -50,6 +50,7 @@
 #include "little_raft.hpp"
 #include "printed.hpp"
 #include "random.hpp"
+#include "subject_mistakes.hpp"
 #include "threads.hpp"
 #include "watch.hpp"
 
@@ -79,10 +80,6 @@ struct Subject {
     using Machine = M;
 };
 
-/// Draws transitions for subjects that do not; "rapidcheck.hpp" says how.
-template <class T>
-struct DrawTransition;
-
 namespace detail {
 template <class S>
 struct GeneratedTransition;
@@ -94,8 +91,7 @@ struct SubjectTraits {
     static_assert(
         requires { typename S::Machine; },
         "little_raft: a subject is a struct that derives from Subject<Machine>");
-    static_assert(StateMachine<typename S::Machine>,
-                  "little_raft: the subject's Machine is no StateMachine");
+    static_assert(little_raft::detail::TypeCheck<typename S::Machine>::explain());
     using M = typename S::Machine;
     using T = typename M::Transition;
     using D = little_raft::detail::SnapshotDataOf<M>;
@@ -163,81 +159,7 @@ struct SubjectTraits {
     };
 
     /// Says in words what is missing, or of the wrong form.
-    static constexpr void check() {
-        static_assert(
-            members_change || !Snapshotting<M, Membership>,
-            "little_raft: the machine's snapshots have a Membership, so the subject needs "
-            "static constexpr bool members_change = true");
-        if constexpr (
-            requires { &M::get_durable_position; } || requires { &M::register_log_position; })
-            static_assert(keeps_own_state,
-                          "little_raft: the machine needs both LogPosition get_durable_position() "
-                          "and register_log_position(LogPosition)");
-        if constexpr (
-            streams || requires { &M::read_raft_chunk; } || requires { &M::append_raft_chunk; })
-            static_assert(StreamsRaftSnapshots<M, decltype(Given::membership)>,
-                          "little_raft: a machine that streams needs read_raft_chunk, "
-                          "append_raft_chunk, and get_raft_size in its SnapshotData");
-        if constexpr (requires { &M::is_raft_state_busy; })
-            static_assert(may_be_busy,
-                          "little_raft: the machine needs bool is_raft_state_busy() and an "
-                          "apply_transition that returns RaftApplyStep");
-        if constexpr (requires { &M::register_raft_position; })
-            static_assert(hears_positions,
-                          "little_raft: register_raft_position does not take a LogPosition");
-        if constexpr (requires { &S::transition; })
-            static_assert(draws,
-                          "little_raft: the subject's transition is not "
-                          "static Transition transition(Random&, std::uint64_t number)");
-        static_assert(
-            draws || requires { sizeof(DrawTransition<T>); },
-            "little_raft: the subject has no public transition(random, number); write it, or "
-            "include little_raft_testing's rapidcheck.hpp for one by rc::Arbitrary");
-        if constexpr (requires { &S::digest; })
-            static_assert(digests,
-                          "little_raft: the subject's digest is not "
-                          "static std::uint64_t digest(const Machine&)");
-        if constexpr (requires { &S::equal; })
-            static_assert(equals,
-                          "little_raft: the subject's equal is not "
-                          "static bool equal(const Machine&, const Machine&)");
-        static_assert(
-            digests || equals || has_state || std::equality_comparable<M>,
-            "little_raft: the subject has neither a public digest nor equal, and its Machine has "
-            "no operator==");
-        if constexpr (requires { &S::machine; })
-            static_assert(makes,
-                          "little_raft: the subject's machine is not static Machine machine()");
-        static_assert(makes || std::default_initializable<M>,
-                      "little_raft: the subject's Machine needs a Machine machine()");
-        if constexpr (requires { &S::observe; })
-            static_assert(observes,
-                          "little_raft: the subject's observe is not "
-                          "static Answer observe(const Machine&, const Transition&)");
-        if constexpr (observes)
-            static_assert(std::equality_comparable<decltype(observe(std::declval<const M&>(),
-                                                                    std::declval<const T&>()))>,
-                          "little_raft: what the subject's observe answers needs an operator==");
-        if constexpr (
-            requires { &S::encode; } || requires { &S::decode; })
-            static_assert(
-                encodes,
-                "little_raft: the subject needs both static std::string encode(const Message&) "
-                "and static std::optional<Message> decode(std::string_view)");
-        if constexpr (
-            requires { typename S::Storage; } || requires { &S::open; })
-            static_assert(stores,
-                          "little_raft: the subject needs both a type Storage and "
-                          "static std::unique_ptr<Storage> open(const std::filesystem::path&)");
-        if constexpr (requires { &S::invariant; })
-            static_assert(has_invariant,
-                          "little_raft: the subject's invariant is not "
-                          "static std::string invariant(const Machine&)");
-        if constexpr (requires { &S::show; })
-            static_assert(shows || shows_machine,
-                          "little_raft: the subject's show is not "
-                          "static std::string show(const Transition&) nor show(const Machine&)");
-    }
+    static constexpr void check() { static_assert(detail::SubjectCheck<S>::explain()); }
 
     /// The optional members that it does not have; a misspelled one is among them.
     static std::string absent() {
@@ -387,11 +309,6 @@ struct SubjectTraits {
         }
     }
 };
-
-namespace detail {
-template <class S>
-inline constexpr bool accepts_subject = true;
-}
 
 template <class S>
 using AnswerOf =

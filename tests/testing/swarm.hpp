@@ -689,7 +689,8 @@ Result run_blocks(const Settings& settings) {
 /// law. Same settings, same result, however many threads.
 template <class S>
 Result check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
-    if constexpr (detail::accepts_subject<S>) {
+    static_assert(detail::SubjectCheck<S>::explain());
+    if constexpr (detail::SubjectCheck<S>::passes) {
         return swarm_detail::run_blocks<S>(settings);
     } else {
         return {};

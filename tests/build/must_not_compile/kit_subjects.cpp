@@ -1,0 +1,49 @@
+// errors: 6
+// expect: a subject is a struct that derives from Subject<Machine>
+// expect: a StateMachine needs void apply_transition
+// expect: the subject has no public transition
+// expect: the subject needs a public static auto state
+// expect: the subject's invariant is not static std::string invariant
+// expect: the subject's observe is not static Answer observe
+// Each subject has one mistake and gives one error. They share a file, because the kit is slow to
+// parse.
+#include "tests/testing/swarm.hpp"
+
+using namespace little_raft::testing;
+
+struct Draws : Subject<DigestMachine> {
+    static Command transition(Random&, std::uint64_t number) { return {number}; }
+};
+
+struct Correct : Draws {
+    static auto state(const DigestMachine& machine) { return machine.digest; }
+};
+
+struct MachineWithoutApply : DigestMachine {
+    void apply_transition() {}
+};
+
+struct WithoutTransitions : Subject<DigestMachine> {
+    static auto state(const DigestMachine& machine) { return machine.digest; }
+};
+
+struct InvariantReturnsBool : Correct {
+    static bool invariant(const DigestMachine&) { return true; }
+};
+
+struct ObserveLacksTransition : Correct {
+    static int observe(const DigestMachine&) { return 0; }
+};
+
+void use() {
+#ifdef FIXED
+    SubjectTraits<Correct>::check();
+#else
+    check<DigestMachine>();
+    check<Subject<MachineWithoutApply>>();
+    check<WithoutTransitions>();
+    check<Draws>();
+    check<InvariantReturnsBool>();
+    check<ObserveLacksTransition>();
+#endif
+}

@@ -1,0 +1,134 @@
+// Finds the first mistake in a subject, and reports it as a single compile error in words.
+#pragma once
+
+#include <concepts>
+
+#include "little_raft.hpp"
+
+namespace little_raft::testing {
+
+template <class S>
+struct SubjectTraits;
+
+/// Draws transitions for subjects that do not; "rapidcheck.hpp" says how.
+template <class T>
+struct DrawTransition;
+
+namespace detail {
+
+// As in little_raft.hpp, a mistake is a function that does not compile when it is called.
+#define LITTLE_RAFT_SUBJECT_MISTAKE(text) \
+    [](auto... none) { static_assert(sizeof...(none) > 0, "little_raft: " text); }
+
+template <class S, class Traits = SubjectTraits<S>>
+constexpr auto mistake_in_transitions() {
+    constexpr bool has_rapidcheck = requires { sizeof(DrawTransition<typename Traits::T>); };
+    if constexpr (Traits::draws)
+        return Noop{};
+    else if constexpr (requires { &S::transition; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's transition is not "
+            "static Transition transition(Random&, std::uint64_t number)");
+    else if constexpr (!Traits::generates && requires { &S::generator; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's generator is not "
+            "static rc::Gen<Transition> generator(std::uint64_t id)");
+    else if constexpr (!has_rapidcheck)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject has no public transition(random, number); write it, or include "
+            "little_raft_testing's rapidcheck.hpp to use generator(id) or rc::Arbitrary");
+    else
+        return Noop{};
+}
+
+template <class S, class Traits = SubjectTraits<S>>
+constexpr auto mistake_in_states() {
+    using M = typename Traits::M;
+    constexpr bool compares =
+        Traits::digests || Traits::equals || Traits::has_state || std::equality_comparable<M>;
+    if constexpr (!Traits::digests && requires { &S::digest; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's digest is not static std::uint64_t digest(const Machine&)");
+    else if constexpr (!Traits::equals && requires { &S::equal; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's equal is not static bool equal(const Machine&, const Machine&)");
+    else if constexpr (!compares)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject needs a public static auto state(const Machine&) whose result has an "
+            "operator==; or equal, digest, or an operator== of its Machine");
+    else if constexpr (!Traits::makes && requires { &S::machine; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE("the subject's machine is not static Machine machine()");
+    else if constexpr (!Traits::makes && !std::default_initializable<M>)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the Machine has no default constructor, so the subject needs "
+            "static Machine machine()");
+    else if constexpr (!Traits::members_change && Snapshotting<M, Membership>)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the machine's snapshots have a Membership, so the subject needs "
+            "static constexpr bool members_change = true");
+    else
+        return Noop{};
+}
+
+template <class S, class Traits = SubjectTraits<S>>
+constexpr auto mistake_in_optional_members() {
+    constexpr bool compares_answers =
+        requires(const typename Traits::M& machine, const typename Traits::T& transition) {
+        requires std::equality_comparable<decltype(Traits::observe(machine, transition))>;
+    };
+    constexpr bool names_encoding = requires { &S::encode; }
+    || requires { &S::decode; };
+    constexpr bool names_storage = requires { typename S::Storage; }
+    || requires { &S::open; };
+    if constexpr (!Traits::observes && requires { &S::observe; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's observe is not static Answer observe(const Machine&, const "
+            "Transition&)");
+    else if constexpr (!compares_answers)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "what the subject's observe answers needs an operator==");
+    else if constexpr (!Traits::encodes && names_encoding)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject needs both static std::string encode(const Message&) and "
+            "static std::optional<Message> decode(std::string_view)");
+    else if constexpr (!Traits::stores && names_storage)
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject needs both a type Storage and "
+            "static std::unique_ptr<Storage> open(const std::filesystem::path&)");
+    else if constexpr (!Traits::has_invariant && requires { &S::invariant; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's invariant is not static std::string invariant(const Machine&)");
+    else if constexpr (!Traits::shows && !Traits::shows_machine && requires { &S::show; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's show is not static std::string show(const Transition&) nor "
+            "show(const Machine&)");
+    else
+        return Noop{};
+}
+
+/// The machine is checked first, because SubjectTraits needs a correct machine.
+template <class S>
+constexpr auto subject_verdict() {
+    using little_raft::detail::first_mistake;
+    using little_raft::detail::TypeCheck;
+    using little_raft::detail::Verdict;
+    if constexpr (!requires { typename S::Machine; }) {
+        auto mistake =
+            LITTLE_RAFT_SUBJECT_MISTAKE("a subject is a struct that derives from Subject<Machine>");
+        return Verdict<decltype(mistake)>{};
+    } else if constexpr (!TypeCheck<typename S::Machine>::passes) {
+        return TypeCheck<typename S::Machine>{};
+    } else {
+        return Verdict<decltype(first_mistake(mistake_in_transitions<S>(), mistake_in_states<S>(),
+                                              mistake_in_optional_members<S>()))>{};
+    }
+}
+
+#undef LITTLE_RAFT_SUBJECT_MISTAKE
+
+/// `passes` says whether the subject is correct, and `explain()` reports its first mistake.
+template <class S>
+using SubjectCheck = decltype(subject_verdict<S>());
+
+}  // namespace detail
+}  // namespace little_raft::testing
