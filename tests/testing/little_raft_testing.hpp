@@ -10,7 +10,7 @@
 //     }
 //
 // It needs no test framework and no library but the standard one. Where you have rapidcheck,
-// include "rapidcheck.hpp" beside this header: transitions and schedules then come from it too.
+// include "rapidcheck.hpp" for check_with_rapidcheck.
 #pragma once
 
 #include "contracts.hpp"
