@@ -229,7 +229,7 @@ TEST_CASE("the report of a typical mistake names its cause") {
         INFO(result.text);
         CHECK(!result.passed);
         CHECK(says(result, cause.second));
-        CHECK(result.shortest.schedule.size() <= 40);
+        CHECK(result.shortest.schedule.size() <= 20);
         if (cause.first == Mistake::merges) CHECK(says(result, "installs a snapshot"));
     }
 }
@@ -240,10 +240,14 @@ TEST_CASE("a long step keeps its rare events, and all events of the replica that
         step.events.push_back({Record::What::commit, 0, {}, "commits " + std::to_string(k)});
     step.events.push_back({Record::What::install, 1, {}, "installs a snapshot"});
     step.events.push_back({Record::What::apply, 2, {}, "7"});
+    step.states.resize(3);
     step.events.push_back({Record::What::violation, 2, {}, "is wrong"});
     CHECK(words_of(step, false)
               .ends_with("commits 15; replica 2: installs a snapshot; replica 3: applies 7, is "
-                         "wrong (84 routine events are only in the timeline)"));
+                         "wrong (84 routine events are omitted)"));
+
+    const Record record = {.steps = {step}, .invariant = "A law", .violation = "is wrong"};
+    CHECK(to_html(record).find("installs a snapshot</li>") != std::string::npos);
 }
 
 TEST_CASE("a state is printed whatever it consists of") {

@@ -110,6 +110,25 @@ inline void add_deletions(const Case& what, std::vector<CaseEdit>& edits) {
     }
 }
 
+/// Replaces the deliveries among consecutive steps by one step of ordinary operation. Deleting
+/// alone cannot shorten an election, for example, because it needs every message.
+inline void add_runs(const Case& what, std::vector<CaseEdit>& edits) {
+    auto is_delivery = [](const Op& op) { return op.step == Step::deliver; };
+    const auto size = static_cast<std::ptrdiff_t>(what.schedule.size());
+    for (std::ptrdiff_t length = size; length > 1; length /= 2) {
+        for (std::ptrdiff_t first = 0; first + length <= size; first += (length + 3) / 4) {
+            const auto window = what.schedule.begin() + first;
+            if (std::count_if(window, window + length, is_delivery) < 2) continue;
+            edits.push_back([=](Case& edited) {
+                const auto begin = edited.schedule.begin() + first;
+                const auto kept = std::remove_if(begin, begin + length, is_delivery);
+                *kept = {Step::run, 0, 99};
+                edited.schedule.erase(kept + 1, begin + length);
+            });
+        }
+    }
+}
+
 /// Fewer replicas, and default values for the other fields.
 inline void add_simpler_configurations(const Case& what, std::vector<CaseEdit>& edits) {
     auto add = [&](const Configuration& changed) {
@@ -155,6 +174,7 @@ class TrialShrinks {
     TrialShrinks(const TrialSubject& subject, Trial trial)
         : subject_(subject), trial_(std::move(trial)) {
         add_deletions(trial_.what, edits_);
+        add_runs(trial_.what, edits_);
         add_simpler_configurations(trial_.what, edits_);
         add_simpler_steps(trial_.what, edits_);
     }

@@ -94,7 +94,7 @@ inline bool is_routine(const Record::Event& event) {
 
 }  // namespace detail
 
-/// "replica 1: votes for 2, is follower; replica 2: is leader". Nothing is said twice. A long step
+/// "replica 1: votes for 2, is follower; replica 2: is leader". A long step
 /// only counts its later routine events, except those of the replica at which a law broke in it.
 inline std::string words_of(const Record::Step& step, bool is_ordinary) {
     constexpr std::size_t told_max = 16;
@@ -107,7 +107,8 @@ inline std::string words_of(const Record::Step& step, bool is_ordinary) {
     std::size_t omitted = 0;
     for (const Record::Event& event : step.events) {
         if (!is_worth_telling(event, is_ordinary)) continue;
-        if (last && last->replica == event.replica && last->text == event.text) continue;
+        bool is_repeated = last && last->replica == event.replica && last->text == event.text;
+        if (is_repeated && event.what != Record::What::apply) continue;
         if (++told > told_max && detail::is_routine(event) && event.replica != violator) {
             ++omitted;
             continue;
@@ -123,7 +124,7 @@ inline std::string words_of(const Record::Step& step, bool is_ordinary) {
         last = &event;
     }
     if (omitted == 0) return line;
-    return line + " (" + std::to_string(omitted) + " routine events are only in the timeline)";
+    return line + " (" + std::to_string(omitted) + " routine events are omitted)";
 }
 
 /// The steps of a run with what came of each. After the faults, steps in which nothing happened

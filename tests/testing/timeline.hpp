@@ -559,13 +559,15 @@ class Page {
                            " <small>of ", record_.steps.size(), "</small></h2><p>",
                            escaped(step.text), step.healing ? " <i>(faults are over)</i>" : "",
                            "</p>", is_wrong(i) ? violation() : "", "<ol>");
-        for (std::size_t k = 0; k < step.events.size() && k < timeline_events; ++k) {
-            section_ += item(step.events[k]);
-        }
+        // The cause of a failure is among the last events of its step.
+        const std::size_t shown = (std::min)(step.events.size(), timeline_events);
+        const std::size_t omitted = step.events.size() - shown;
+        const std::size_t first = is_wrong(i) ? omitted : 0;
+        for (std::size_t k = first; k < first + shown; ++k) section_ += item(step.events[k]);
         section_ += "</ol>";
-        if (step.events.size() > timeline_events) {
-            section_ += text_of("<p>... and ", step.events.size() - timeline_events, " more</p>");
-        }
+        if (omitted > 0)
+            section_ += text_of("<p>... and ", omitted,
+                                is_wrong(i) ? " more before these</p>" : " more</p>");
         section_ += "</div>";
         steps_ += text_of("<section>", section_);
         panel_rows_.resize(replicas_ + 1);
