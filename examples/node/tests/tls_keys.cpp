@@ -38,7 +38,8 @@ std::string numbered_text(std::size_t size) {
     return text;
 }
 
-/// One end of a connection. Its socket takes less than a record, so most writes are repeated.
+/// One end of a connection. The client's socket takes less than a record, so its writes are
+/// repeated.
 struct End : CountingContext {
     tcp::socket socket;
     TlsSession session;
@@ -48,7 +49,7 @@ struct End : CountingContext {
     End(tcp::socket connected, bool is_client, std::uint64_t limit)
         : socket(std::move(connected)), session(socket, context, is_client, limit) {
         socket.non_blocking(true);
-        socket.set_option(asio::socket_base::send_buffer_size(4096));
+        if (is_client) socket.set_option(asio::socket_base::send_buffer_size(4096));
     }
 
     static bool is_done(std::error_code error) {
@@ -98,10 +99,11 @@ std::pair<std::size_t, std::size_t> exchange_text(const std::string& text,
         if (!client_is_done) client_is_done = client.shake_hands();
     for (int turn = 0; client.received.size() + server.received.size() < 2 * text.size(); ++turn) {
         REQUIRE(turn < 100'000);
-        for (End* end : {&client, &server}) {
-            end->write(text);
-            end->read_all();
-        }
+        client.write(text);
+        client.read_all();
+        // An update leaves with a write, so the server must not finish early.
+        if (server.sent < client.sent) server.write(text);
+        server.read_all();
     }
     CHECK((client.received == text && server.received == text));
     return {client.updates, server.updates};
