@@ -12,8 +12,8 @@ source tests/build/building.sh
 background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
 # These use what the background has built, so they wait for it.
 last_legs=(asan determinism)
-ci_legs=(format lint budget tests extended compat asan-services tsan tsan-services workloads node-ratchet current packages
-    playground "${background_legs[@]}" "${last_legs[@]}")
+ci_legs=(format lint workflows budget tests extended starter compat asan-services tsan tsan-services workloads node-ratchet
+    current packages playground "${background_legs[@]}" "${last_legs[@]}")
 nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring
     kubernetes planted)
 
@@ -44,6 +44,7 @@ leg_consumers() { tests/build/consumers/run; }
 leg_packages() { tests/build/packages; }
 leg_targets() { tests/build/targets/run; }
 leg_lint() { tests/build/lint; }
+leg_workflows() { tests/build/workflows; }
 leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }
@@ -67,6 +68,11 @@ leg_examples() {
     tests/addons/counter_files.py examples/run
     echo "examples: 2 of 2 checks pass"
     build_and_test docs registry
+}
+
+leg_starter() {
+    tests/build/need g++ cmake ninja meson pkgconf doctest rapidcheck clang-format deb:git deb:python3-yaml
+    PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 tests/build/consumers/starter.py
 }
 
 leg_compat() {
