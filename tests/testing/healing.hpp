@@ -22,6 +22,27 @@ namespace little_raft::testing {
 template <class S>
 class Simulator;
 
+namespace detail {
+
+/// Refers to a function that returns bool. A function that takes it is compiled once, and not for
+/// each lambda.
+class ConditionRef {
+ public:
+    template <class Condition>
+    ConditionRef(const Condition& condition)
+        : condition_(&condition), call_([](const void* erased) -> bool {
+              return (*static_cast<const Condition*>(erased))();
+          }) {}
+
+    bool operator()() const { return call_(condition_); }
+
+ private:
+    const void* condition_;
+    bool (*call_)(const void*);
+};
+
+}  // namespace detail
+
 template <class S>
 class Healing {
  public:
@@ -151,8 +172,7 @@ class Healing {
 
     /// Clocks agree, messages take no time and arrive in order. False: the time is over, or a law
     /// broke.
-    template <class Done>
-    bool run_until(const Set& running, Time limit, Done done) {
+    bool run_until(const Set& running, Time limit, detail::ConditionRef done) {
         std::uint64_t events = 0;
         while (!s_.failure() && !done()) {
             // Nobody needs so many events in so little time: somebody asks to be polled for ever.
