@@ -22,6 +22,27 @@ namespace little_raft::testing {
 template <class S>
 class Simulator;
 
+namespace detail {
+
+/// Refers to a function that returns bool. A function that takes it is compiled once, and not for
+/// each lambda.
+class ConditionRef {
+ public:
+    template <class Condition>
+    ConditionRef(const Condition& condition)
+        : condition_(&condition), call_([](const void* erased) -> bool {
+              return (*static_cast<const Condition*>(erased))();
+          }) {}
+
+    bool operator()() const { return call_(condition_); }
+
+ private:
+    const void* condition_;
+    bool (*call_)(const void*);
+};
+
+}  // namespace detail
+
 template <class S>
 class Healing {
  public:
@@ -151,8 +172,7 @@ class Healing {
 
     /// Clocks agree, messages take no time and arrive in order. False: the time is over, or a law
     /// broke.
-    template <class Done>
-    bool run_until(const Set& running, Time limit, Done done) {
+    bool run_until(const Set& running, Time limit, detail::ConditionRef done) {
         std::uint64_t events = 0;
         while (!s_.failure() && !done()) {
             // Nobody needs so many events in so little time: somebody asks to be polled for ever.
@@ -253,8 +273,11 @@ class Healing {
     /// - an old answer comes again: see settle_echo.
     void settle_reads(const Set& core, std::size_t leader, Time limit) {
         Random random(mix(s_.configuration_.seed, 0xead));
-        if (core.size() > 1 && random.one_in(5)) return settle_echo(core, leader, limit, random);
-        bool loses = core.size() > 1 && random.one_in(3);
+        // An echo is a duplicate, and arrives out of order.
+        bool may_echo = s_.faults_.duplicate && s_.faults_.reorder;
+        if (may_echo && core.size() > 1 && random.one_in(5))
+            return settle_echo(core, leader, limit, random);
+        bool loses = s_.faults_.drop && core.size() > 1 && random.one_in(3);
         Set askers = core;
         if (loses || random.one_in(2)) askers = {core[random.index(core.size())]};
         while (loses && askers.front() == leader) askers = {core[random.index(core.size())]};
@@ -333,7 +356,7 @@ class Healing {
             return s_.ghost_.read_fate(number).ended;
         };
         s_.roomy_ = true;
-        bool restarts = s_.configuration_.finale == 0 && random.one_in(4);
+        bool restarts = s_.faults_.crash && s_.configuration_.finale == 0 && random.one_in(4);
         auto is_ready = [&] {
             return !restarts || check_time(start_again(i, core, leader, limit), i,
                                            "a follower that is started again does not catch up");
