@@ -355,7 +355,7 @@ using Mistake = decltype(detail::first_mistake(
     required_mistake<M>(),
     detail::only_if<has_part_of_snapshotting<M>>(detail::snapshots_mistake<M>()),
     capability_mistake<M>(), detail::only_if<has_part_of_reads<M>>(detail::reads_mistake<M>()),
-    answer_mistake<M>()));
+    detail::applying_mistake<M, false, false, false>(), answer_mistake<M>()));
 
 // Bytes come as char, unsigned char or std::byte, and all can be looked at as char; but not made
 // from it in one way.

@@ -1,6 +1,7 @@
-// errors: 22
+// errors: 24
 // expect: a Transition needs a copy constructor and a copy assignment
 // expect: a Transition needs Id get_id\(\) const
+// expect: the Id that get_id\(\) returns must be assignable
 // expect: needs std::uint64_t get_size\(\) const
 // expect: a StateMachine needs using Transition =
 // expect: a StateMachine needs void register_transition_state\(Id, TransitionState\)
@@ -68,6 +69,13 @@ struct IdWithoutConst {
 struct VoidId {
     void get_id() const;
 };
+struct ConstId {
+    struct Id {
+        const std::uint64_t value;
+        operator std::uint64_t() const;
+    };
+    Id get_id() const;
+};
 struct SizeWithoutConst : Add {
     std::uint64_t get_size();
 };
@@ -78,6 +86,9 @@ struct Unnamed {
 };
 struct WrongId : Machine {
     void register_transition_state(std::string, TransitionState);
+};
+struct StateByReference : Machine {
+    void register_transition_state(std::uint64_t, TransitionState&);
 };
 struct OnePending : Machine {
     Add get_pending_transitions();
@@ -136,9 +147,11 @@ void use_all() {
     use<MachineOf<ConstMember>>();
     use<MachineOf<IdWithoutConst>>();
     use<MachineOf<VoidId>>();
+    use<MachineOf<ConstId>>();
     use<MachineOf<SizeWithoutConst>>();
     use<Unnamed, Network>();
     use<WrongId>();
+    use<StateByReference>();
     use<OnePending>();
     use<WrongPosition>();
     use<SnapshotsOf<NoDefault>>();
