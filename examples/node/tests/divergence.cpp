@@ -18,6 +18,20 @@ struct Biased {
     int bias = 0;
 };
 
+std::atomic<int> digests;
+
+struct Slow {
+    using NodeState = NodeStateOffLoop;
+    using Command = int;
+    void apply(Command) {}
+    std::uint64_t node_digest() const {
+        if (is_slow) ++digests;
+        if (is_slow) std::this_thread::sleep_for(200ms);
+        return 0;
+    }
+    bool is_slow = false;
+};
+
 struct Three {
     explicit Three(int third_bias) : third(recording(3), {third_bias}) {}
 
@@ -154,18 +168,6 @@ TEST_CASE("divergence_outlasts_a_restart") {
 }
 
 TEST_CASE("verify_is_not_repeated_by_a_replica_that_was_away") {
-    static std::atomic<int> digests;
-    struct Slow {
-        using NodeState = NodeStateOffLoop;
-        using Command = int;
-        void apply(Command) {}
-        std::uint64_t node_digest() const {
-            if (is_slow) ++digests;
-            if (is_slow) std::this_thread::sleep_for(200ms);
-            return 0;
-        }
-        bool is_slow = false;
-    };
     Scratch scratch;
     NodeOptions first = sole_voter(scratch);
     first.snapshot_every = 0;
