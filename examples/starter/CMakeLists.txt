@@ -1,10 +1,10 @@
 cmake_minimum_required(VERSION 3.21)
 project(starter LANGUAGES CXX)
 
-set(LITTLE_RAFT "" CACHE STRING "The git URL of little_raft; a local clone is file:///path")
-set(REVISION "" CACHE STRING "The commit or tag of little_raft")
+set(LITTLE_RAFT "") # The git URL of little_raft. A local clone is file:///path.
+set(REVISION "") # A commit or tag of little_raft.
 if(LITTLE_RAFT STREQUAL "" OR REVISION STREQUAL "")
-    message(FATAL_ERROR "Say where little_raft is: -DLITTLE_RAFT=<git URL> -DREVISION=<commit or tag>")
+    message(FATAL_ERROR "Write the git URL and the revision of little_raft into CMakeLists.txt")
 endif()
 
 include(FetchContent)

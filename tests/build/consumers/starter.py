@@ -46,12 +46,11 @@ def commands_of_readme():
 
 
 class Workflow:
-    """The job of the starter's workflow, with the values that GitHub would fill in."""
+    """The job of the starter's workflow, with the values that GitHub would fill in for a pull request from a fork."""
 
     def __init__(self):
         job = yaml.safe_load(pathlib.Path(".github/workflows/test.yml").read_text())["jobs"]["test"]
-        self.values = {"vars.LITTLE_RAFT": os.environ["LITTLE_RAFT"], "vars.LITTLE_RAFT_REVISION": REVISION,
-                       "github.workspace": os.getcwd()}
+        self.values = {"github.workspace": os.getcwd()}
         self.variables = {name: self.expand(value) for name, value in job["env"].items()}
         self.values |= {f"env.{name}": value for name, value in self.variables.items()}
         self.scripts = {step["name"]: step["run"] for step in job["steps"] if "run" in step}
@@ -85,10 +84,17 @@ def is_short():
 
 def asks_for_the_url():
     printed = shell("! cmake -B build-without-url")
-    assert "-DLITTLE_RAFT=<git URL>" in printed, printed
+    assert "Write the git URL and the revision" in printed, printed
+
+
+def write_url_and_revision():
+    project = pathlib.Path("CMakeLists.txt")
+    for name in ("LITTLE_RAFT", "REVISION"):
+        project.write_text(project.read_text().replace(f'set({name} "")', f'set({name} "{os.environ[name]}")'))
 
 
 def passes_with_cmake():
+    write_url_and_revision()
     printed = shell(commands_of_readme()[0])
     assert "100% tests passed, 0 tests failed out of 1" in printed, printed
     searched = re.findall(r"(?im)^\w*(?:asio|fmt|msgpack|openssl)\w*:", pathlib.Path("build/CMakeCache.txt").read_text())

@@ -10,9 +10,6 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     env:
-      # Set these two variables in your repository's settings, or write their values here.
-      LITTLE_RAFT: ${{ vars.LITTLE_RAFT }} # the git URL of little_raft
-      REVISION: ${{ vars.LITTLE_RAFT_REVISION }} # a commit or tag
       LITTLE_RAFT_TIMELINE_DIR: ${{ github.workspace }}/timelines
     steps:
       - uses: actions/checkout@v5
@@ -22,7 +19,7 @@ jobs:
 
       - name: Build
         run: |
-          cmake -B build -DLITTLE_RAFT="$LITTLE_RAFT" -DREVISION="$REVISION"
+          cmake -B build
           cmake --build build
 
       - name: Test
