@@ -4,6 +4,8 @@
 #include <rapidcheck.h>
 
 #include <algorithm>
+#include <array>
+#include <cmath>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -13,6 +15,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "../testing/rapidcheck.hpp"
@@ -21,9 +24,24 @@ using namespace little_raft::testing;
 
 namespace {
 
-enum class Mistake { none, unsteady, omits, merges, same_ids, counts_reports, large_value, throws };
+enum class Mistake {
+    none,
+    unsteady,
+    omits,
+    merges,
+    same_ids,
+    counts_reports,
+    large_value,
+    throws,
+    coin,
+    returns_current_state,
+    nan,
+    filter,
+    empty_range
+};
 Mistake mistake = Mistake::none;
 int calls_of_all_machines = 0;
+Random coins(1);
 
 struct Put {
     std::uint64_t id = 0;
@@ -32,13 +50,20 @@ struct Put {
     std::uint64_t get_id() const { return id; }
 };
 
+/// It has no operator==, although a std::pair that holds it declares one.
+struct Writes {
+    int count = 0;
+};
+
 struct Store {
     using Transition = Put;
-    using SnapshotData = std::pair<std::map<int, int>, int>;
+    using SnapshotData = std::pair<std::map<int, int>, Writes>;
 
     void apply_transition(const Put& put) {
         if (mistake == Mistake::throws && put.value >= 50) throw std::runtime_error("too large");
         values[put.key] = mistake == Mistake::unsteady ? ++calls_of_all_machines : put.value;
+        if (mistake == Mistake::coin && coins.one_in(4)) ++writes;
+        if (mistake == Mistake::nan) average = std::nan("");
         ++writes;
     }
     std::vector<Put> get_pending_transitions() { return {}; }
@@ -47,29 +72,39 @@ struct Store {
     }
 
     SnapshotData create_snapshot(little_raft::Index index, little_raft::Term term) {
-        saved = {{term, index}, {values, mistake == Mistake::omits ? 0 : writes}};
+        saved = {{term, index}, {values, {mistake == Mistake::omits ? 0 : writes}}};
         return saved->data;
     }
-    std::optional<little_raft::Snapshot<SnapshotData>> get_snapshot() { return saved; }
+    std::optional<little_raft::Snapshot<SnapshotData>> get_snapshot() {
+        if (mistake != Mistake::returns_current_state || !saved) return saved;
+        return {{saved->last_included, {values, {writes}}}};
+    }
     void set_snapshot(const little_raft::Snapshot<SnapshotData>& snapshot) {
         saved = snapshot;
         if (mistake != Mistake::merges) values.clear();
         values.insert(snapshot.data.first.begin(), snapshot.data.first.end());
-        writes = snapshot.data.second;
+        writes = snapshot.data.second.count;
     }
 
     std::map<int, int> values;
     int writes = 0;
+    double average = 0;
     std::optional<little_raft::Snapshot<SnapshotData>> saved;
 };
 
 struct StoreTest : Subject<Store> {
     static rc::Gen<Put> generator(std::uint64_t id) {
         using namespace rc::gen;
+        if (mistake == Mistake::empty_range) return construct<Put>(just(id), inRange(0, 0));
+        if (mistake == Mistake::filter)
+            return construct<Put>(just(id),
+                                  suchThat(inRange(0, 100), [](int key) { return key == 7; }));
         return construct<Put>(just(mistake == Mistake::same_ids ? id % 2 : id), inRange(0, 5),
                               inRange(0, 1000));
     }
-    static auto state(const Store& store) { return std::tie(store.values, store.writes); }
+    static auto state(const Store& store) {
+        return std::tie(store.values, store.writes, store.average);
+    }
     static std::string show(const Put& put) {
         return std::to_string(put.key) + " = " + std::to_string(put.value);
     }
@@ -223,6 +258,8 @@ TEST_CASE("the report of a typical mistake names its cause") {
         {Mistake::merges, "Likely cause: set_snapshot keeps a part of the old state"},
         {Mistake::same_ids, "Likely cause: get_id() is not unique"},
         {Mistake::counts_reports, "Likely cause: the state depends on more than"},
+        {Mistake::returns_current_state, "check that get_snapshot returns the saved data"},
+        {Mistake::nan, "Likely cause: the state is not equal to itself"},
         {Mistake::throws, "An exception was thrown: too large"}};
     for (const auto& cause : causes) {
         Result result = check_store(cause.first, network, some(500));
@@ -232,6 +269,67 @@ TEST_CASE("the report of a typical mistake names its cause") {
         CHECK(result.shortest.schedule.size() <= 20);
         if (cause.first == Mistake::merges) CHECK(says(result, "installs a snapshot"));
     }
+}
+
+TEST_CASE("a generator is asked again, and is blamed if it never gives a value") {
+    Result result = check_store(Mistake::filter, network, some(20));
+    CHECK_MESSAGE(result.passed, result.text);
+    result = check_store(Mistake::empty_range, network, some(20));
+    CHECK(!result.passed);
+    CHECK(result.text.starts_with(
+        "The subject's generator failed 100 times in a row: Invalid range"));
+}
+
+TEST_CASE("a generator of the wrong form is a mistake if there is no rc::Arbitrary") {
+    struct Wrong : StoreTest {
+        static Put generator(std::uint64_t id) { return {id}; }
+    };
+    CHECK(!detail::SubjectCheck<Wrong>::passes);
+}
+
+TEST_CASE("a machine that fails only sometimes gets a cause and a timeline") {
+    for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+        coins = Random(seed);
+        Result result = check_store(Mistake::coin, network, some(20));
+        INFO(result.text);
+        CHECK(says(result, "Likely cause: apply_transition is not deterministic"));
+        CHECK(!result.timeline.empty());
+    }
+}
+
+TEST_CASE("the unshrunk case is reported if the shrunk case does not fail again") {
+    const Result found = check_store(Mistake::large_value, network, some(300));
+    REQUIRE(found.failure.has_value());
+    const Result result =
+        detail::confirm<StoreTest>({}, found.shortest, *found.failure, some(1), 0);
+    CHECK(steps_of(result.record) == steps_of(found.record));
+}
+
+TEST_CASE("a report shows the proposals and starts after the faults, and an absolute path") {
+    mistake = Mistake::omits;
+    const Case empty = {{.replicas = 3, .snapshot_delta = 1, .snapshot_trailing = 1, .finale = 6},
+                        {}};
+    const Result result = repeat<StoreTest>(empty, some(1));
+    INFO(result.text);
+    CHECK(says(result, ": is given "));
+    CHECK(says(result, ": starts"));
+    CHECK(detail::shrinking_text(65, result)
+              .starts_with("65 steps to 0.\nThese numbers do not count"));
+    CHECK(std::filesystem::path(text_between(result.text, "To see it: ", '\n')).is_absolute());
+}
+
+TEST_CASE("the machine of a dead replica is refused") {
+    Simulator<StoreTest> simulator(Configuration{.replicas = 3});
+    simulator.apply({Step::crash, 1, 0});
+    CHECK_THROWS_WITH(simulator.machine(1),
+                      "little_raft: machine(1): this replica is dead or does not exist");
+}
+
+TEST_CASE("snapshot data is compared only if its elements can be") {
+    CHECK(detail::Comparable<std::map<std::string, std::vector<std::pair<int, int>>>>);
+    CHECK(!detail::Comparable<std::vector<Writes>>);
+    CHECK(!detail::Comparable<std::map<int, std::array<Writes, 2>>>);
+    CHECK(!detail::Comparable<std::tuple<int, std::variant<int, std::vector<Writes>>>>);
 }
 
 TEST_CASE("a long step keeps its rare events, and all events of the replica that broke a law") {

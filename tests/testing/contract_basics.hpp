@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "comparable.hpp"
 #include "little_raft.hpp"
 #include "members.hpp"
 #include "subject.hpp"
@@ -121,7 +122,7 @@ template <class S>
 bool same_data(const little_raft::detail::SnapshotDataOf<typename S::Machine>& a,
                const little_raft::detail::SnapshotDataOf<typename S::Machine>& b) {
     using D = little_raft::detail::SnapshotDataOf<typename S::Machine>;
-    if constexpr (std::equality_comparable<D>) {
+    if constexpr (testing::detail::Comparable<D>) {
         return a == b;
     } else if constexpr (little_raft::detail::ByteString<D>) {
         return std::equal(a.data(), a.data() + a.size(), b.data(), b.data() + b.size());

@@ -125,7 +125,7 @@ inline const char* name_of(Event event) {
         "messages blocked by partitions",
         "crashes",
         "crashes inside a poll",
-        "restarts",
+        "starts and restarts",
         "replicas that were not there at first",
         "unsynced writes lost",
         "appends torn by a crash",

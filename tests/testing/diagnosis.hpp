@@ -36,6 +36,10 @@ class Diagnosis {
 
     /// `restored` is the last snapshot that the wrong machine was given, if there was any.
     std::string likely_cause(const std::optional<Saved>& restored) const {
+        if (const auto machine = correct_machine(); !Traits::equal(*machine, *machine)) {
+            return "the state is not equal to itself. Look for a NaN, which is unequal to every "
+                   "number, or for a mistake in the comparison.";
+        }
         if (!is_deterministic()) {
             return "apply_transition is not deterministic. New machines that apply the same "
                    "transitions reach different states. Look for a clock, a random number, an "
@@ -55,7 +59,9 @@ class Diagnosis {
             }
             return "create_snapshot omits a part of the state, or set_snapshot does not restore "
                    "it. " +
-                   given + "A new machine also reaches a wrong state from that snapshot.";
+                   given +
+                   "A new machine also reaches a wrong state from that snapshot. Also check that "
+                   "get_snapshot returns the saved data, and not the current state.";
         } else {
             return "a snapshot is not saved, transferred or restored completely. " + given;
         }

@@ -327,7 +327,6 @@ class Healing {
     bool start_again(std::size_t i, const Set& core, std::size_t leader, Time limit) {
         if (s_.record_) s_.begin_step(s_.name_of(i) + " dies, and is started again.");
         s_.bury(i, mix(s_.configuration_.seed, s_.coverage()[Event::crash]));
-        s_.note(Record::What::restart, i, "starts");
         s_.boot(i);
         s_.end_step();
         return run_until(core, limit, [&] { return follow(core, leader) && agree(core); });

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <climits>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <ostream>
@@ -72,6 +73,7 @@ class RapidcheckSearch {
     Coverage coverage;            ///< Of the generated cases, without their shrinks.
     std::uint64_t schedules = 0;  ///< How many cases were generated.
     std::size_t generated_steps = 0;
+    Case found;            ///< The first case that failed.
     Case smallest;         ///< The last case that failed,
     TrialOutcome outcome;  ///< ... and how it failed.
 
@@ -83,8 +85,10 @@ class RapidcheckSearch {
             coverage.add(ended.coverage);
             generated_steps = trial.what.schedule.size();
         }
-        bool fails = ended.failed() && (!trial.is_shrunk || ended.law() == trial.law);
+        bool is_same_failure = ended.law() == trial.law && !ended.generator_failed;
+        bool fails = ended.failed() && (!trial.is_shrunk || is_same_failure);
         if (fails) {
+            if (!outcome.failed()) found = trial.what;
             smallest = trial.what;
             outcome = ended;
         }
@@ -108,7 +112,14 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
     if (search.outcome.failure) {
         std::size_t used = as_size(search.outcome.coverage[Event::proposed]);
         erase_between(smallest.transitions, used, smallest.transitions.size());
-        result = confirm<S>(smallest, smallest, *search.outcome.failure, settings, index);
+        result = confirm<S>(smallest, search.found, *search.outcome.failure, settings, index);
+    } else if (search.outcome.generator_failed) {
+        result.passed = false;
+        result.failed = index;
+        result.shortest = smallest;
+        result.text =
+            search.outcome.exception.value_or("") +
+            "\nLook in the generator for an empty range, or a filter that is too strict.\n";
     } else {
         result.passed = false;
         result.failed = index;
@@ -118,10 +129,9 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
                       replay_test(type_name<S>(), smallest.configuration, smallest.schedule,
                                   "an exception", smallest.transitions);
     }
-    if (search.generated_steps > smallest.schedule.size()) {
-        result.text += "rapidcheck shrank the schedule from " +
-                       std::to_string(search.generated_steps) + " steps to " +
-                       std::to_string(smallest.schedule.size()) + ".\n";
+    if (search.generated_steps > result.shortest.schedule.size()) {
+        result.text +=
+            "rapidcheck shrank the schedule from " + shrinking_text(search.generated_steps, result);
     }
     return result;
 }
@@ -142,6 +152,8 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
         result.text = "The case in RC_PARAMS does not fail any more. Unset RC_PARAMS.\n";
     } else if (search.schedules == 0) {
         result.text = "No schedule ran, because RC_PARAMS selects none for this check.\n";
+        // Test frameworks do not print the text of a check that passes.
+        std::fprintf(stderr, "little_raft: %s: %s", settings.title.c_str(), result.text.c_str());
     } else {
         result.text =
             summary(search.schedules, search.coverage, SubjectTraits<S>::absent(), settings);

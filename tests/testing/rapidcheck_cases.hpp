@@ -13,18 +13,61 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "swarm.hpp"
+
+namespace little_raft::testing::detail {
+
+template <class T>
+struct MissingArbitrary : rc::Gen<T> {};
+
+/// A filter such as suchThat sometimes finds no value, so `draw` is tried with several seeds.
+auto draw_with_retries(Random& random, const auto& draw) {
+    constexpr int attempts_max = 100;
+    for (int attempt = 1;; ++attempt) {
+        try {
+            return draw(rc::Random(random.next()));
+        } catch (const rc::GenerationFailure& failure) {
+            if (attempt < attempts_max) continue;
+            throw rc::GenerationFailure("The subject's generator failed " +
+                                        std::to_string(attempt) +
+                                        " times in a row: " + failure.what());
+        }
+    }
+}
+
+}  // namespace little_raft::testing::detail
+
+/// rapidcheck falls back to this template for a type without an rc::Arbitrary. It leaves the
+/// template undefined, so asking whether a transition has an rc::Arbitrary would not compile.
+template <class T>
+requires requires(const T& transition) { transition.get_id(); }
+struct rc::gen::detail::DefaultArbitrary<T> {
+    static little_raft::testing::detail::MissingArbitrary<T> arbitrary() {
+        static_assert(sizeof(T) == 0,
+                      "little_raft: the transition has no rc::Arbitrary; write it, or give the "
+                      "subject a public generator(id) or transition(random, number)");
+        std::terminate();
+    }
+};
 
 namespace little_raft::testing {
 
 /// Any transition that rc::Arbitrary makes. Its id must be as good as unique.
 template <class T>
 struct DrawTransition {
+    static constexpr bool has_arbitrary() {
+        return !std::is_same_v<decltype(rc::Arbitrary<T>::arbitrary()),
+                               detail::MissingArbitrary<T>>;
+    }
+
     static T draw(Random& random) {
-        return rc::gen::arbitrary<T>()(rc::Random(random.next()), rc::kNominalSize).value();
+        return detail::draw_with_retries(random, [](const rc::Random& source) {
+            return rc::gen::arbitrary<T>()(source, rc::kNominalSize).value();
+        });
     }
 };
 
@@ -38,7 +81,11 @@ struct GeneratedTransition {
     /// Follows `shrinks` as far as they exist: the generator may have changed since they were kept.
     static rc::Shrinkable<T> draw(Random& random, std::uint64_t number,
                                   const std::vector<std::uint32_t>& shrinks) {
-        rc::Shrinkable<T> drawn = S::generator(number)(rc::Random(random.next()), rc::kNominalSize);
+        rc::Shrinkable<T> drawn = draw_with_retries(random, [number](const rc::Random& source) {
+            rc::Shrinkable<T> candidate = S::generator(number)(source, rc::kNominalSize);
+            candidate.value();  // A generator fails only when its value is asked for.
+            return candidate;
+        });
         for (std::uint32_t position : shrinks) {
             rc::Maybe<rc::Shrinkable<T>> smaller = rc::seq::at(drawn.shrinks(), position);
             if (!smaller) break;
@@ -53,6 +100,7 @@ struct TrialOutcome {
     std::optional<Failure> failure;
     std::optional<std::string> exception;  ///< What the user's code threw.
     Coverage coverage;
+    bool generator_failed = false;  ///< The exception came from drawing a transition.
 
     bool failed() const { return failure || exception; }
     std::optional<Law> law() const { return failure ? std::optional(failure->law) : std::nullopt; }
@@ -182,8 +230,10 @@ class TrialShrinks {
     rc::Maybe<Trial> operator()() {
         Trial next = trial_;
         if (!trial_.is_shrunk) {
+            const TrialOutcome outcome = subject_.run(trial_.what);
+            if (outcome.generator_failed) return rc::Nothing;
             trial_.is_shrunk = true;
-            trial_.law = subject_.run(trial_.what).law();
+            trial_.law = outcome.law();
             return Trial{subject_.exact(trial_.what), true, trial_.law};
         }
         if (edits_tried_ < edits_.size()) {
@@ -257,6 +307,8 @@ TrialOutcome run_trial(const Case& what) {
         Simulator<S> simulator(what.configuration, nullptr, what.transitions);
         simulator.run(what.schedule);
         return {simulator.failure(), std::nullopt, simulator.coverage()};
+    } catch (const rc::GenerationFailure& failure) {
+        return {std::nullopt, failure.what(), {}, true};
     } catch (...) {
         return {std::nullopt, current_exception_text(), {}};
     }

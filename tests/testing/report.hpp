@@ -56,15 +56,17 @@ inline std::string replay_test(const std::string& subject, const Configuration& 
 }
 
 /// Whether an event is worth words. Messages are told by the step; what a replica is told of its
-/// transitions, by what it does with them. Where faults are over, only what is out of the ordinary.
+/// transitions, by what it does with them. Where faults are over, only what is out of the ordinary,
+/// and the proposals, whose appends are omitted there.
 inline bool is_worth_telling(const Record::Event& event, bool is_ordinary) {
     using enum Record::What;
     switch (event.what) {
         case send:
         case deliver:
         case time_out:
-        case propose:
             return false;
+        case propose:
+            return is_ordinary;
         case state:
             return event.text.find("abandoned") != std::string::npos ||
                    event.text.find("unknown") != std::string::npos;
@@ -90,6 +92,18 @@ inline bool is_routine(const Record::Event& event) {
          {blocked, read, disk, role, term, vote, append, commit, apply, state})
         if (event.what == routine) return true;
     return false;
+}
+
+inline std::string working_directory() {
+    std::error_code error;
+    const std::filesystem::path path = std::filesystem::current_path(error);
+    return error ? "." : path.string();
+}
+
+inline std::string absolute_path(const std::string& path) {
+    std::error_code error;
+    const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+    return error ? path : absolute.string();
 }
 
 }  // namespace detail
@@ -118,6 +132,7 @@ inline std::string words_of(const Record::Step& step, bool is_ordinary) {
         } else {
             line += (last ? "; " : "") + ("replica " + std::to_string(event.replica + 1)) + ": ";
         }
+        if (event.what == Record::What::propose) line += "is given ";
         if (event.what == Record::What::append) line += "appends ";
         if (event.what == Record::What::apply) line += "applies ";
         line += event.text;

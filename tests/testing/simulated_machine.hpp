@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "comparable.hpp"
 #include "conduct.hpp"
 #include "history.hpp"
 #include "inspect.hpp"
@@ -115,7 +116,7 @@ struct SimulatedMachine<S, true> : SimulatedMachineBase<S> {
     using Chunk = InstallSnapshot<SnapshotData, typename SubjectTraits<S>::Config>;
     static constexpr bool streams = SubjectTraits<S>::streams;
 
-    std::optional<Saved> get_snapshot() { return this->saved; }
+    std::optional<Saved> get_snapshot();
     /// `membership` is there where members change.
     Created create_snapshot(Index last_included_index, Term last_included_term,
                             const auto&... membership);
@@ -348,6 +349,18 @@ void SimulatedMachineBase<S>::abandon_read(const Read& read) {
         s.note(Record::What::read, node, "read " + std::to_string(read.number) + " is abandoned");
 }
 
+/// Followers get the data that the user's machine returns now, so wrong data leads to a wrong
+/// state. A machine that is starting has no snapshot yet, because `saved` stands for its disk.
+template <class S>
+auto SimulatedMachine<S, true>::get_snapshot() -> std::optional<Saved> {
+    std::optional<Saved> snapshot = this->saved;
+    const auto& process = this->simulator->nodes_[this->node];
+    if (streams || !snapshot || process.booting || process.dead) return snapshot;
+    auto own = this->machine->get_snapshot();
+    if (own && own->last_included == snapshot->last_included) snapshot->data = std::move(own->data);
+    return snapshot;
+}
+
 template <class S>
 auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term last_included_term,
                                                 const auto&... membership) -> Created {
@@ -546,7 +559,7 @@ void SimulatedMachine<S, true>::check_saved() {
         same = same && testing::same(given->membership, this->saved->membership);
     if constexpr (streams) {
         same = same && given->data.get_raft_size() == this->saved_bytes;
-    } else if constexpr (std::equality_comparable<SnapshotData>) {
+    } else if constexpr (detail::Comparable<SnapshotData>) {
         same = same && given->data == this->saved->data;
     }
     this->simulator->ghost_.require(Law::snapshots_come_back, same,

@@ -390,7 +390,6 @@ class Steps {
         if (s_.nodes_[i].replica && s_.nodes_[i].disk.failed)
             s_.bury(i, mix(s_.configuration_.seed, s_.coverage()[Event::crash]));
         if (!s_.nodes_[i].replica) {
-            s_.note(Record::What::restart, i, "starts");
             if (!s_.nodes_[i].has_lived) ++s_.coverage()[Event::late_start];
             if (!s_.nodes_[i].has_lived || s_.configuration_.next_lives != 0) s_.nodes_[i].now = {};
             s_.boot(i);

@@ -8,8 +8,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -138,8 +141,18 @@ class Simulator {
     bool is_paused(std::size_t i) const { return nodes_[i].paused; }
     /// Precondition: is_alive(i).
     const Status& status(std::size_t i) const { return nodes_[i].replica->status(); }
-    /// Precondition: is_alive(i).
-    const typename Traits::M& machine(std::size_t i) const { return *nodes_[i].machine.machine; }
+    /// Throws if the replica is dead. Without exceptions, it prints the message and aborts.
+    const typename Traits::M& machine(std::size_t i) const {
+        if (i < nodes_.size() && nodes_[i].machine.machine) return *nodes_[i].machine.machine;
+        const std::string message = "little_raft: machine(" + std::to_string(i) +
+                                    "): this replica is dead or does not exist";
+#ifdef __cpp_exceptions
+        throw std::logic_error(message);
+#else
+        std::fprintf(stderr, "%s\n", message.c_str());
+        std::abort();
+#endif
+    }
     /// By its own clock, until replica i wants its next poll. Precondition: is_alive(i).
     Duration until_poll(std::size_t i) const { return nodes_[i].deadline - nodes_[i].now; }
     /// Until the sync that is running on its disk is due to end.
@@ -443,6 +456,8 @@ class Simulator {
     }
 
     void boot(std::size_t i) {
+        // The first step says that all replicas start.
+        if (record_ && record_->steps.size() > 1) note(Record::What::restart, i, "starts");
         Node& node = nodes_[i];
         std::vector<std::conditional_t<Traits::members_change, Member, ReplicaId>> peers;
         if constexpr (Traits::members_change) {

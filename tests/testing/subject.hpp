@@ -11,8 +11,9 @@
 //   get_id() from it.
 // - `generator(number)`: the same as an rc::Gen, whose transitions shrink. Without either member,
 //   rc::Arbitrary is asked. Both need "rapidcheck.hpp".
-// - `state(machine)`: the replicated state, as a value that the kit compares and prints.
-// - `equal(a, b)`: whether two machines are in the same state. Left out, `state` or `operator==`.
+// - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
+//   ignored if there is a `digest`, an `equal` or an `operator==` of the machine.
+// - `equal(a, b)`: whether two machines are in the same state. Left out, `operator==` or `state`.
 // - `digest(machine)`: a number that differs where the states do; faster than `equal`, and the one
 //   to have where the machine cannot be copied.
 // - `machine()`: a new machine. Left out, `M{}`. If it keeps files, each needs empty ones of its
@@ -119,9 +120,6 @@ struct SubjectTraits {
     static constexpr bool generates = requires(std::uint64_t number) {
         requires std::same_as<typename decltype(S::generator(number))::ValueType, T>;
     };
-    static constexpr bool has_state = requires(const M& machine) {
-        { S::state(machine) == S::state(machine) } -> std::convertible_to<bool>;
-    };
     static constexpr bool makes = requires {
         { S::machine() } -> std::same_as<M>;
     };
@@ -130,6 +128,12 @@ struct SubjectTraits {
     };
     static constexpr bool equals = requires(const M& machine) {
         { S::equal(machine, machine) } -> std::convertible_to<bool>;
+    };
+    /// Beside another way to compare states, a member called `state` may be an unrelated helper.
+    static constexpr bool has_state = requires(const M& machine) {
+        requires !digests && !equals;
+        requires !std::equality_comparable<M>;
+        { S::state(machine) == S::state(machine) } -> std::convertible_to<bool>;
     };
     static constexpr bool observes = requires(const M& machine, const T& transition) {
         requires !std::is_void_v<decltype(S::observe(machine, transition))>;

@@ -20,6 +20,14 @@ namespace detail {
 #define LITTLE_RAFT_SUBJECT_MISTAKE(text) \
     [](auto... none) { static_assert(sizeof...(none) > 0, "little_raft: " text); }
 
+/// Beside an rc::Arbitrary, a member called `generator` may be an unrelated helper.
+template <class S, class Traits = SubjectTraits<S>>
+constexpr bool has_wrong_generator = requires {
+    requires !Traits::draws && !Traits::generates;
+    &S::generator;
+    requires !requires { requires DrawTransition<typename Traits::T>::has_arbitrary(); };
+};
+
 template <class S, class Traits = SubjectTraits<S>>
 constexpr auto mistake_in_transitions() {
     constexpr bool has_rapidcheck = requires { sizeof(DrawTransition<typename Traits::T>); };
@@ -29,7 +37,7 @@ constexpr auto mistake_in_transitions() {
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's transition is not "
             "static Transition transition(Random&, std::uint64_t number)");
-    else if constexpr (!Traits::generates && requires { &S::generator; })
+    else if constexpr (has_wrong_generator<S>)
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's generator is not "
             "static rc::Gen<Transition> generator(std::uint64_t id)");

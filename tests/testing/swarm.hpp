@@ -491,10 +491,12 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
                                     " of seed " + std::to_string(settings.seed),
                                 what.transitions);
     result.text = report(record);
-    std::string directory = settings.timeline_directory.empty() ? "." : settings.timeline_directory;
+    std::string directory = settings.timeline_directory;
+    if (directory.empty()) directory = detail::working_directory();
     result.timeline = write_timeline(record, directory);
-    result.text += result.timeline.empty() ? "\nNo picture could be written to " + directory
-                                           : "\nTo see it: " + result.timeline;
+    result.text += result.timeline.empty()
+                       ? "\nNo picture could be written to " + directory
+                       : "\nTo see it: " + detail::absolute_path(result.timeline);
     result.text += '\n';
     return result;
 }
@@ -545,8 +547,9 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
 
 namespace detail {
 
-/// Reports the shrunk form of a case that was `found` to fail. The result is a failure even if the
-/// case does not fail again.
+/// Reports the shrunk form of a case that was `found` to fail. A machine that is not deterministic
+/// may need several runs to fail again, or the unshrunk case. The result is a failure even if no
+/// run fails.
 template <class S>
 Result confirm(const Case& shortest, const Case& found, const Failure& failure,
                const Settings& settings, std::uint64_t index) {
@@ -554,6 +557,10 @@ Result confirm(const Case& shortest, const Case& found, const Failure& failure,
     Simulator<S> again(shortest.configuration, nullptr, shortest.transitions);
     if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == failure.law)
         return result;
+    constexpr int attempts = 20;
+    for (const Case* what : {&shortest, &found})
+        for (int attempt = 0; attempt < attempts && result.passed; ++attempt)
+            result = repeat<S>(*what, settings, index);
     if (result.passed) {
         result.passed = false;
         result.failed = index;
@@ -566,6 +573,16 @@ Result confirm(const Case& shortest, const Case& found, const Failure& failure,
     }
     result.text += std::string("The same schedule does not break it each time. ") + unsteady;
     return result;
+}
+
+/// "65 steps to 2.", and what the report shows beyond these steps.
+inline std::string shrinking_text(std::size_t steps_before, const Result& result) {
+    std::string text = std::to_string(steps_before) + " steps to " +
+                       std::to_string(result.shortest.schedule.size()) + ".\n";
+    if (result.record.steps.empty() || !result.record.steps.back().healing) return text;
+    return text +
+           "These numbers do not count the steps from \"The faults are over\" on, which the kit "
+           "adds.\n";
 }
 
 /// The text of a check that passed. `absent` names the optional members that the subject lacks.
@@ -612,8 +629,7 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
     }
     Result result = detail::confirm<S>(shortest, found, failure, settings, index);
     if (settings.shrinks && !result.record.invariant.empty())
-        result.text += "Shrunk from " + std::to_string(found.schedule.size()) + " steps to " +
-                       std::to_string(shortest.schedule.size()) + ".\n";
+        result.text += "Shrunk from " + detail::shrinking_text(found.schedule.size(), result);
     return result;
 }
 

@@ -1,7 +1,8 @@
-// errors: 6
+// errors: 7
 // expect: a subject is a struct that derives from Subject<Machine>
 // expect: a StateMachine needs void apply_transition
 // expect: the subject has no public transition
+// expect: the subject's generator is not
 // expect: the subject needs a public static auto state
 // expect: the subject's invariant is not static std::string invariant
 // expect: the subject's observe is not static Answer observe
@@ -27,6 +28,10 @@ struct WithoutTransitions : Subject<DigestMachine> {
     static auto state(const DigestMachine& machine) { return machine.digest; }
 };
 
+struct GeneratorReturnsTransition : WithoutTransitions {
+    static Command generator(std::uint64_t id) { return {id}; }
+};
+
 struct InvariantReturnsBool : Correct {
     static bool invariant(const DigestMachine&) { return true; }
 };
@@ -42,6 +47,7 @@ void use() {
     check<DigestMachine>();
     check<Subject<MachineWithoutApply>>();
     check<WithoutTransitions>();
+    check<GeneratorReturnsTransition>();
     check<Draws>();
     check<InvariantReturnsBool>();
     check<ObserveLacksTransition>();
