@@ -51,8 +51,8 @@ class Installation:
         self.check(voters=3)
 
     def command(self, script):
-        """The script is bash's standard input, so a command that reads that input swallows the rest."""
-        return ["bash", "-c", 'exec bash -eu <<<"$0"', self.functions + script]
+        """As in a terminal: a command that reads standard input swallows the rest, and an error does not end the shell."""
+        return ["bash", "-c", 'exec bash -u <<<"$0"', self.functions + script]
 
     def begin(self, script, **variables):
         with open("background.log", "w") as log:
@@ -118,7 +118,7 @@ def test_growth_and_shrinking(site):
 
     assert "--replicas 5" in site.follow("Stop all replicas")
     assert not site.uids("pods")
-    site.shell("kubectl scale statefulset locks --replicas 3; wait_for_pods")
+    site.shell("kubectl scale statefulset locks --replicas 3 && wait_for_pods")
     pods = site.uids("pods")
     assert "There are 5 voters" in site.refuses("Replace a volume", N="0")
     assert "There are 5 voters" in site.refuses("Upgrade or restart")
@@ -170,7 +170,7 @@ def test_volumes(site):
     site.check(voters=3)
     assert site.ids()[0] != ids[0]
 
-    site.shell(f"admin 0 remove {ids[2]}; kubectl scale statefulset locks --replicas 2")  # The volume stays.
+    site.shell(f"admin 0 remove {ids[2]} && kubectl scale statefulset locks --replicas 2")  # The volume stays.
     site.check(voters=2)
     site.shell("kubectl scale statefulset locks --replicas 3")
     wait_until(lambda: site.kubelet.replicas.get(2), "the pod runs again").says("empty its directory")
@@ -225,7 +225,7 @@ def test_older_stateful_set(site):
     assert site.shell("pod_count") == "3" and site.uids("pods") == pods
     assert site.shell("kubectl get statefulset locks -o jsonpath='{.spec.updateStrategy.type}'") == "OnDelete"
     site.follow("Stop all replicas")
-    site.shell("kubectl scale statefulset locks --replicas 3; wait_for_pods")
+    site.shell("kubectl scale statefulset locks --replicas 3 && wait_for_pods")
     site.check(voters=3)
     assert site.claims() == claims
 
@@ -269,7 +269,7 @@ def test_backup(site):
     site.refuses("Restore a backup", VOLUMES="0 1 2")
     assert len(list(pathlib.Path("volumes").glob("*/replica"))) == 3
     archive.write_bytes(content)
-    site.shell(recipe("Restore a backup").partition("offline 0 mv")[0], VOLUMES="0 1")  # It is interrupted.
+    site.shell(recipe("Restore a backup").partition("offline 0 mv")[0] + ")", VOLUMES="0 1")  # It is interrupted.
     site.follow("Restore a backup", VOLUMES="0 1 2")
     assert len(list(pathlib.Path("volumes").glob("*/replica.old-*"))) == 3
     site.words = in_backup
