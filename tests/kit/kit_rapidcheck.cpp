@@ -328,6 +328,8 @@ TEST_CASE("the machine of a dead replica is refused") {
 TEST_CASE("snapshot data is compared only if its elements can be") {
     CHECK(detail::Comparable<std::map<std::string, std::vector<std::pair<int, int>>>>);
     CHECK(!detail::Comparable<std::vector<Writes>>);
+    CHECK(
+        !detail::ComparesElements<little_raft::SessionedSnapshot<std::vector<Writes>, int>>::value);
     CHECK(!detail::Comparable<std::map<int, std::array<Writes, 2>>>);
     CHECK(!detail::Comparable<std::tuple<int, std::variant<int, std::vector<Writes>>>>);
 }
@@ -363,4 +365,15 @@ TEST_CASE("generated cases serve a property of the user's own") {
     CHECK(simulator.run(drawn.schedule));
     CHECK(simulator.steps() > 100);
     CHECK(rc::toString(drawn).find(" spared=248\",") != std::string::npos);
+}
+
+TEST_CASE("state comes before an operator== that the machine happens to have") {
+    struct AlwaysEqual : Store {
+        bool operator==(const AlwaysEqual&) const { return true; }
+    };
+    struct Test : Subject<AlwaysEqual> {
+        static rc::Gen<Put> generator(std::uint64_t id) { return StoreTest::generator(id); }
+        static const void* state(const AlwaysEqual& store) { return &store; }
+    };
+    CHECK(!SubjectTraits<Test>::equal({}, {}));
 }

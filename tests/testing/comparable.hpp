@@ -14,6 +14,11 @@
 // It has a namespace `testing` within its inline one, which must be seen first.
 #include "little_raft.hpp"
 
+namespace little_raft {
+template <class D, class A>
+struct SessionedSnapshot;  // See examples/sessions.hpp.
+}
+
 namespace little_raft::testing::detail {
 
 template <class T>
@@ -40,6 +45,10 @@ struct ComparesElements<std::array<T, size>> : std::bool_constant<Comparable<T>>
 template <class First, class Second>
 struct ComparesElements<std::pair<First, Second>>
     : std::bool_constant<Comparable<First> && Comparable<Second>> {};
+
+template <class D, class A>
+struct ComparesElements<SessionedSnapshot<D, A>>
+    : std::bool_constant<Comparable<D> && Comparable<A>> {};
 
 template <class... Elements>
 struct ComparesElements<std::tuple<Elements...>>

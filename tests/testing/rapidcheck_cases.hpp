@@ -41,8 +41,8 @@ auto draw_with_retries(Random& random, const auto& draw) {
 
 }  // namespace little_raft::testing::detail
 
-/// rapidcheck falls back to this template for a type without an rc::Arbitrary. It leaves the
-/// template undefined, so asking whether a transition has an rc::Arbitrary would not compile.
+/// rapidcheck falls back to this template for a type without an rc::Arbitrary. Its own definition
+/// has a static_assert, so asking whether a transition has an rc::Arbitrary would not compile.
 template <class T>
 requires requires(const T& transition) { transition.get_id(); }
 struct rc::gen::detail::DefaultArbitrary<T> {

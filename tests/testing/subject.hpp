@@ -12,8 +12,9 @@
 // - `generator(number)`: the same as an rc::Gen, whose transitions shrink. Without either member,
 //   rc::Arbitrary is asked. Both need "rapidcheck.hpp".
 // - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
-//   ignored if there is a `digest`, an `equal` or an `operator==` of the machine.
-// - `equal(a, b)`: whether two machines are in the same state. Left out, `operator==` or `state`.
+//   ignored if there is a `digest` or an `equal`. In a subject that makes its transitions without
+//   `generator`, it is also ignored if the machine has an `operator==`, even an inherited one.
+// - `equal(a, b)`: whether two machines are in the same state. Left out, `state` or `operator==`.
 // - `digest(machine)`: a number that differs where the states do; faster than `equal`, and the one
 //   to have where the machine cannot be copied.
 // - `machine()`: a new machine. Left out, `M{}`. If it keeps files, each needs empty ones of its
@@ -130,9 +131,10 @@ struct SubjectTraits {
         { S::equal(machine, machine) } -> std::convertible_to<bool>;
     };
     /// Beside another way to compare states, a member called `state` may be an unrelated helper.
+    /// It takes precedence over operator== only beside `generator`, which is as new.
     static constexpr bool has_state = requires(const M& machine) {
         requires !digests && !equals;
-        requires !std::equality_comparable<M>;
+        requires !std::equality_comparable<M> || (generates && !draws);
         { S::state(machine) == S::state(machine) } -> std::convertible_to<bool>;
     };
     static constexpr bool observes = requires(const M& machine, const T& transition) {
