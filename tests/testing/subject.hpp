@@ -132,10 +132,10 @@ struct SubjectTraits {
     };
     /// Beside another way to compare states, a member called `state` may be an unrelated helper.
     /// It takes precedence over operator== only beside `generator`, which is as new.
-    static constexpr bool has_state = requires(const M& machine) {
+    static constexpr bool has_state = requires(const M& machine, const M& other) {
         requires !digests && !equals;
         requires !std::equality_comparable<M> || (generates && !draws);
-        { S::state(machine) == S::state(machine) } -> std::convertible_to<bool>;
+        { S::state(machine) == S::state(other) } -> std::convertible_to<bool>;
     };
     static constexpr bool observes = requires(const M& machine, const T& transition) {
         requires !std::is_void_v<decltype(S::observe(machine, transition))>;

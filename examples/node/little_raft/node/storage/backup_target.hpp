@@ -37,7 +37,7 @@ inline std::string refusal_to_replace(const std::string& file) {
 /// replica's. Returns why they must not be written; empty if they may be.
 template <class Disk>
 std::string refusal_of_backup(const std::vector<std::string>& files, const std::string& directory) {
-    const std::string misplaced = "a backup belongs outside the replica's directory";
+    constexpr const char* misplaced = "a backup belongs outside the replica's directory";
     for (const std::string& file : files) {
         if (Disk::is_in(file, directory)) return misplaced;
         if constexpr (RealDisk<Disk>) {

@@ -7,7 +7,9 @@
 
 namespace little_raft::node::detail {
 
-inline bool has_signed(X509* authority, X509* certificate) {
+/// `Certificate` is X509, which is const from OpenSSL 4 on.
+template <class Certificate>
+bool has_signed(X509* authority, Certificate* certificate) {
     // A reason that stays in OpenSSL's queue would fail the handshake.
     ERR_set_mark();
     EVP_PKEY* key = X509_get0_pubkey(authority);
@@ -18,7 +20,8 @@ inline bool has_signed(X509* authority, X509* certificate) {
 
 /// For a certificate without a key identifier, OpenSSL takes the first authority with the issuer's
 /// name. An authority and its successor often have the same name, so the signature decides here.
-inline int find_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate) {
+template <class Certificate>
+int find_issuer(X509** issuer, X509_STORE_CTX* check, Certificate* certificate) {
     const int found = X509_STORE_CTX_get1_issuer(issuer, check, certificate);
     if (found != 1 || has_signed(*issuer, certificate)) return found;
     STACK_OF(X509)* namesakes = X509_STORE_CTX_get1_certs(check, X509_get_issuer_name(certificate));
