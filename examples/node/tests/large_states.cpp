@@ -192,11 +192,12 @@ TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     const std::string row(3 << 20, 'a');
     leader.submit(row).get();
     write_until_the_log_is_cut(leader, "b");
-    // The writes during the first snapshot may have made another one due.
+    // No snapshot may replace the damaged file, so the entries of add() must not make one due.
     REQUIRE(eventually([&] {
+        leader.submit("b").get();
         const NodeStatus status = leader.status();
         return status.snapshot_work.empty() &&
-               status.raft.last_applied - status.raft.snapshot.index < first.snapshot_every;
+               status.raft.last_applied - status.raft.snapshot.index < first.snapshot_every / 2;
     }));
     std::fstream(first.directory + "/snapshot").seekp(1000).put('x');
 
