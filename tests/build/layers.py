@@ -23,16 +23,21 @@ def includes_of(header: Path) -> Iterator[Path]:
         yield from [place.resolve() for place in places if place.is_file()][:1]
 
 
+def layer_of(header: Path) -> Path:
+    """The groups of the engine are folders within its layer."""
+    return NODE / "engine" if header.is_relative_to(NODE / "engine") else header.parent
+
+
 def mistakes_in(root: Path, layers: list[Path]) -> Iterator[str]:
     for header in sorted(root.rglob("*.hpp")):
         if header.is_relative_to(root / "tests"):
             continue
-        if header.parent not in layers:
+        if layer_of(header) not in layers:
             yield f"{header} is in no layer"
             continue
-        allowed = layers[: layers.index(header.parent) + 1]
+        allowed = layers[: layers.index(layer_of(header)) + 1]
         for included in includes_of(header):
-            if included.parent not in allowed and included not in BELOW_ALL:
+            if layer_of(included) not in allowed and included not in BELOW_ALL:
                 yield f"{header} includes {included}, which is in no lower layer"
 
 

@@ -1,1 +1,1 @@
-#include "../little_raft/node/engine/proposer.hpp"  // IWYU pragma: export
+#include "../little_raft/node/engine/calls/proposer.hpp"  // IWYU pragma: export

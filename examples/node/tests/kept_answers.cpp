@@ -1,7 +1,7 @@
 // The answers of idempotency keys, where the state is a database.
 #include "journal.hpp"
-#include "little_raft/node/engine/answer_exchange.hpp"
-#include "little_raft/node/engine/answer_file.hpp"
+#include "little_raft/node/engine/calls/answer_exchange.hpp"
+#include "little_raft/node/engine/state/answer_file.hpp"
 
 namespace {
 

@@ -2,8 +2,8 @@
 #include <fstream>
 
 #include "journal.hpp"
-#include "little_raft/node/engine/command_runner.hpp"
-#include "little_raft/node/engine/state_files.hpp"
+#include "little_raft/node/engine/snapshots/state_files.hpp"
+#include "little_raft/node/engine/state/command_runner.hpp"
 
 namespace {
 

@@ -1,7 +1,7 @@
 // What --restore and --alone skip, refuse and advise.
 #include <fstream>
 
-#include "little_raft/node/engine/index_gap.hpp"
+#include "little_raft/node/engine/state/index_gap.hpp"
 #include "nodes.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // What a Node offers beyond commands and reads: time, timers, leader work, watches and keys.
 #include <any>
 
-#include "little_raft/node/engine/key_table.hpp"
+#include "little_raft/node/engine/state/key_table.hpp"
 #include "nodes.hpp"
 
 namespace {

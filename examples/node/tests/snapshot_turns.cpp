@@ -1,7 +1,7 @@
 // Replicas put off their snapshots while another one saves.
 #include "little_raft/node/engine/snapshot_turns.hpp"
 
-#include "little_raft/node/engine/proposer.hpp"
+#include "little_raft/node/engine/calls/proposer.hpp"
 #include "nodes.hpp"
 
 namespace {

@@ -8,9 +8,9 @@
 
 #include "../cluster/administration.hpp"
 #include "../transport/transport.hpp"
-#include "answer_exchange.hpp"
+#include "calls/answer_exchange.hpp"
+#include "checks/peer_reports.hpp"
 #include "machine.hpp"
-#include "peer_reports.hpp"
 #include "snapshot_turns.hpp"
 
 namespace little_raft::node {

@@ -4,12 +4,12 @@
 
 #include "../cluster/driver.hpp"
 #include "admin_requests.hpp"
-#include "backups.hpp"
-#include "divergence_file.hpp"
-#include "inbox.hpp"
+#include "calls/inbox.hpp"
+#include "checks/divergence_file.hpp"
+#include "checks/verifications.hpp"
 #include "leadership.hpp"
 #include "setup.hpp"
-#include "verifications.hpp"
+#include "snapshots/backups.hpp"
 
 namespace little_raft::node {
 

@@ -6,12 +6,12 @@
 #include "../cluster/health.hpp"
 #include "../cluster/snapshot_receiver.hpp"
 #include "../cluster/snapshot_sender.hpp"
-#include "proposal_queue.hpp"
-#include "proposer.hpp"
-#include "read_queue.hpp"
+#include "calls/proposal_queue.hpp"
+#include "calls/proposer.hpp"
+#include "calls/read_queue.hpp"
+#include "calls/watches.hpp"
+#include "checks/state_digests.hpp"
 #include "snapshot_turns.hpp"
-#include "state_digests.hpp"
-#include "watches.hpp"
 
 namespace little_raft::node {
 

@@ -3,9 +3,9 @@
 #define LITTLE_RAFT_NODE_OFFLINE_HPP
 
 #include "../cluster/inspection.hpp"
-#include "index_gap.hpp"
 #include "setup.hpp"
-#include "stored_types.hpp"
+#include "state/index_gap.hpp"
+#include "state/stored_types.hpp"
 
 namespace little_raft::node::detail {
 

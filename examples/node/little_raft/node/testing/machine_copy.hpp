@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "../engine/command_runner.hpp"
+#include "../engine/state/command_runner.hpp"
 #include "scheduler.hpp"
 #include "subject.hpp"
 

@@ -2,9 +2,9 @@
 #ifndef LITTLE_RAFT_NODE_PROPOSAL_HPP
 #define LITTLE_RAFT_NODE_PROPOSAL_HPP
 
-#include "../../../little_raft_node/sessions.hpp"
-#include "../codec/codec.hpp"
-#include "../util/limits.hpp"
+#include "../../../../little_raft_node/sessions.hpp"
+#include "../../codec/codec.hpp"
+#include "../../util/limits.hpp"
 
 namespace little_raft::node {
 

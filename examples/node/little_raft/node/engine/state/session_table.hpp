@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "../api/request.hpp"
+#include "../../api/request.hpp"
 #include "proposal.hpp"
 
 namespace little_raft::node {

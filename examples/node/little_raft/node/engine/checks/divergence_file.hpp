@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_DIVERGENCE_FILE_HPP
 #define LITTLE_RAFT_NODE_DIVERGENCE_FILE_HPP
 
-#include "../storage/files.hpp"
+#include "../../storage/files.hpp"
 #include "divergence.hpp"
 
 namespace little_raft::node::detail {

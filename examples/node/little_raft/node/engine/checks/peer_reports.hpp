@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_PEER_REPORTS_HPP
 #define LITTLE_RAFT_NODE_PEER_REPORTS_HPP
 
-#include "../api/service.hpp"
+#include "../../api/service.hpp"
 
 namespace little_raft::node::detail {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "../api/request.hpp"
-#include "proposal.hpp"
+#include "../../api/request.hpp"
+#include "../state/proposal.hpp"
 
 namespace little_raft::node::detail {
 

@@ -8,7 +8,7 @@
 
 #include <set>
 
-#include "key_table.hpp"
+#include "../state/key_table.hpp"
 
 namespace little_raft::node::detail {
 

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_WATCHES_HPP
 #define LITTLE_RAFT_NODE_WATCHES_HPP
 
-#include "../api/request.hpp"
+#include "../../api/request.hpp"
 
 namespace little_raft::node::detail {
 

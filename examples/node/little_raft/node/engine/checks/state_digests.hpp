@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "state_jobs.hpp"
+#include "../snapshots/state_jobs.hpp"
 
 namespace little_raft::node::detail {
 

@@ -11,9 +11,9 @@
 #ifndef LITTLE_RAFT_NODE_ANSWER_FILE_HPP
 #define LITTLE_RAFT_NODE_ANSWER_FILE_HPP
 
-#include "../codec/digest.hpp"
-#include "../storage/files.hpp"
-#include "../util/logger.hpp"
+#include "../../codec/digest.hpp"
+#include "../../storage/files.hpp"
+#include "../../util/logger.hpp"
 #include "key_table.hpp"
 
 namespace little_raft::node::detail {

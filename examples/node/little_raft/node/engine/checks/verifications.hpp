@@ -3,8 +3,8 @@
 #ifndef LITTLE_RAFT_NODE_VERIFICATIONS_HPP
 #define LITTLE_RAFT_NODE_VERIFICATIONS_HPP
 
+#include "../machine.hpp"
 #include "divergence.hpp"
-#include "machine.hpp"
 
 namespace little_raft::node::detail {
 

@@ -3,9 +3,9 @@
 #ifndef LITTLE_RAFT_NODE_STORED_TYPES_HPP
 #define LITTLE_RAFT_NODE_STORED_TYPES_HPP
 
-#include "../api/options.hpp"
-#include "../codec/shape_change.hpp"
-#include "../storage/storage.hpp"
+#include "../../api/options.hpp"
+#include "../../codec/shape_change.hpp"
+#include "../../storage/storage.hpp"
 #include "proposal.hpp"
 
 namespace little_raft::node::detail {

@@ -13,10 +13,10 @@
 #ifndef LITTLE_RAFT_NODE_DATABASE_HPP
 #define LITTLE_RAFT_NODE_DATABASE_HPP
 
-#include "../api/service.hpp"
-#include "../storage/checkpoint_files.hpp"
-#include "../storage/permissions.hpp"
-#include "../util/numbers.hpp"
+#include "../../api/service.hpp"
+#include "../../storage/checkpoint_files.hpp"
+#include "../../storage/permissions.hpp"
+#include "../../util/numbers.hpp"
 #include "timer_mark.hpp"
 
 namespace little_raft::node::detail {

@@ -5,9 +5,9 @@
 
 #include <set>
 
-#include "../api/command_id.hpp"
-#include "../api/erased_machine.hpp"
-#include "../codec/digest.hpp"
+#include "../../api/command_id.hpp"
+#include "../../api/erased_machine.hpp"
+#include "../../codec/digest.hpp"
 #include "answer_history.hpp"
 #include "database.hpp"
 #include "key_table.hpp"

@@ -2,9 +2,9 @@
 #ifndef LITTLE_RAFT_NODE_BACKUPS_HPP
 #define LITTLE_RAFT_NODE_BACKUPS_HPP
 
-#include "../storage/backup_target.hpp"
-#include "machine.hpp"
-#include "stored_types.hpp"
+#include "../../storage/backup_target.hpp"
+#include "../machine.hpp"
+#include "../state/stored_types.hpp"
 
 namespace little_raft::node {
 

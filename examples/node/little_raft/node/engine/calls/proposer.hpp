@@ -13,9 +13,9 @@
 #include <algorithm>
 #include <deque>
 
-#include "../util/crypto.hpp"
+#include "../../util/crypto.hpp"
+#include "../state/session_table.hpp"
 #include "answer_exchange.hpp"
-#include "session_table.hpp"
 #include "waiting_commands.hpp"
 
 namespace little_raft::node {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "proposal.hpp"
+#include "../state/proposal.hpp"
 
 namespace little_raft::node::detail {
 

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "../api/erased_machine.hpp"
+#include "../../api/erased_machine.hpp"
 #include "command_runner.hpp"
 #include "session_table.hpp"
 

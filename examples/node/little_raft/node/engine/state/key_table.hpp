@@ -10,8 +10,8 @@
 #include <map>
 #include <unordered_map>
 
-#include "../api/request.hpp"
-#include "../codec/codec.hpp"
+#include "../../api/request.hpp"
+#include "../../codec/codec.hpp"
 
 namespace little_raft::node::detail {
 

@@ -5,11 +5,11 @@
 #ifndef LITTLE_RAFT_NODE_STATE_FILES_HPP
 #define LITTLE_RAFT_NODE_STATE_FILES_HPP
 
-#include "../storage/storage.hpp"
-#include "../util/allocator.hpp"
-#include "answer_file.hpp"
-#include "database.hpp"
-#include "replicated_state.hpp"
+#include "../../storage/storage.hpp"
+#include "../../util/allocator.hpp"
+#include "../state/answer_file.hpp"
+#include "../state/database.hpp"
+#include "../state/replicated_state.hpp"
 
 namespace little_raft::node::detail {
 

@@ -6,7 +6,7 @@
 #ifndef LITTLE_RAFT_NODE_INDEX_GAP_HPP
 #define LITTLE_RAFT_NODE_INDEX_GAP_HPP
 
-#include "../storage/disk_error.hpp"
+#include "../../storage/disk_error.hpp"
 #include "command_runner.hpp"
 
 namespace little_raft::node::detail {

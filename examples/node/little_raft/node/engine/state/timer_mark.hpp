@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_TIMER_MARK_HPP
 #define LITTLE_RAFT_NODE_TIMER_MARK_HPP
 
-#include "../storage/files.hpp"
+#include "../../storage/files.hpp"
 
 namespace little_raft::node::detail {
 

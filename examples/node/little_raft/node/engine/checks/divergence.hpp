@@ -9,7 +9,7 @@
 
 #include <map>
 
-#include "command_runner.hpp"
+#include "../state/command_runner.hpp"
 #include "peer_reports.hpp"
 
 namespace little_raft::node::detail {
