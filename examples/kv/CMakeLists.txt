@@ -23,10 +23,9 @@ include(../node/http_dependency.cmake)
 # These are headers alone.
 find_path(little_raft_asio_dir asio.hpp)
 find_path(little_raft_boost_dir boost/container/string.hpp)
-find_path(little_raft_msgpack_dir msgpack.hpp)
 find_path(little_raft_robin_map_dir tsl/robin_map.h)
-mark_as_advanced(little_raft_asio_dir little_raft_boost_dir little_raft_msgpack_dir little_raft_robin_map_dir)
-foreach(header IN ITEMS asio boost msgpack robin_map)
+mark_as_advanced(little_raft_asio_dir little_raft_boost_dir little_raft_robin_map_dir)
+foreach(header IN ITEMS asio boost robin_map)
     if(NOT little_raft_${header}_dir)
         list(APPEND missing ${header})
     endif()
@@ -34,7 +33,7 @@ endforeach()
 if(missing)
     list(JOIN missing ", " missing)
     message(STATUS "examples/kv is left out, because these were not found: ${missing} (Debian, Ubuntu: libasio-dev "
-                   "libboost-dev libcli11-dev liblua5.1-0-dev libmsgpack-cxx-dev robin-map-dev "
+                   "libboost-dev libcli11-dev liblua5.1-0-dev robin-map-dev "
                    "libspdlog-dev libsqlite3-dev libssl-dev)")
     return()
 endif()
@@ -46,7 +45,7 @@ target_compile_options(little_raft_kv_server PRIVATE -Wall -Wextra -Wpedantic -W
                        "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
 target_include_directories(little_raft_kv_server SYSTEM PRIVATE
                            "${little_raft_asio_dir}" "${little_raft_boost_dir}"
-                           "${little_raft_msgpack_dir}" "${little_raft_robin_map_dir}" "${LUA_INCLUDE_DIR}")
+                           "${little_raft_robin_map_dir}" "${LUA_INCLUDE_DIR}")
 target_include_directories(little_raft_kv_server PRIVATE ../node) # With LITTLE_RAFT_NODE off, there is no such target.
 target_link_libraries(little_raft_kv_server PRIVATE little_raft::little_raft OpenSSL::SSL OpenSSL::Crypto
                       SQLite::SQLite3 spdlog::spdlog CLI11::CLI11 Threads::Threads ${LUA_LIBRARIES} ${little_raft_httplib})

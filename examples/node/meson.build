@@ -6,7 +6,6 @@ foreach name, found : {
     'Linux': host_machine.system() == 'linux',
     'Asio (libasio-dev)': meson.get_compiler('cpp').has_header('asio.hpp'),
     'fmt (libfmt-dev)': node_fmt.found(),
-    'msgpack-cxx (libmsgpack-cxx-dev)': meson.get_compiler('cpp').has_header('msgpack.hpp'),
     'OpenSSL 3 (libssl-dev)': node_openssl.found(),
 }
     node_missing += found ? [] : [name]

@@ -1,7 +1,10 @@
 # Each test case in this folder is a CTest test node.NAME.
 find_path(little_raft_boost_dir boost/container/string.hpp)
-if(NOT little_raft_boost_dir)
-    message(STATUS "The node's tests are left out: they need Boost's headers (Debian, Ubuntu: libboost-dev)")
+find_path(little_raft_msgpack_dir msgpack.hpp) # An independent reader and writer of the node's format.
+mark_as_advanced(little_raft_boost_dir little_raft_msgpack_dir)
+if(NOT little_raft_boost_dir OR NOT little_raft_msgpack_dir)
+    message(STATUS "The node's tests are left out: they need Boost's headers and msgpack-cxx "
+                   "(Debian, Ubuntu: libboost-dev libmsgpack-cxx-dev)")
     return()
 endif()
 
@@ -9,7 +12,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/service.cpp$")
 add_executable(node_tests)
 little_raft_add_unit(node_tests node tests ${sources})
-target_include_directories(node_tests SYSTEM PRIVATE "${little_raft_boost_dir}")
+target_include_directories(node_tests SYSTEM PRIVATE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
 target_link_libraries(node_tests PRIVATE little_raft::node_compiled little_raft::testing little_raft_test_main)
 little_raft_find_cases(cases ${sources})
 foreach(name IN LISTS cases)

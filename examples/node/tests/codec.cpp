@@ -4,8 +4,11 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <cstring>
 #include <deque>
+#include <limits>
 #include <map>
+#include <msgpack.hpp>
 #include <set>
 #include <unordered_map>
 
@@ -142,6 +145,43 @@ bool is_read_as_by_msgpack(std::string_view input) {
            (token.size == 0 || skipped.complete() == (token.number || token.bytes));
 }
 
+/// The codec writes the tokens that msgpack-cxx wrote as `expected`, and reads them as the value.
+/// msgpack-cxx reads the codec's bytes to their end, token by token as the Reader does.
+template <class T>
+void check_against_msgpack(const T& value, const std::string& expected) {
+    const std::string written = to_bytes(value);
+    REQUIRE((written == expected));
+    const T read = from_bytes<T>(expected).value();
+    if constexpr (std::is_floating_point_v<T>)
+        CHECK(std::memcmp(&read, &value, sizeof value) == 0);  // For NaN and -0.0.
+    else
+        CHECK((read == value));
+    std::string_view rest = written;
+    while (!rest.empty() && is_read_as_by_msgpack(rest)) {
+        const ParsedToken token(rest);
+        if (!token.number && !token.bytes) break;
+        rest.remove_prefix(token.size);
+    }
+    CHECK(rest.empty());
+}
+
+/// Around each power of two and its negation. A signed n is stored as 2n, or as -2n - 1 if
+/// negative.
+template <class T>
+void check_integers_against_msgpack() {
+    for (int bits = 0; bits < 64; ++bits) {
+        const std::uint64_t power = std::uint64_t{1} << bits;
+        for (const std::uint64_t pattern : {power - 1, power, power + 1, ~power, 0 - power}) {
+            const auto value = static_cast<T>(pattern);
+            CAPTURE(+value);
+            auto stored = static_cast<std::uint64_t>(+value);
+            if constexpr (std::is_signed_v<T>)
+                stored = value < 0 ? 2 * (0 - stored) - 1 : 2 * stored;
+            check_against_msgpack(value, packed_number(stored));
+        }
+    }
+}
+
 }  // namespace
 
 TEST_CASE("codec_round_trip") {
@@ -234,6 +274,84 @@ TEST_CASE("codec_reads_tokens_as_msgpack_does") {
     CHECK(bounded.bytes(2) == "ab");
     CHECK(bounded.bytes(1).empty());
     CHECK((bounded.number() == 0 && bounded.failed()));
+}
+
+TEST_CASE("codec_integers_agree_with_msgpack") {
+    const auto check_types = [](auto... zeros) {
+        (check_integers_against_msgpack<decltype(zeros)>(), ...);
+    };
+    check_types(std::uint8_t{}, std::uint16_t{}, std::uint32_t{}, std::uint64_t{});
+    check_types(std::int8_t{}, std::int16_t{}, std::int32_t{}, std::int64_t{});
+    for (const std::uint64_t distinct_bytes : {0x0102ULL, 0x01020304ULL, 0x0102030405060708ULL})
+        check_against_msgpack(distinct_bytes, packed_number(distinct_bytes));
+    check_against_msgpack(false, packed_number(0));
+    check_against_msgpack(true, packed_number(1));
+    check_against_msgpack('\xff', packed_number(255));
+    check_against_msgpack(std::byte{128}, packed_number(128));
+    check_against_msgpack(std::chrono::seconds(-65), packed_number(129));
+}
+
+// A floating-point number is stored as the bits of a double, also if it is a whole number.
+TEST_CASE("codec_floats_agree_with_msgpack") {
+    using Limits = std::numeric_limits<double>;
+    const std::pair<double, std::uint64_t> also_floats[] = {
+        {0.0, 0},
+        {-0.0, 0x8000'0000'0000'0000},
+        {1.0, 0x3ff0'0000'0000'0000},
+        {-2.0, 0xc000'0000'0000'0000},
+        {0.375, 0x3fd8'0000'0000'0000},
+        {0x1p64, 0x43f0'0000'0000'0000},
+        {Limits::infinity(), 0x7ff0'0000'0000'0000},
+        {-Limits::infinity(), 0xfff0'0000'0000'0000},
+        {Limits::quiet_NaN(), 0x7ff8'0000'0000'0000}};
+    for (const auto& [value, bits] : also_floats) {
+        check_against_msgpack(value, packed_number(bits));
+        check_against_msgpack(static_cast<float>(value), packed_number(bits));
+    }
+    check_against_msgpack(Limits::denorm_min(), packed_number(1));
+    check_against_msgpack(Limits::max(), packed_number(0x7fef'ffff'ffff'ffff));
+}
+
+// Strings are `bin`. A container is its count, followed by its items.
+TEST_CASE("codec_lengths_agree_with_msgpack") {
+    for (const std::uint32_t size :
+         {0u, 15u, 16u, 31u, 32u, 127u, 128u, 255u, 256u, 65535u, 65536u}) {
+        CAPTURE(size);
+        const std::string text(size, '\xc1');
+        check_against_msgpack(text, packed_bin(text));
+        std::vector<std::uint32_t> items;
+        std::map<std::uint32_t, bool> map;
+        std::string packed_items = packed_number(size), packed_map = packed_items;
+        for (std::uint32_t i = 0; i < size; ++i) {
+            items.push_back(i);
+            map.emplace_hint(map.end(), i, true);
+            const std::string item = packed_number(i);
+            packed_items += item;
+            packed_map += '\2' + item + '\1';  // A pair of the key and `true`.
+        }
+        check_against_msgpack(items, packed_items);
+        check_against_msgpack(map, packed_map);
+    }
+    for (const std::uint32_t size : {0x01020304U, UINT32_MAX}) {
+        std::string header;
+        Writer(header).begin_bytes(size);
+        CHECK(header == packed([&](auto& packer) { packer.pack_bin(size); }));
+        CHECK(Reader(header).begin_bytes() == size);
+    }
+    std::string nothing;
+    CHECK_THROWS_AS(Writer(nothing).begin_bytes(std::size_t{UINT32_MAX} + 1), std::length_error);
+    CHECK(nothing.empty());
+}
+
+TEST_CASE("codec_compound_values_agree_with_msgpack") {
+    const std::string zero = packed_number(0), one = packed_number(1), two = packed_number(2);
+    const std::string text = packed_bin("a"), number = packed_number(300);
+    check_against_msgpack(std::optional<unsigned>(), zero);
+    check_against_msgpack(std::optional(300U), one + number);
+    check_against_msgpack(std::variant<int, std::string>("a"), one + text);
+    check_against_msgpack(std::tuple(300U, std::string("a")), two + number + text);
+    check_against_msgpack(std::array{300U, 1U}, two + number + one);
+    check_against_msgpack(Tree{{Tree{}}}, packed_bin(one + packed_bin(zero)));
 }
 
 TEST_CASE("codec_empty_shared_bytes") {

@@ -2,25 +2,25 @@
 // written, on the wire and on disk.
 //
 // The bytes are MessagePack, of which only unsigned integers and `bin` exist here. So there is no
-// nesting to exhaust a stack with and no array to reserve memory for. msgpack-cxx writes them. The
-// Reader decodes the two kinds itself, because that library's parser allocates for each token.
+// nesting to exhaust a stack with and no array to reserve memory for. The Writer uses the
+// shortest form of each token, and the Reader accepts every form.
 #ifndef LITTLE_RAFT_NODE_MSGPACK_IO_HPP
 #define LITTLE_RAFT_NODE_MSGPACK_IO_HPP
 
+#include <endian.h>
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 
-#ifndef MSGPACK_NO_BOOST
-#define MSGPACK_NO_BOOST
-#endif
-#include <msgpack.hpp>
+#include "implied_includes.hpp"
 
 namespace little_raft::node {
 
@@ -38,8 +38,9 @@ namespace detail {
 
 // A token's first byte. Each tag of a range doubles the width of the number that follows.
 inline constexpr std::uint64_t fixint_max = 0x7f;
-inline constexpr std::uint64_t bin8_tag = 0xc4, bin32_tag = 0xc6;
-inline constexpr std::uint64_t uint8_tag = 0xcc, uint64_tag = 0xcf;
+inline constexpr std::uint64_t bin8_tag = 0xc4, bin16_tag = 0xc5, bin32_tag = 0xc6;
+inline constexpr std::uint64_t uint8_tag = 0xcc, uint16_tag = 0xcd, uint32_tag = 0xce,
+                               uint64_tag = 0xcf;
 
 constexpr bool is_bin(std::uint64_t tag) { return tag >= bin8_tag && tag <= bin32_tag; }
 
@@ -67,27 +68,27 @@ constexpr std::size_t size_of_bytes(std::size_t size) {
 /// Appends to a string that outlives it.
 class Writer {
  public:
-    explicit Writer(std::string& out) : sink_{&out}, packer_(sink_) {}
+    explicit Writer(std::string& out) : out_(&out) {}
 
     Writer& number(std::uint64_t value) {
         if (value <= detail::fixint_max)
             put_byte(value);
         else
-            packer_.pack_uint64(value);
+            put_large_number(value);
         return *this;
     }
 
     /// Throws std::length_error at 4 GiB.
     Writer& bytes(std::string_view value) {
         begin_bytes(value.size());
-        sink_.out->append(value);
+        out_->append(value);
         return *this;
     }
 
     /// As bytes(), for what `fill()` writes to this writer. If `expected_size` is wrong, the result
     /// is the same, but those bytes may have to be moved.
     Writer& nested(std::size_t expected_size, auto fill) {
-        std::string& out = *sink_.out;
+        std::string& out = *out_;
         reserve(detail::size_of_bytes(expected_size));
         const std::size_t header_at = out.size();
         begin_bytes(expected_size);
@@ -110,27 +111,36 @@ class Writer {
 
     /// So many more bytes can then be written without moving the string.
     void reserve(std::size_t more) {
-        std::string& out = *sink_.out;
+        std::string& out = *out_;
         if (more > out.capacity() - out.size())
             out.reserve(std::max(out.size() + more, 2 * out.capacity()));
     }
 
  private:
-    struct Sink {
-        std::string* out;
-        void write(const char* data, std::size_t size) { out->append(data, size); }
-    };
+    void put_byte(std::uint64_t byte) { out_->push_back(static_cast<char>(byte)); }
 
-    /// Most numbers and headers are written without the packer, which costs three times as much.
-    void put_byte(std::uint64_t byte) { sink_.out->push_back(static_cast<char>(byte)); }
+    /// The tag, and then the value as a big-endian number of `width` bytes.
+    void put_tagged(std::uint64_t tag, std::uint64_t value, std::size_t width) {
+        const std::uint64_t big_endian = htobe64(value << (64 - 8 * width));
+        std::array<char, 1 + sizeof big_endian> token{static_cast<char>(tag)};
+        std::memcpy(&token[1], &big_endian, sizeof big_endian);
+        out_->append(token.data(), 1 + width);
+    }
+
+    void put_large_number(std::uint64_t value) {
+        if (value <= UINT8_MAX) return put_tagged(detail::uint8_tag, value, 1);
+        if (value <= UINT16_MAX) return put_tagged(detail::uint16_tag, value, 2);
+        if (value <= UINT32_MAX) return put_tagged(detail::uint32_tag, value, 4);
+        put_tagged(detail::uint64_tag, value, 8);
+    }
 
     void begin_many_bytes(std::size_t size) {
         if (size > UINT32_MAX) throw std::length_error("a value takes 4 GiB or more");
-        packer_.pack_bin(static_cast<std::uint32_t>(size));
+        if (size <= UINT16_MAX) return put_tagged(detail::bin16_tag, size, 2);
+        put_tagged(detail::bin32_tag, size, 4);
     }
 
-    Sink sink_;
-    msgpack::packer<Sink> packer_;
+    std::string* out_;
 };
 
 /// Reads what a Writer wrote, in the same order. The first token that is missing, torn or of

@@ -1,6 +1,6 @@
 // The members of an aggregate, without a word from its author.
 //
-// Boost.PFR does this, but Debian 12 cannot install a Boost that has it beside msgpack-cxx.
+// Boost.PFR does this too, but the node does not depend on Boost.
 #ifndef LITTLE_RAFT_NODE_REFLECTION_HPP
 #define LITTLE_RAFT_NODE_REFLECTION_HPP
 
