@@ -10,7 +10,7 @@
 //     int apples = node.submit({"apples", 3}).get();
 //     auto kinds = node.read([](const Stock& s) { return s.items.size(); }).get();
 //
-// The guide is examples/guide/node.md. It needs Linux, Asio, fmt, msgpack-cxx and OpenSSL 3.
+// The guide is examples/guide/node.md. It needs Linux, Asio, fmt and OpenSSL 3.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_HPP

@@ -7,6 +7,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 OUT = ROOT / ".build/bench/node"
+# Checkouts of version 0.2.0 and earlier need msgpack-cxx.
 NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "deb:libfmt-dev", "valgrind"]
 
 
