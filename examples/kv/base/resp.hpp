@@ -167,6 +167,29 @@ inline void reply_error(std::string& out, std::string_view text) {
         if (out[i] == '\r' || out[i] == '\n') out[i] = ' ';
 }
 
+// ----- Whole replies, returned in a new string ---------------------------------------------------
+
+inline constexpr char ok_reply[] = "+OK\r\n";
+
+inline std::string error_reply(std::string_view text) {
+    std::string reply;
+    reply.reserve(text.size() + 3);
+    reply_error(reply, text);
+    return reply;
+}
+
+inline std::string bulk_reply(std::string_view text) {
+    std::string reply;
+    reply_bulk(reply, text);
+    return reply;
+}
+
+inline std::string integer_reply(std::int64_t value) {
+    std::string reply;
+    reply_integer(reply, value);
+    return reply;
+}
+
 // ===== Requests ==================================================================================
 
 /// How large a request may be. What exceeds it is a protocol error, as in Redis.

@@ -11,16 +11,7 @@ namespace kv {
 
 class Admin {
  public:
-    /// Replies go into `reply`. All of these outlive it.
-    Admin(const ServerOptions& options, ReplicaId id, Transport& transport, const Machine& machine,
-          Storage& storage, const little_raft::Status& status, const ServerFigures& figures,
-          std::string& reply)
-        : options_(options),
-          id_(id),
-          transport_(transport),
-          reply_(reply),
-          shard_(id, transport, status, reply),
-          info_(options, id, transport, machine, storage, status, figures) {}
+    explicit Admin(const ServerContext& server) : server_(server), shard_(server), info_(server) {}
 
     /// For those, too, who have not given the password.
     static bool is_for_all(std::string_view name) {
@@ -29,9 +20,9 @@ class Admin {
 
     static bool sets_protocol(std::string_view name) { return name == "hello" || name == "reset"; }
 
-    /// The reply goes into reply_.
-    void serve(Client& client, std::string_view name, const Words& words) {
-        using Handler = void (Admin::*)(Client&, const Words&);
+    /// Returns the reply, in the client's protocol.
+    std::string serve(Client& client, std::string_view name, const Words& words) {
+        using Handler = std::string (Admin::*)(Client&, const Words&);
         static constexpr std::pair<std::string_view, Handler> handlers[] = {
             {"auth", &Admin::on_auth},       {"client", &Admin::on_client},
             {"cluster", &Admin::on_cluster}, {"command", &Admin::on_command},
@@ -44,122 +35,127 @@ class Admin {
         };
         for (const auto& [of, handler] : handlers)
             if (of == name) return (this->*handler)(client, words);
+        return {};
     }
 
  private:
-    void on_ping(Client&, const Words& words) {
-        if (words.size() > 2) return commands::reply_arity(reply_, words[0]);
-        words.size() == 2 ? reply_bulk(reply_, words[1]) : reply_simple(reply_, "PONG");
+    std::string on_ping(Client&, const Words& words) {
+        if (words.size() > 2) return arity_error("ping");
+        return words.size() == 2 ? bulk_reply(words[1]) : "+PONG\r\n";
     }
 
-    void on_echo(Client&, const Words& words) { reply_bulk(reply_, words[1]); }
+    std::string on_echo(Client&, const Words& words) { return bulk_reply(words[1]); }
 
-    void on_quit(Client& client, const Words&) {
-        reply_ok(reply_);
+    std::string on_quit(Client& client, const Words&) {
         client.closes = true;
+        return ok_reply;
     }
 
-    void on_reset(Client& client, const Words&) {
+    std::string on_reset(Client& client, const Words&) {
         client.name.clear();
         client.transaction = {};
         client.protocol = Protocol::resp2;
-        client.authenticated = options_.password.empty();
-        reply_simple(reply_, "RESET");
+        client.authenticated = server_.options.password.empty();
+        return "+RESET\r\n";
     }
 
-    void on_select(Client&, const Words& words) {
+    std::string on_select(Client&, const Words& words) {
         auto index = to_integer(words[1]);
-        if (!index) return reply_error(reply_, commands::not_an_integer);
-        *index == 0 ? reply_ok(reply_) : reply_error(reply_, "ERR DB index is out of range");
+        if (!index) return error_reply(commands::not_an_integer);
+        return *index == 0 ? ok_reply : error_reply("ERR DB index is out of range");
     }
 
     /// Clients of Redis Cluster ask before they read from a replica. Here all answer reads.
-    void on_readonly(Client&, const Words&) { reply_ok(reply_); }
+    std::string on_readonly(Client&, const Words&) { return ok_reply; }
 
     bool is_password(std::string_view user, std::string_view password) const {
-        return options_.password.empty()
+        return server_.options.password.empty()
                    ? user == "default"
-                   : user == "default" && node::equals_secret(password, options_.password);
+                   : user == "default" && node::equals_secret(password, server_.options.password);
     }
 
     static constexpr std::string_view wrong_password =
         "WRONGPASS invalid username-password pair or user is disabled.";
 
-    void on_auth(Client& client, const Words& words) {
-        if (words.size() > 3) return reply_error(reply_, commands::syntax_error);
-        if (words.size() == 2 && options_.password.empty())
-            return reply_error(reply_,
-                               "ERR AUTH <password> called without any password configured for "
-                               "the default user. Are you sure your configuration is correct?");
+    std::string on_auth(Client& client, const Words& words) {
+        if (words.size() > 3) return error_reply(commands::syntax_error);
+        if (words.size() == 2 && server_.options.password.empty())
+            return error_reply(
+                "ERR AUTH <password> called without any password configured for "
+                "the default user. Are you sure your configuration is correct?");
         std::string_view user = words.size() == 3 ? words[1] : "default";
-        if (!is_password(user, words.back())) return reply_error(reply_, wrong_password);
+        if (!is_password(user, words.back())) return error_reply(wrong_password);
         client.authenticated = true;
-        reply_ok(reply_);
+        return ok_reply;
     }
 
-    void on_hello(Client& client, const Words& words) {
+    std::string on_hello(Client& client, const Words& words) {
         std::size_t next = 1;
         Protocol protocol = client.protocol;
         if (words.size() > 1) {
             auto version = to_integer(words[next++]);
             if (!version)
-                return reply_error(reply_,
-                                   "ERR Protocol version is not an integer or out of range");
+                return error_reply("ERR Protocol version is not an integer or out of range");
             if (*version != 2 && *version != 3)
-                return reply_error(reply_, "NOPROTO unsupported protocol version");
+                return error_reply("NOPROTO unsupported protocol version");
             protocol = *version == 3 ? Protocol::resp3 : Protocol::resp2;
         }
         std::optional<std::string_view> name;
         while (next < words.size()) {
             if (equals_nocase(words[next], "auth") && next + 2 < words.size()) {
                 if (!is_password(words[next + 1], words[next + 2]))
-                    return reply_error(reply_, wrong_password);
+                    return error_reply(wrong_password);
                 client.authenticated = true;
                 next += 3;
             } else if (equals_nocase(words[next], "setname") && next + 1 < words.size()) {
                 name = words[next + 1];
                 next += 2;
             } else {
-                return reply_error(
-                    reply_, "ERR Syntax error in HELLO option '" + std::string(words[next]) + "'");
+                return error_reply("ERR Syntax error in HELLO option '" + std::string(words[next]) +
+                                   "'");
             }
         }
         if (!client.authenticated)
-            return reply_error(
-                reply_,
+            return error_reply(
                 "NOAUTH HELLO must be called with the client already authenticated, otherwise the "
                 "HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client "
                 "and select the RESP protocol version at the same time");
-        if (name && !set_name(client, *name)) return;
+        if (name && !set_name(client, *name)) return error_reply(bad_name);
         client.protocol = protocol;
-        reply_hello(client);
+        return hello_reply(client);
     }
 
-    void reply_hello(const Client& client) {
-        reply_map(reply_, client.protocol, 7);
-        reply_bulk(reply_, "server");
-        reply_bulk(reply_, "redis");  // Clients look for that.
-        reply_bulk(reply_, "version");
-        reply_bulk(reply_, redis_version);
-        reply_bulk(reply_, "proto");
-        reply_integer(reply_, static_cast<int>(client.protocol));
-        reply_bulk(reply_, "id");
-        reply_integer(reply_, static_cast<std::int64_t>(client.id));
-        reply_bulk(reply_, "mode");
-        reply_bulk(reply_, redis_mode);
-        reply_bulk(reply_, "role");
-        reply_bulk(reply_, is_leader() ? "master" : "replica");
-        reply_bulk(reply_, "modules");
-        reply_array(reply_, 0);
+    std::string hello_reply(const Client& client) const {
+        std::string reply;
+        reply_map(reply, client.protocol, 7);
+        reply_bulk(reply, "server");
+        reply_bulk(reply, "redis");  // Clients look for that.
+        reply_bulk(reply, "version");
+        reply_bulk(reply, redis_version);
+        reply_bulk(reply, "proto");
+        reply_integer(reply, static_cast<int>(client.protocol));
+        reply_bulk(reply, "id");
+        reply_integer(reply, static_cast<std::int64_t>(client.id));
+        reply_bulk(reply, "mode");
+        reply_bulk(reply, redis_mode);
+        reply_bulk(reply, "role");
+        reply_bulk(reply, server_.is_leader() ? "master" : "replica");
+        reply_bulk(reply, "modules");
+        reply_array(reply, 0);
+        return reply;
     }
 
-    void reply_unknown_subcommand(const Words& words) {
-        reply_error(reply_, "ERR unknown subcommand '" + std::string(words[1].substr(0, 128)) +
-                                "'. Try " + upper(words[0]) + " HELP.");
+    static std::string unknown_subcommand(const Words& words) {
+        return error_reply("ERR unknown subcommand '" + std::string(words[1].substr(0, 128)) +
+                           "'. Try " + upper(words[0]) + " HELP.");
     }
-    void reply_subcommand_arity(const Words& words) {
-        reply_error(reply_, "ERR wrong number of arguments for '" + commands::lower(words[0]) +
-                                "|" + commands::lower(words[1]) + "' command");
+    static std::string arity_error(const std::string& name) {
+        std::string reply;
+        commands::reply_arity(reply, name);
+        return reply;
+    }
+    static std::string subcommand_arity_error(const Words& words) {
+        return arity_error(std::string(words[0]) + "|" + std::string(words[1]));
     }
     static std::string upper(std::string_view text) {
         std::string result(text);
@@ -168,48 +164,42 @@ class Admin {
         return result;
     }
 
-    void reply_null(const Client& client) {
-        client.protocol == Protocol::resp3 ? void(reply_ += "_\r\n") : reply_nil(reply_);
-    }
+    static constexpr std::string_view bad_name =
+        "ERR Client names cannot contain spaces, newlines or special characters.";
 
-    bool set_name(Client& client, std::string_view name) {
+    static bool set_name(Client& client, std::string_view name) {
         for (char c : name)
-            if (c < '!' || c > '~') {
-                reply_error(reply_,
-                            "ERR Client names cannot contain spaces, newlines or special "
-                            "characters.");
-                return false;
-            }
+            if (c < '!' || c > '~') return false;
         client.name = name;
         return true;
     }
 
-    void on_client(Client& client, const Words& words) {
+    std::string on_client(Client& client, const Words& words) {
         std::string_view what = words[1];
         if (equals_nocase(what, "id") && words.size() == 2)
-            return reply_integer(reply_, static_cast<std::int64_t>(client.id));
-        if (equals_nocase(what, "getname") && words.size() == 2)
-            return client.name.empty() ? reply_null(client) : reply_bulk(reply_, client.name);
-        if (equals_nocase(what, "setname") && words.size() == 3) {
-            if (set_name(client, words[2])) reply_ok(reply_);
-            return;
+            return integer_reply(static_cast<std::int64_t>(client.id));
+        if (equals_nocase(what, "getname") && words.size() == 2) {
+            if (!client.name.empty()) return bulk_reply(client.name);
+            return client.protocol == Protocol::resp3 ? "_\r\n" : "$-1\r\n";
         }
-        if (equals_nocase(what, "setinfo") && words.size() == 4) return reply_ok(reply_);
+        if (equals_nocase(what, "setname") && words.size() == 3)
+            return set_name(client, words[2]) ? ok_reply : error_reply(bad_name);
+        if (equals_nocase(what, "setinfo") && words.size() == 4) return ok_reply;
         for (std::string_view known : {"id", "getname", "setname", "setinfo"})
-            if (equals_nocase(what, known)) return reply_subcommand_arity(words);
-        reply_unknown_subcommand(words);
+            if (equals_nocase(what, known)) return subcommand_arity_error(words);
+        return unknown_subcommand(words);
     }
 
     /// What tools like redis-benchmark ask for.
-    void on_config(Client& client, const Words& words) {
-        if (!equals_nocase(words[1], "get")) return reply_unknown_subcommand(words);
-        if (words.size() < 3) return reply_subcommand_arity(words);
+    std::string on_config(Client& client, const Words& words) {
+        if (!equals_nocase(words[1], "get")) return unknown_subcommand(words);
+        if (words.size() < 3) return subcommand_arity_error(words);
         const std::pair<std::string_view, std::string> values[] = {
             {"appendfsync", "always"},
             {"appendonly", "yes"},
             {"databases", "1"},
-            {"maxclients", std::to_string(options_.clients_max)},
-            {"maxmemory", std::to_string(options_.memory_max)},
+            {"maxclients", std::to_string(server_.options.clients_max)},
+            {"maxmemory", std::to_string(server_.options.memory_max)},
             {"save", ""},
         };
         std::string found;
@@ -223,66 +213,73 @@ class Admin {
             reply_bulk(found, value);
             ++count;
         }
-        reply_map(reply_, client.protocol, count);
-        reply_ += found;
+        std::string reply;
+        reply_map(reply, client.protocol, count);
+        return reply + found;
     }
 
-    void on_command(Client& client, const Words& words) {
-        if (words.size() == 1) return reply_commands(client, nullptr);
+    std::string on_command(Client& client, const Words& words) {
+        if (words.size() == 1) return commands_reply(client, nullptr);
         if (equals_nocase(words[1], "count"))
-            return words.size() == 2 ? reply_integer(reply_, std::ssize(command_table))
-                                     : reply_subcommand_arity(words);
-        if (equals_nocase(words[1], "docs")) return reply_map(reply_, client.protocol, 0);
+            return words.size() == 2 ? integer_reply(std::ssize(command_table))
+                                     : subcommand_arity_error(words);
         if (equals_nocase(words[1], "info"))
-            return reply_commands(client, words.size() > 2 ? &words : nullptr);
-        if (equals_nocase(words[1], "list")) {
-            reply_array(reply_, std::size(command_table));
-            for (const CommandSpec& spec : command_table) reply_bulk(reply_, spec.name);
-            return;
+            return commands_reply(client, words.size() > 2 ? &words : nullptr);
+        std::string reply;
+        if (equals_nocase(words[1], "docs")) {
+            reply_map(reply, client.protocol, 0);
+        } else if (equals_nocase(words[1], "list")) {
+            reply_array(reply, std::size(command_table));
+            for (const CommandSpec& spec : command_table) reply_bulk(reply, spec.name);
+        } else {
+            return unknown_subcommand(words);
         }
-        reply_unknown_subcommand(words);
+        return reply;
     }
 
-    void reply_commands(const Client& client, const Words* only) {
-        reply_array(reply_, only ? only->size() - 2 : std::size(command_table));
+    static std::string commands_reply(const Client& client, const Words* only) {
+        std::string reply;
+        reply_array(reply, only ? only->size() - 2 : std::size(command_table));
         if (!only)
-            for (const CommandSpec& spec : command_table) reply_command(spec, client.protocol);
+            for (const CommandSpec& spec : command_table)
+                reply_command(reply, spec, client.protocol);
         for (std::size_t i = 2; only && i < only->size(); ++i) {
             const CommandSpec* spec = find_command((*only)[i]);
             bool in_resp3 = client.protocol == Protocol::resp3;
-            spec ? reply_command(*spec, client.protocol)
-                 : void(reply_ += in_resp3 ? "_\r\n" : "*-1\r\n");
+            spec ? reply_command(reply, *spec, client.protocol)
+                 : void(reply += in_resp3 ? "_\r\n" : "*-1\r\n");
         }
+        return reply;
     }
 
     /// The six fields that COMMAND has had since Redis 2.8, and the four of Redis 7, left empty.
-    void reply_command(const CommandSpec& spec, Protocol protocol) {
-        reply_array(reply_, 10);
-        reply_bulk(reply_, spec.name);
-        reply_integer(reply_, spec.arity);
+    static void reply_command(std::string& reply, const CommandSpec& spec, Protocol protocol) {
+        reply_array(reply, 10);
+        reply_bulk(reply, spec.name);
+        reply_integer(reply, spec.arity);
         bool denied = spec.grows;
-        reply_set(reply_, protocol, denied ? 2 : 1);
-        reply_simple(reply_, spec.kind == Kind::write || spec.kind == Kind::script ? "write"
-                             : spec.kind == Kind::read                             ? "readonly"
-                                                                                   : "fast");
-        if (denied) reply_simple(reply_, "denyoom");
-        reply_integer(reply_, spec.first_key);
-        reply_integer(reply_, spec.last_key);
-        reply_integer(reply_, spec.key_step);
-        for (int i = 0; i < 4; ++i) reply_set(reply_, protocol, 0);
+        reply_set(reply, protocol, denied ? 2 : 1);
+        reply_simple(reply, spec.kind == Kind::write || spec.kind == Kind::script ? "write"
+                            : spec.kind == Kind::read                             ? "readonly"
+                                                                                  : "fast");
+        if (denied) reply_simple(reply, "denyoom");
+        reply_integer(reply, spec.first_key);
+        reply_integer(reply, spec.last_key);
+        reply_integer(reply, spec.key_step);
+        for (int i = 0; i < 4; ++i) reply_set(reply, protocol, 0);
     }
 
-    void on_cluster(Client& client, const Words& words) {
-        if (shard_.serve(words, client.protocol)) return;
-        Shard::knows(words[1]) ? reply_subcommand_arity(words) : reply_unknown_subcommand(words);
+    std::string on_cluster(Client& client, const Words& words) {
+        if (std::string reply = shard_.serve(words, client.protocol); !reply.empty()) return reply;
+        return Shard::knows(words[1]) ? subcommand_arity_error(words) : unknown_subcommand(words);
     }
 
     // ----- RAFT ----------------------------------------------------------------------------------
 
-    void on_raft(Client&, const Words& words) {
+    std::string on_raft(Client&, const Words& words) {
         if (equals_nocase(words[1], "status"))
-            return words.size() == 2 ? reply_status() : reply_subcommand_arity(words);
-        if (!equals_nocase(words[1], "help")) return reply_unknown_subcommand(words);
+            return words.size() == 2 ? status_reply() : subcommand_arity_error(words);
+        if (!equals_nocase(words[1], "help")) return unknown_subcommand(words);
         static constexpr std::string_view lines[] = {
             "RAFT STATUS -- what this replica knows of the cluster",
             "RAFT TRANSFER id -- this leader hands over to that replica",
@@ -291,30 +288,31 @@ class Admin {
             "RAFT REMOVE id -- it is no member any more",
             "RAFT SNAPSHOT -- writes a backup, and says where it is",
         };
-        reply_array(reply_, std::size(lines));
-        for (std::string_view line : lines) reply_simple(reply_, line);
+        std::string reply;
+        reply_array(reply, std::size(lines));
+        for (std::string_view line : lines) reply_simple(reply, line);
+        return reply;
     }
 
     /// Pairs of a name and a value, as INFO raft has them.
-    void reply_status() {
+    std::string status_reply() {
         auto fields = info_.raft_fields();
-        reply_array(reply_, 2 * fields.size());
+        std::string reply;
+        reply_array(reply, 2 * fields.size());
         for (const auto& [name, value] : fields) {
-            reply_bulk(reply_, name);
-            reply_bulk(reply_, value);
+            reply_bulk(reply, name);
+            reply_bulk(reply, value);
         }
+        return reply;
     }
 
-    void on_info(Client& client, const Words& words) {
-        reply_text(reply_, client.protocol, info_.text_for(words));
+    std::string on_info(Client& client, const Words& words) {
+        std::string reply;
+        reply_text(reply, client.protocol, info_.text_for(words));
+        return reply;
     }
 
-    bool is_leader() const { return transport_.leader() == id_; }
-
-    const ServerOptions& options_;
-    ReplicaId id_;
-    Transport& transport_;
-    std::string& reply_;
+    const ServerContext& server_;
     Shard shard_;
     Info info_;
 };

@@ -11,50 +11,47 @@ namespace kv {
 class Dispatcher {
  public:
     /// All of these outlive it.
-    Dispatcher(const ServerOptions& options, Connections& connections, Writes& writes,
-               Forwarder& forwarder, Reads& reads, Admin& admin, RaftCommands& raft,
-               ServerFigures& figures, Responder& responder, std::string& reply)
-        : options_(options),
+    Dispatcher(ServerContext& server, Connections& connections, Writes& writes,
+               Forwarder& forwarder, Reads& reads, RaftCommands& raft, Responder& responder)
+        : server_(server),
           connections_(connections),
           writes_(writes),
           forwarder_(forwarder),
           reads_(reads),
-          admin_(admin),
           raft_(raft),
-          figures_(figures),
-          responder_(responder),
-          reply_(reply) {}
+          responder_(responder) {}
 
     /// False: not yet. The order of the checks is that of Redis.
     bool take_request(const std::shared_ptr<Client>& client, const Words& words) {
         if (client->awaits != Client::Awaits::nothing) return false;
-        if (client->open_slots() >= options_.pipeline_max) {
+        if (client->open_slots() >= server_.options.pipeline_max) {
+            const std::string depth = std::to_string(server_.options.pipeline_max);
             responder_.answer_now(
-                client, "ERR pipeline too deep: " + std::to_string(options_.pipeline_max) +
-                            " requests are unanswered; nothing was done from this one on");
+                client, error_reply("ERR pipeline too deep: " + depth +
+                                    " requests are unanswered; nothing was done from this one on"));
             client->closes = true;
             return true;
         }
         const CommandSpec* spec = find_command(words[0]);
-        reply_.clear();
         if (!spec && is_http(words[0])) {
             client->closes = true;
             connections_.mark_dirty(client);
             return true;
         }
+        std::string reply;
         if (!spec)
-            reply_unknown_command(reply_, words);
+            reply_unknown_command(reply, words);
         else if (!fits(*spec, words.size()))
-            commands::reply_arity(reply_, words[0]);
+            commands::reply_arity(reply, words[0]);
         else if (!client->authenticated && !Admin::is_for_all(spec->name))
-            reply_error(reply_, "NOAUTH Authentication required.");
+            reply_error(reply, "NOAUTH Authentication required.");
         else if (client->transaction.is_open && !Transaction::is_never_queued(spec->name))
-            transactions_.queue(*client, *spec, words);
+            reply = transactions_.queue(*client, *spec, words);
         else
             return take_command(client, *spec, words);
-        if (client->transaction.is_open && reply_.starts_with('-'))
+        if (client->transaction.is_open && reply.starts_with('-'))
             client->transaction.is_spoiled = true;
-        responder_.answer_now(client);
+        responder_.answer_now(client, reply);
         return true;
     }
 
@@ -63,10 +60,10 @@ class Dispatcher {
     }
 
     void count_waiters() {
-        figures_.clients = connections_.count();
-        figures_.waiting_writes = writes_.count();
-        figures_.waiting_forwarded = forwarder_.count();
-        figures_.waiting_reads = reads_.count();
+        server_.figures.clients = connections_.count();
+        server_.figures.waiting_writes = writes_.count();
+        server_.figures.waiting_forwarded = forwarder_.count();
+        server_.figures.waiting_reads = reads_.count();
     }
 
  private:
@@ -84,15 +81,14 @@ class Dispatcher {
         } else {
             // The replies to what is under way are still in the old protocol.
             if (Admin::sets_protocol(spec.name) && !is_idle) return false;
-            ask_admin(*client, spec.name, words);
-            responder_.answer_now(client);
+            responder_.answer_now(client, ask_admin(*client, spec.name, words));
         }
         return true;
     }
 
-    void ask_admin(Client& client, std::string_view name, const Words& words) {
+    std::string ask_admin(Client& client, std::string_view name, const Words& words) {
         count_waiters();
-        admin_.serve(client, name, words);
+        return admin_.serve(client, name, words);
     }
 
     /// A browser that was lured into talking to this port: nothing that it goes on to say counts.
@@ -102,25 +98,16 @@ class Dispatcher {
         return http;
     }
 
-    const ServerOptions& options_;
+    ServerContext& server_;
     Connections& connections_;
     Writes& writes_;
     Forwarder& forwarder_;
     Reads& reads_;
-    Admin& admin_;
     RaftCommands& raft_;
-    ServerFigures& figures_;
     Responder& responder_;
-    std::string& reply_;
-    TransactionCommands transactions_{
-        options_,
-        forwarder_,
-        reads_,
-        responder_,
-        reply_,
-        [this](Client& client, std::string_view name, const Words& words) {
-            ask_admin(client, name, words);
-        }};
+    Admin admin_{server_};
+    TransactionCommands transactions_{server_.options, forwarder_, reads_, responder_,
+                                      std::bind_front(&Dispatcher::ask_admin, this)};
 };
 
 }  // namespace kv

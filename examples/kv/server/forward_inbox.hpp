@@ -13,24 +13,19 @@ class ForwardInbox {
     using SendNote = std::function<void(ReplicaId to, std::string note)>;
 
     /// All of these outlive it.
-    ForwardInbox(const ServerOptions& options, const little_raft::Status& status, Writes& writes,
-                 ServerFigures& figures, std::string& reply, SendNote send_note)
-        : options_(options),
-          status_(status),
-          writes_(writes),
-          figures_(figures),
-          reply_(reply),
-          send_note_(std::move(send_note)) {}
+    ForwardInbox(ServerContext& server, Writes& writes, SendNote send_note)
+        : server_(server), writes_(writes), send_note_(std::move(send_note)) {}
 
     /// Notes of other kinds and terms are dropped. Their sender learns that from the log.
     void on_note(ReplicaId from, std::string note) {
         drop_past_terms();
         Reader reader(note);
         const auto head = WritesHead::take(reader);
-        if (!head || head->term != term_ || status_.role != little_raft::Role::leader) return;
+        if (!head || head->term != term_ || server_.status.role != little_raft::Role::leader)
+            return;
         Sender& sender = senders_[from];
         // A sender has half of this under way, unless its writes have timed out.
-        if (sender.bytes > options_.raft.uncommitted_bytes_max)
+        if (sender.bytes > server_.options.raft.uncommitted_bytes_max)
             return refuse_all(from, head->process, reader);
         sender.bytes += note.size() + sizeof(Note);
         const std::size_t left = reader.remaining();
@@ -81,8 +76,8 @@ class ForwardInbox {
     };
 
     void drop_past_terms() {
-        const bool is_same_term = std::exchange(term_, status_.term) == status_.term;
-        if (is_same_term && status_.role == little_raft::Role::leader) return;
+        const bool is_same_term = std::exchange(term_, server_.status.term) == server_.status.term;
+        if (is_same_term && server_.status.role == little_raft::Role::leader) return;
         if (!notes_.empty()) notes_.clear();
         senders_.clear();
     }
@@ -110,11 +105,11 @@ class ForwardInbox {
             refuse(from, id, "-ERR the leader does not know this command; nothing was written\r\n");
             return true;
         }
-        const auto [verdict, ticket] = writes_.take_forwarded(id, *request);
+        const auto [verdict, ticket, refusal] = writes_.take_forwarded(id, *request);
         if (verdict == Writes::Verdict::later) return false;
-        if (verdict == Writes::Verdict::refused) return refuse(from, id, reply_), true;
+        if (verdict == Writes::Verdict::refused) return refuse(from, id, refusal), true;
         logged_.insert_or_assign(id, Logged{from, ticket});
-        if (from != status_.id) ++figures_.writes_of_followers;
+        if (from != server_.id) ++server_.figures.writes_of_followers;
         return true;
     }
 
@@ -129,11 +124,8 @@ class ForwardInbox {
         }
     }
 
-    const ServerOptions& options_;
-    const little_raft::Status& status_;
+    ServerContext& server_;
     Writes& writes_;
-    ServerFigures& figures_;
-    std::string& reply_;
     SendNote send_note_;
     little_raft::Term term_;  // Of the notes and their senders.
     std::deque<Note> notes_;

@@ -25,21 +25,12 @@ class Forwarder {
     static constexpr std::uint64_t barrier_ticket = Machine::forwarded_min;
 
     /// All of these outlive it.
-    Forwarder(const ServerOptions& options, const Transport& transport, Machine& machine,
-              const little_raft::Status& status, const LeaderWait& leader_wait, Writes& writes,
-              ServerFigures& figures, Responder& responder, std::string& reply, bool& needs_poll,
-              std::function<Time()> now, SendNote send_note)
-        : options_(options),
-          transport_(transport),
-          machine_(machine),
-          status_(status),
+    Forwarder(ServerContext& server, const LeaderWait& leader_wait, Writes& writes,
+              Responder& responder, SendNote send_note)
+        : server_(server),
           leader_wait_(leader_wait),
           writes_(writes),
-          figures_(figures),
           responder_(responder),
-          reply_(reply),
-          needs_poll_(needs_poll),
-          now_(std::move(now)),
           send_note_(std::move(send_note)) {}
 
     std::size_t count() const { return queue_.waiters.size(); }
@@ -57,29 +48,29 @@ class Forwarder {
             responder_.refuse(waiter, stopping_reply);
             return true;
         }
-        waiter.deadline = now_() + options_.write_timeout;
+        waiter.deadline = server_.now() + server_.options.write_timeout;
         waiter.request = pack_command(0, request.words);
         queue_.add(std::move(waiter));
         ++client->writes;
         ++client->forwarded;
-        needs_poll_ = true;
+        server_.needs_poll = true;
         return true;
     }
 
-    /// Of a write after MULTI. If so, the reason stands in reply_.
-    bool refuses_to_queue(const Client& client, const WriteNeeds& needs) {
-        const bool is_decided_here = !forwards_for(client) || status_.leader == status_.id ||
+    /// The error reply to a write after MULTI. Empty if the write may be queued.
+    std::string refusal_to_queue(const Client& client, const WriteNeeds& needs) {
+        const bool is_decided_here = !forwards_for(client) || server_.status.leader == server_.id ||
                                      (!client.transaction.is_watching && route() == Route::closed);
-        return is_decided_here && writes_.refuses(needs);
+        return is_decided_here ? writes_.refusal_of(needs) : std::string();
     }
 
     /// Call it before each poll, and after it, before the machine advances.
     void advance(Time now) {
         if (count() == 0) return;
         // Safety: a snapshot may contain them.
-        while (machine_.is_loading() && has_sent()) give_up_first();
+        while (server_.machine.is_loading() && has_sent()) give_up_first();
         while (count() > 0 && queue_.waiters.front().deadline <= now) give_up_first();
-        if (has_sent() && status_.term != term_) return ask_for_barrier();
+        if (has_sent() && server_.status.term != term_) return ask_for_barrier();
         if (!has_unsent()) return;
         const Route way = route();
         // A replica that has just started may need a snapshot, which would hide their outcome.
@@ -90,7 +81,7 @@ class Forwarder {
 
     /// Called for every forwarded write that this replica applies.
     void on_applied(CommandId id, std::string_view reply) {
-        if (id.process != machine_.process() || !queue_.find(id.number)) return;
+        if (id.process != server_.machine.process() || !queue_.find(id.number)) return;
         // Those before it were lost with a connection. To send them again would change the order.
         while (queue_.first < id.number)
             refuse(queue_.first, Outcome::overloaded,
@@ -102,13 +93,13 @@ class Forwarder {
     /// Notes of other kinds are dropped.
     void on_note(std::string_view note) {
         const auto refusal = Refusal::parse(note);
-        if (!refusal || refusal->term != term_ || refusal->id.process != machine_.process() ||
-            refusal->id.number >= unsent())
+        if (!refusal || refusal->term != term_ ||
+            refusal->id.process != server_.machine.process() || refusal->id.number >= unsent())
             return;
         const bool is_overloaded = refusal->error == overloaded_reply;
         refuse(refusal->id.number,
                is_overloaded ? std::optional(Outcome::overloaded) : std::nullopt, refusal->error);
-        needs_poll_ = true;  // Its client may have more.
+        server_.needs_poll = true;  // Its client may have more.
     }
 
     /// The read with barrier_ticket is due, or was abandoned.
@@ -116,7 +107,7 @@ class Forwarder {
         has_caught_up_ |= is_due;
         if (std::exchange(barrier_after_, std::nullopt) != term_ || !is_due) return;
         for (std::uint64_t ticket = queue_.first; ticket < unsent(); ++ticket)
-            if (queue_.find(ticket)) ++figures_.writes_resent;
+            if (queue_.find(ticket)) ++server_.figures.writes_resent;
         next_ = queue_.first;
     }
 
@@ -139,49 +130,48 @@ class Forwarder {
 
     /// Safety: a write that went straight into this leader's log could overtake a stray one.
     bool forwards_for(const Client& client) const {
-        return is_never_redirected(client, options_) || client.has_stray_write;
+        return is_never_redirected(client, server_.options) || client.has_stray_write;
     }
 
     Route route() const {
         if (leader_wait_.is_out_of_cluster()) return Route::closed;
         if (!leader_wait_.can_send()) return Route::wait;
-        if (status_.leader == status_.id) return Route::open;
-        for (const Transport::Peer& peer : transport_.peers())
-            if (peer.id == status_.leader)
+        if (server_.status.leader == server_.id) return Route::open;
+        for (const Transport::Peer& peer : server_.transport.peers())
+            if (peer.id == server_.status.leader)
                 return takes_forwarded_writes(peer) ? Route::open : Route::closed;
         return Route::wait;
     }
 
     void send_all() {
-        term_ = status_.term;
+        term_ = server_.status.term;
         next_ = unsent();
         while (has_unsent()) {
-            std::string note = WritesHead{term_, machine_.process()}.text();
+            std::string note = WritesHead{term_, server_.machine.process()}.text();
             for (; has_unsent() && note.size() < note_bytes; ++next_) {
                 const Waiter* waiter = queue_.find(next_);
                 if (!waiter) continue;
                 Writer(note).number(next_).bytes(waiter->request);
-                if (status_.leader != status_.id) ++figures_.writes_forwarded;
+                if (server_.status.leader != server_.id) ++server_.figures.writes_forwarded;
             }
-            send_note_(*status_.leader, std::move(note));
+            send_note_(*server_.status.leader, std::move(note));
         }
     }
 
     /// A read is due only when an entry of its leader's term is applied.
     void ask_for_barrier() {
-        if (barrier_after_ || !status_.leader) return;
+        if (barrier_after_ || !server_.status.leader) return;
         barrier_after_ = term_;
-        machine_.read({nullptr, barrier_ticket, {}});
+        server_.machine.read({nullptr, barrier_ticket, {}});
     }
 
     void give_up_first() {
         if (has_sent()) return refuse(queue_.first, Outcome::unknown, unknown_reply);
-        reply_.clear();
-        if (route() == Route::closed || !status_.leader)
-            reply_not_leader(reply_, status_.id, transport_, queue_.waiters.front().key_slot);
-        else
-            reply_error(reply_, "CLUSTERDOWN the leader was not reached; nothing was written");
-        refuse(queue_.first, Outcome::not_leader, reply_);
+        const std::string error =
+            route() == Route::closed || !server_.status.leader
+                ? not_leader_reply(server_, queue_.waiters.front().key_slot)
+                : error_reply("CLUSTERDOWN the leader was not reached; nothing was written");
+        refuse(queue_.first, Outcome::not_leader, error);
     }
 
     void refuse(std::uint64_t ticket, std::optional<Outcome> how, std::string_view error) {
@@ -195,21 +185,14 @@ class Forwarder {
         --waiter->client->writes;
         --waiter->client->forwarded;
         waiter->client->has_stray_write |= how == Outcome::unknown;
-        if (how) ++figures_.writes_ended[static_cast<std::size_t>(*how)];
+        if (how) ++server_.figures.writes_ended[static_cast<std::size_t>(*how)];
         return waiter;
     }
 
-    const ServerOptions& options_;
-    const Transport& transport_;
-    Machine& machine_;
-    const little_raft::Status& status_;
+    ServerContext& server_;
     const LeaderWait& leader_wait_;
     Writes& writes_;
-    ServerFigures& figures_;
     Responder& responder_;
-    std::string& reply_;
-    bool& needs_poll_;
-    std::function<Time()> now_;
     SendNote send_note_;
     Waiters queue_{.waiters = {}, .first = Machine::forwarded_min};
     std::uint64_t next_ = 0;                          // Those before this ticket were sent,

@@ -7,8 +7,7 @@
 #include <set>
 
 #include "../base/parts.hpp"
-#include "../net/figures.hpp"
-#include "../net/options.hpp"
+#include "context.hpp"
 
 namespace kv {
 
@@ -19,16 +18,7 @@ class Info {
  public:
     using Fields = std::vector<std::pair<std::string, std::string>>;
 
-    /// All of these outlive it.
-    Info(const ServerOptions& options, ReplicaId id, Transport& transport, const Machine& machine,
-         Storage& storage, const little_raft::Status& status, const ServerFigures& figures)
-        : options_(options),
-          id_(id),
-          transport_(transport),
-          machine_(machine),
-          storage_(storage),
-          status_(status),
-          figures_(figures) {}
+    explicit Info(const ServerContext& server) : server_(server) {}
 
     /// The sections that an INFO command names.
     std::string text_for(const Words& words) {
@@ -58,7 +48,7 @@ class Info {
     }
 
     Fields raft_fields() {
-        const auto& status = status_;
+        const auto& status = server_.status;
         static constexpr std::string_view roles[] = {"follower", "pre_candidate", "candidate",
                                                      "leader"};
         static constexpr std::string_view disks[] = {"log", "marked", "empty", "lost"};
@@ -74,12 +64,12 @@ class Info {
             {"snapshot_term", to_text(status.snapshot.term.value)},
             {"first_log_index", to_text(status.first_log_index.value)},
             {"last_log_index", to_text(status.last_log_index.value)},
-            {"cluster_identity", node::to_hex(storage_.identity())},
-            {"cluster_version", to_text(storage_.cluster_version())},
-            {"script_steps", to_text(machine_.batch_work().steps())},
-            {"disk", std::string(disks[transport_.introduction().disk])},
+            {"cluster_identity", node::to_hex(server_.storage.identity())},
+            {"cluster_version", to_text(server_.storage.cluster_version())},
+            {"script_steps", to_text(server_.machine.batch_work().steps())},
+            {"disk", std::string(disks[server_.transport.introduction().disk])},
             {"elections_started", to_text(status.counters.elections_started)},
-            {"members_change", transport_.membership().outgoing.empty() ? "no" : "yes"},
+            {"members_change", server_.transport.membership().outgoing.empty() ? "no" : "yes"},
             {"messages_dropped", to_text(status.counters.dropped)},
             {"messages_malformed", to_text(status.counters.malformed)},
             {"snapshots_sent", to_text(status.counters.snapshots_sent)},
@@ -87,15 +77,15 @@ class Info {
             {"received", by_kind(status.counters.received)},
         };
         for (const auto& peer : status.progress) {
-            auto member = transport_.members().find(peer.id);
-            if (member == transport_.members().end()) continue;
-            bool connected = peer.id == id_ || transport_.is_connected(peer.id);
+            auto member = server_.transport.members().find(peer.id);
+            if (member == server_.transport.members().end()) continue;
+            bool connected = peer.id == server_.id || server_.transport.is_connected(peer.id);
             std::string text = "address=" + member->second.text() +
                                ",connected=" + (connected ? "yes" : "no") +
                                ",votes=" + (peer.votes ? "yes" : "no");
             if (peer.votes_outgoing) text += ",outgoing=yes";
-            if (is_leader()) text += ",match_index=" + to_text(peer.match_index.value);
-            if (peer.lost || transport_.has_lost_disk(peer.id)) text += ",lost_disk=yes";
+            if (server_.is_leader()) text += ",match_index=" + to_text(peer.match_index.value);
+            if (peer.lost || server_.transport.has_lost_disk(peer.id)) text += ",lost_disk=yes";
             fields.push_back({"member_" + to_text(peer.id.value), text});
         }
         return fields;
@@ -110,47 +100,47 @@ class Info {
                 {"redis_mode", std::string(redis_mode)},
                 {"little_raft_version", LITTLE_RAFT_VERSION},
                 {"process_id", std::to_string(::getpid())},
-                {"tcp_port", to_text(options_.port)},
+                {"tcp_port", to_text(server_.options.port)},
                 {"uptime_in_seconds", std::to_string(up.count())}};
     }
 
     Fields client_fields() {
-        return {{"connected_clients", to_text(figures_.clients)},
-                {"maxclients", to_text(options_.clients_max)},
-                {"rejected_connections", to_text(figures_.clients_refused)},
-                {"client_tls_failures", to_text(figures_.tls_failures)},
-                {"client_buffers", to_text(figures_.buffered)},
-                {"waiting_writes", to_text(figures_.waiting_writes)},
-                {"waiting_forwarded_writes", to_text(figures_.waiting_forwarded)},
-                {"waiting_reads", to_text(figures_.waiting_reads)}};
+        return {{"connected_clients", to_text(server_.figures.clients)},
+                {"maxclients", to_text(server_.options.clients_max)},
+                {"rejected_connections", to_text(server_.figures.clients_refused)},
+                {"client_tls_failures", to_text(server_.figures.tls_failures)},
+                {"client_buffers", to_text(server_.figures.buffered)},
+                {"waiting_writes", to_text(server_.figures.waiting_writes)},
+                {"waiting_forwarded_writes", to_text(server_.figures.waiting_forwarded)},
+                {"waiting_reads", to_text(server_.figures.waiting_reads)}};
     }
 
     Fields memory_fields() {
-        return {{"used_memory_dataset", to_text(machine_.store().used_bytes())},
-                {"maxmemory", to_text(options_.memory_max)},
+        return {{"used_memory_dataset", to_text(server_.machine.store().used_bytes())},
+                {"maxmemory", to_text(server_.options.memory_max)},
                 {"maxmemory_policy", "noeviction"}};
     }
 
     Fields disk_fields() {
-        auto figures = storage_.figures();
-        return {{"loading", machine_.is_loading() ? "1" : "0"},
+        auto figures = server_.storage.figures();
+        return {{"loading", server_.machine.is_loading() ? "1" : "0"},
                 {"syncs", to_text(figures.syncs)},
                 {"last_sync_microseconds", std::to_string(figures.last.count())},
                 {"usual_sync_microseconds", std::to_string(figures.usual.count())}};
     }
 
     Fields stats_fields() {
-        const node::TransportCounters& peers = transport_.counters();
-        return {{"total_connections_received", to_text(figures_.clients_seen)},
-                {"writes_done", to_text(figures_.writes_ended[0])},
-                {"writes_redirected", to_text(figures_.writes_ended[1])},
-                {"writes_overloaded", to_text(figures_.writes_ended[2])},
-                {"writes_unknown", to_text(figures_.writes_ended[3])},
-                {"writes_forwarded", to_text(figures_.writes_forwarded)},
-                {"writes_resent", to_text(figures_.writes_resent)},
-                {"writes_of_followers", to_text(figures_.writes_of_followers)},
-                {"reads_done", to_text(figures_.reads_done)},
-                {"reads_abandoned", to_text(figures_.reads_abandoned)},
+        const node::TransportCounters& peers = server_.transport.counters();
+        return {{"total_connections_received", to_text(server_.figures.clients_seen)},
+                {"writes_done", to_text(server_.figures.writes_ended[0])},
+                {"writes_redirected", to_text(server_.figures.writes_ended[1])},
+                {"writes_overloaded", to_text(server_.figures.writes_ended[2])},
+                {"writes_unknown", to_text(server_.figures.writes_ended[3])},
+                {"writes_forwarded", to_text(server_.figures.writes_forwarded)},
+                {"writes_resent", to_text(server_.figures.writes_resent)},
+                {"writes_of_followers", to_text(server_.figures.writes_of_followers)},
+                {"reads_done", to_text(server_.figures.reads_done)},
+                {"reads_abandoned", to_text(server_.figures.reads_abandoned)},
                 {"peer_connects", to_text(peers.connects)},
                 {"peer_refused_cluster", to_text(peers.refused_cluster)},
                 {"peer_refused_tls", to_text(peers.refused_tls)},
@@ -165,25 +155,27 @@ class Info {
 
     /// In the names of Redis, for tools that look for them.
     Fields replication_fields() {
-        const auto& status = status_;
-        Fields fields = {{"role", is_leader() ? "master" : "slave"}};
-        auto leader = transport_.members().end();
-        if (status.leader) leader = transport_.members().find(*status.leader);
-        if (!is_leader()) {
-            bool known = leader != transport_.members().end();
+        const auto& status = server_.status;
+        Fields fields = {{"role", server_.is_leader() ? "master" : "slave"}};
+        auto leader = server_.transport.members().end();
+        if (status.leader) leader = server_.transport.members().find(*status.leader);
+        if (!server_.is_leader()) {
+            bool known = leader != server_.transport.members().end();
             fields.push_back({"master_host", known ? leader->second.host : ""});
             fields.push_back({"master_port", to_text(known ? leader->second.port : 0)});
             fields.push_back({"master_link_status", known ? "up" : "down"});
-            fields.push_back({"slave_read_only", options_.forwards_writes ? "0" : "1"});
+            fields.push_back({"slave_read_only", server_.options.forwards_writes ? "0" : "1"});
         }
         Fields followers;
         for (const auto& peer : status.progress) {
-            auto member = transport_.members().find(peer.id);
-            if (!is_leader() || peer.id == id_ || member == transport_.members().end()) continue;
+            auto member = server_.transport.members().find(peer.id);
+            if (!server_.is_leader() || peer.id == server_.id ||
+                member == server_.transport.members().end())
+                continue;
             followers.push_back(
                 {"slave" + to_text(followers.size()),
                  "ip=" + member->second.host + ",port=" + to_text(member->second.port) +
-                     ",state=" + (transport_.is_connected(peer.id) ? "online" : "offline") +
+                     ",state=" + (server_.transport.is_connected(peer.id) ? "online" : "offline") +
                      ",offset=" + to_text(peer.match_index.value) + ",lag=0"});
         }
         fields.push_back({"connected_slaves", to_text(followers.size())});
@@ -218,22 +210,15 @@ class Info {
     Fields shard_fields() { return {{"cluster_enabled", "1"}}; }
 
     Fields keyspace_fields() {
-        const Store& store = machine_.store();
+        const Store& store = server_.machine.store();
         if (store.size() == 0) return {};
         return {{"db0", "keys=" + to_text(store.size()) + ",expires=" + to_text(store.expiring()) +
                             ",avg_ttl=0"}};
     }
 
     using Clock = std::chrono::steady_clock;
-    bool is_leader() const { return transport_.leader() == id_; }
 
-    const ServerOptions& options_;
-    ReplicaId id_;
-    Transport& transport_;
-    const Machine& machine_;
-    Storage& storage_;
-    const little_raft::Status& status_;
-    const ServerFigures& figures_;
+    const ServerContext& server_;
     Clock::time_point started_ = Clock::now();
 };
 

@@ -2,7 +2,7 @@
 #ifndef KV_LEADER_WAIT_HPP
 #define KV_LEADER_WAIT_HPP
 
-#include "../net/options.hpp"
+#include "context.hpp"
 
 namespace kv {
 
@@ -10,10 +10,7 @@ namespace kv {
 /// anew, those behind it would pile up, and take effect long after their clients have given up.
 class LeaderWait {
  public:
-    /// All of these outlive it.
-    LeaderWait(const ServerOptions& options, const Transport& transport, const Machine& machine,
-               const little_raft::Status& status)
-        : options_(options), transport_(transport), machine_(machine), status_(status) {}
+    explicit LeaderWait(const ServerContext& server) : server_(server) {}
 
     /// Call it before and after each poll.
     void advance(Time now) {
@@ -21,28 +18,26 @@ class LeaderWait {
             since_.reset();
         else if (!since_)
             since_ = now;
-        has_timed_out_ = since_ && now - *since_ >= options_.write_timeout;
+        has_timed_out_ = since_ && now - *since_ >= server_.options.write_timeout;
     }
 
     /// Whether a write can go to a leader now, and this replica could apply it.
     bool can_send() const {
-        if (!status_.leader || machine_.is_loading()) return false;
-        return status_.leader == status_.id || transport_.is_connected(*status_.leader);
+        if (!server_.status.leader || server_.machine.is_loading()) return false;
+        return server_.status.leader == server_.status.id ||
+               server_.transport.is_connected(*server_.status.leader);
     }
 
     /// Also if no leader will serve this replica again.
     bool is_over() const { return has_timed_out_ || is_out_of_cluster(); }
 
     bool is_out_of_cluster() const {
-        return transport_.introduction().disk == node::Introduction::lost ||
-               (!transport_.leader() && transport_.was_removed());
+        return server_.transport.introduction().disk == node::Introduction::lost ||
+               (!server_.transport.leader() && server_.transport.was_removed());
     }
 
  private:
-    const ServerOptions& options_;
-    const Transport& transport_;
-    const Machine& machine_;
-    const little_raft::Status& status_;
+    const ServerContext& server_;
     std::optional<Time> since_;  // When the outage began.
     bool has_timed_out_ = false;
 };

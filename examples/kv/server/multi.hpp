@@ -9,30 +9,30 @@ namespace kv {
 
 class TransactionCommands {
  public:
-    /// Carries out a queued command that is about the server, and puts its reply into `reply`.
-    using AskAdmin = std::function<void(Client&, std::string_view name, const Words&)>;
+    /// Carries out a queued command that is about the server, and returns its reply.
+    using AskAdmin = std::function<std::string(Client&, std::string_view name, const Words&)>;
 
     /// All of these outlive it.
     TransactionCommands(const ServerOptions& options, Forwarder& forwarder, Reads& reads,
-                        Responder& responder, std::string& reply, AskAdmin ask_admin)
+                        Responder& responder, AskAdmin ask_admin)
         : options_(options),
           forwarder_(forwarder),
           reads_(reads),
           responder_(responder),
-          reply_(reply),
           ask_admin_(std::move(ask_admin)) {}
 
-    /// The reply goes into reply_. As in Redis Cluster, a write is redirected at once.
-    void queue(Client& client, const CommandSpec& spec, const Words& words) {
+    /// Returns the reply. As in Redis Cluster, a write is redirected at once.
+    std::string queue(Client& client, const CommandSpec& spec, const Words& words) {
         Transaction& transaction = client.transaction;
         if (spec.name == "raft" || spec.name == "hello")
-            return reply_error(reply_, "ERR Command not allowed inside a transaction");
-        if (!has_room(transaction, words)) return reply_error(reply_, too_large);
-        if (WriteRequest::needs_leader(spec) &&
-            forwarder_.refuses_to_queue(client, {slot_of(spec, words), spec.grows}))
-            return;
+            return error_reply("ERR Command not allowed inside a transaction");
+        if (!has_room(transaction, words)) return error_reply(too_large);
+        if (WriteRequest::needs_leader(spec)) {
+            auto refusal = forwarder_.refusal_to_queue(client, {slot_of(spec, words), spec.grows});
+            if (!refusal.empty()) return refusal;
+        }
         transaction.queue(spec, words);
-        reply_simple(reply_, "QUEUED");
+        return "+QUEUED\r\n";
     }
 
     /// False: not yet.
@@ -40,18 +40,7 @@ class TransactionCommands {
         Transaction& transaction = client->transaction;
         if (spec.name == "exec") return take_exec(client, spec, words);
         if (spec.name == "watch" && !transaction.is_open) return take_watch(client, spec, words);
-        if (spec.name == "watch") {
-            reply_error(reply_, "ERR WATCH inside MULTI is not allowed");
-        } else if (spec.name == "multi" && transaction.is_open) {
-            reply_error(reply_, "ERR MULTI calls can not be nested");
-        } else if (spec.name == "discard" && !transaction.is_open) {
-            reply_error(reply_, "ERR DISCARD without MULTI");
-        } else {
-            if (spec.name != "multi") transaction = {};
-            transaction.is_open = spec.name == "multi";
-            reply_ok(reply_);
-        }
-        responder_.answer_now(client);
+        responder_.answer_now(client, begin_or_discard(transaction, spec.name));
         return true;
     }
 
@@ -60,13 +49,10 @@ class TransactionCommands {
         if (std::exchange(client.awaits, Client::Awaits::nothing) == Client::Awaits::watch) {
             auto stamp = to_integer(reply);
             client.transaction.end_watch(static_cast<std::uint64_t>(stamp.value_or(0)));
-            return stamp ? "+OK\r\n" : reply;
+            return stamp ? ok_reply : reply;
         }
-        auto serve = [&](const CommandSpec& spec, const Words& words) -> std::string_view {
-            if (spec.name == "unwatch") return "+OK\r\n";
-            reply_.clear();
-            ask_admin_(client, spec.name, words);
-            return reply_;
+        auto serve = [&](const CommandSpec& spec, const Words& words) {
+            return spec.name == "unwatch" ? ok_reply : ask_admin_(client, spec.name, words);
         };
         return std::exchange(client.transaction, {}).complete(reply, serve);
     }
@@ -79,12 +65,24 @@ class TransactionCommands {
         return transaction.bytes + bytes_of(words) + 5 * words.size() <= options_.request_bytes_max;
     }
 
+    /// MULTI, DISCARD, UNWATCH, or a WATCH inside MULTI. Returns the reply.
+    static std::string begin_or_discard(Transaction& transaction, std::string_view name) {
+        if (name == "watch") return error_reply("ERR WATCH inside MULTI is not allowed");
+        if (name == "multi" && transaction.is_open)
+            return error_reply("ERR MULTI calls can not be nested");
+        if (name == "discard" && !transaction.is_open)
+            return error_reply("ERR DISCARD without MULTI");
+        if (name != "multi") transaction = {};
+        transaction.is_open = name == "multi";
+        return ok_reply;
+    }
+
     /// WATCH goes through the log, so that every replica can tell later whether EXEC succeeds.
     bool take_watch(const std::shared_ptr<Client>& client, const CommandSpec& spec,
                     const Words& words) {
         if (!has_room(client->transaction, words)) {
             client->transaction.is_spoiled = true;
-            return responder_.answer_now(client, too_large), true;
+            return responder_.answer_now(client, error_reply(too_large)), true;
         }
         std::uint64_t before = client->writes;
         if (!forwarder_.take(client, {spec, words})) return false;
@@ -97,19 +95,18 @@ class TransactionCommands {
                    const Words& words) {
         Transaction& transaction = client->transaction;
         std::uint64_t before = client->reads + client->writes;
+        auto refuse = [&](auto error) { responder_.answer_now(client, error_reply(error)); };
         if (words.size() > 1)
-            responder_.answer_now(
-                client,
+            refuse(
                 "EXECABORT Transaction discarded because of: wrong number of arguments for "
                 "'exec' command");
         else if (!transaction.is_open)
-            return responder_.answer_now(client, "ERR EXEC without MULTI"), true;
+            return refuse("ERR EXEC without MULTI"), true;
         else if (transaction.is_spoiled)
-            responder_.answer_now(client,
-                                  "EXECABORT Transaction discarded because of previous errors.");
+            refuse("EXECABORT Transaction discarded because of previous errors.");
         else if (!transaction.stamps.empty() && !transaction.is_watching)
             // Not nil: a client that has given up on that WATCH does not look for one.
-            responder_.answer_now(client, "EXECABORT Transaction discarded because WATCH failed.");
+            refuse("EXECABORT Transaction discarded because WATCH failed.");
         else if (!take_batch(client, spec))
             return false;
         if (client->reads + client->writes > before && transaction.has(Transaction::is_local))
@@ -133,7 +130,6 @@ class TransactionCommands {
     Forwarder& forwarder_;
     Reads& reads_;
     Responder& responder_;
-    std::string& reply_;
     AskAdmin ask_admin_;
 };
 

@@ -10,18 +10,8 @@ namespace kv {
 class Reads {
  public:
     /// All of these outlive it.
-    Reads(const ServerOptions& options, const Transport& transport, Machine& machine,
-          const LeaderWait& leader_wait, ServerFigures& figures, Responder& responder,
-          std::string& reply, bool& needs_poll, std::function<Time()> now)
-        : options_(options),
-          transport_(transport),
-          machine_(machine),
-          leader_wait_(leader_wait),
-          figures_(figures),
-          responder_(responder),
-          reply_(reply),
-          needs_poll_(needs_poll),
-          now_(std::move(now)) {}
+    Reads(ServerContext& server, const LeaderWait& leader_wait, Responder& responder)
+        : server_(server), leader_wait_(leader_wait), responder_(responder) {}
 
     std::size_t count() const { return reads_.waiters.size(); }
 
@@ -29,14 +19,14 @@ class Reads {
     bool take(const std::shared_ptr<Client>& client, const CommandSpec& spec, const Words& words) {
         // A client that is slow to read what it asked for is not given more before it has.
         if (client->writes > 0 || client->kept_bytes > 0 ||
-            client->unread() > Connections::unread_max || reads_.has_enough(options_.raft))
+            client->unread() > Connections::unread_max || reads_.has_enough(server_.options.raft))
             return false;
         Waiter waiter = make_waiter(client, spec, words);
-        if (is_never_redirected(*client, options_))
-            waiter.deadline = now_() + options_.write_timeout;
-        machine_.read(reads_.add(std::move(waiter)), spec, words);
+        if (is_never_redirected(*client, server_.options))
+            waiter.deadline = server_.now() + server_.options.write_timeout;
+        server_.machine.read(reads_.add(std::move(waiter)), spec, words);
         ++client->reads;
-        needs_poll_ = true;
+        server_.needs_poll = true;
         return true;
     }
 
@@ -56,8 +46,8 @@ class Reads {
     /// A read that has found no leader waits for the next one, if it has a deadline.
     bool takes_back_abandoned(const Machine::Read& read) {
         const Waiter* found = reads_.find(read.ticket);
-        if (!found || found->deadline <= now_() || leader_wait_.is_over()) return false;
-        retry_at_ = std::min(retry_at_, now_() + std::chrono::milliseconds(50));
+        if (!found || found->deadline <= server_.now() || leader_wait_.is_over()) return false;
+        retry_at_ = std::min(retry_at_, server_.now() + std::chrono::milliseconds(50));
         keep(read);
         return true;
     }
@@ -70,7 +60,7 @@ class Reads {
             if (!waiter.client->is_open) continue;
             waiter.client->kept_bytes -= waiter.bytes;
             read.ticket = reads_.add(std::move(waiter));
-            machine_.read(std::move(read));
+            server_.machine.read(std::move(read));
         }
     }
 
@@ -78,15 +68,13 @@ class Reads {
         auto waiter = reads_.take(ticket);
         if (!waiter || !waiter->client->is_open) return;
         --waiter->client->reads;
-        ++(how == Outcome::done ? figures_.reads_done : figures_.reads_abandoned);
-        reply_.clear();
-        if (how != Outcome::done)
-            reply_error(reply_,
-                        transport_.was_removed()
-                            ? "CLUSTERDOWN this replica was removed; nothing was read, ask another"
-                            : "CLUSTERDOWN no leader is known; nothing was read, try again");
-        how == Outcome::done ? responder_.answer(*waiter, reply)
-                             : responder_.refuse(*waiter, reply_);
+        ++(how == Outcome::done ? server_.figures.reads_done : server_.figures.reads_abandoned);
+        if (how == Outcome::done) return responder_.answer(*waiter, reply);
+        const std::string_view error =
+            server_.transport.was_removed()
+                ? "CLUSTERDOWN this replica was removed; nothing was read, ask another"
+                : "CLUSTERDOWN no leader is known; nothing was read, try again";
+        responder_.refuse(*waiter, error_reply(error));
     }
 
     void end_all() {
@@ -106,15 +94,9 @@ class Reads {
         kept_reads_.push_back({std::move(waiter), read});
     }
 
-    const ServerOptions& options_;
-    const Transport& transport_;
-    Machine& machine_;
+    ServerContext& server_;
     const LeaderWait& leader_wait_;
-    ServerFigures& figures_;
     Responder& responder_;
-    std::string& reply_;
-    bool& needs_poll_;
-    std::function<Time()> now_;
     Waiters reads_;
     std::vector<KeptRead> kept_reads_;  // Their clients have not read enough, or nobody leads.
     Time retry_at_ = little_raft::never;

@@ -27,19 +27,13 @@ class Responder {
     /// Turns the reply to a WATCH or an EXEC into what its client is told.
     using Complete = std::function<std::string(Client&, const std::string& reply)>;
 
-    /// All of these outlive it.
-    Responder(Connections& connections, std::string& reply, Complete complete)
-        : connections_(connections), reply_(reply), complete_(std::move(complete)) {}
+    /// The connections outlive the responder.
+    Responder(Connections& connections, Complete complete)
+        : connections_(connections), complete_(std::move(complete)) {}
 
-    /// Answers at once with an error.
-    void answer_now(const std::shared_ptr<Client>& client, std::string_view error) {
-        reply_.clear();
-        reply_error(reply_, error);
-        answer_now(client);
-    }
-    /// ... or with what stands in reply_.
-    void answer_now(const std::shared_ptr<Client>& client) {
-        client->fill(client->open_slot(), reply_);
+    /// Answers the request that is being taken. The reply is already in the client's protocol.
+    void answer_now(const std::shared_ptr<Client>& client, std::string_view reply) {
+        client->fill(client->open_slot(), reply);
         connections_.mark_dirty(client);
     }
 
@@ -74,7 +68,6 @@ class Responder {
 
  private:
     Connections& connections_;
-    std::string& reply_;
     Complete complete_;
 };
 

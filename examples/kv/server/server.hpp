@@ -1,6 +1,6 @@
 // The server as a program on the node's Driver: its loop, its shutdown, and the parts that it owns.
 //
-// One thread does all but the work with files, so the server needs no lock.
+// The parts of the server run only on the thread of this loop, so they need no lock.
 #ifndef KV_SERVER_HPP
 #define KV_SERVER_HPP
 
@@ -169,10 +169,10 @@ class Server {
         if (machine_.snapshot_failures().age(Clock::now()) > Clock::duration{})
             report.snapshots.push_back({"saving"});
         if (shell_.writes_backup()) report.snapshots.push_back({"backup"});
-        for (std::uint64_t writes : figures_.writes_ended) report.commands += writes;
+        for (std::uint64_t writes : context_.figures.writes_ended) report.commands += writes;
         if (options_.metrics_port > 0)
-            report.own_metrics =
-                server_metrics(machine_.store(), figures_, connections_.certificate_expiry());
+            report.own_metrics = server_metrics(machine_.store(), context_.figures,
+                                                connections_.certificate_expiry());
     }
 
     // ===== What the driver calls =================================================================
@@ -218,21 +218,21 @@ class Server {
         connections_.resume_waiting();
         advance_forwarding(now);
         if (!driver_.takes_part()) machine_.refuse_pending_reads();
-        needs_poll_ = false;
+        context_.needs_poll = false;
     }
 
     Time after_poll(Time now) {
         advance_forwarding(now);
         connections_.resume_waiting();
         writes_.expire(now);
-        needs_poll_ |= machine_.advance();
-        needs_poll_ |= backup_.advance();
-        needs_poll_ |= shell_.advance(now);
+        context_.needs_poll |= machine_.advance();
+        context_.needs_poll |= backup_.advance();
+        context_.needs_poll |= shell_.advance(now);
         connections_.flush_all();
-        return needs_poll_ ? now : now + writes_.longest_pause();
+        return context_.needs_poll ? now : now + writes_.longest_pause();
     }
 
-    void on_leader() { kept_reads_due_ = needs_poll_ = true; }
+    void on_leader() { kept_reads_due_ = context_.needs_poll = true; }
     bool is_idle() const { return writes_.count() + forwarder_.count() == 0; }
 
     /// Nobody is left without an answer: what still waits has an unknown outcome.
@@ -280,57 +280,35 @@ class Server {
     Machine& machine_ = driver_.machine();
     asio::signal_set signals_{io_, SIGTERM, SIGINT};
 
-    bool needs_poll_ = false;  // Something was put where the replica looks.
     int exit_status_ = 0;
 
     bool kept_reads_due_ = false;  // Their client has read or left, or the leader has changed.
-    std::string reply_;
-    ServerFigures figures_;
-    Connections connections_{io_, options_, figures_,
+    ServerContext context_{options_,
+                           id_,
+                           transport_,
+                           machine_,
+                           storage_,
+                           driver_.status(),
+                           [this] { return driver_.now(); }};
+    Connections connections_{io_, options_, context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);
                              },
-                             [this] { kept_reads_due_ = needs_poll_ = true; }};
-    Admin admin_{options_, id_, transport_, machine_, storage_, driver_.status(), figures_, reply_};
+                             [this] { kept_reads_due_ = context_.needs_poll = true; }};
     Changes changes_{driver_.administration().members, driver_.administration().transfer};
     Backup backup_{options_.directory};
-    Responder responder_{connections_, reply_, [this](Client& client, const std::string& reply) {
+    Responder responder_{connections_, [this](Client& client, const std::string& reply) {
                              return dispatcher_.complete(client, reply);
                          }};
-    Writes writes_{options_, id_,        transport_, machine_,    storage_,
-                   figures_, responder_, reply_,     needs_poll_, [this] { return driver_.now(); }};
-    LeaderWait leader_wait_{options_, transport_, machine_, driver_.status()};
-    Forwarder forwarder_{options_,
-                         transport_,
-                         machine_,
-                         driver_.status(),
-                         leader_wait_,
-                         writes_,
-                         figures_,
-                         responder_,
-                         reply_,
-                         needs_poll_,
-                         [this] { return driver_.now(); },
+    Writes writes_{context_, responder_};
+    LeaderWait leader_wait_{context_};
+    Forwarder forwarder_{context_, leader_wait_, writes_, responder_,
                          std::bind_front(&Server::send_note, this)};
-    ForwardInbox inbox_{options_, driver_.status(), writes_,
-                        figures_, reply_,           std::bind_front(&Server::send_note, this)};
-    Reads reads_{options_,     transport_,  machine_,
-                 leader_wait_, figures_,    responder_,
-                 reply_,       needs_poll_, [this] { return driver_.now(); }};
-    RaftCommands raft_{id_,
-                       transport_,
-                       machine_,
-                       driver_.status(),
-                       changes_,
-                       backup_,
-                       connections_,
-                       responder_,
-                       reply_,
-                       needs_poll_,
-                       [this] { return driver_.now(); }};
-    Dispatcher dispatcher_{options_, connections_, writes_,  forwarder_, reads_,
-                           admin_,   raft_,        figures_, responder_, reply_};
-    ShellCommands shell_{options_, transport_, machine_, driver_.status(), changes_};
+    ForwardInbox inbox_{context_, writes_, std::bind_front(&Server::send_note, this)};
+    Reads reads_{context_, leader_wait_, responder_};
+    RaftCommands raft_{context_, changes_, backup_, connections_, responder_};
+    Dispatcher dispatcher_{context_, connections_, writes_, forwarder_, reads_, raft_, responder_};
+    ShellCommands shell_{context_, changes_};
 };
 
 }  // namespace kv

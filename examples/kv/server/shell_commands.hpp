@@ -2,8 +2,8 @@
 #ifndef KV_SHELL_COMMANDS_HPP
 #define KV_SHELL_COMMANDS_HPP
 
-#include "../net/options.hpp"
 #include "changes.hpp"
+#include "context.hpp"
 #include "little_raft/node/operations/admin_command.hpp"
 #include "little_raft/node/storage/backup_target.hpp"
 
@@ -14,22 +14,17 @@ class ShellCommands {
     using Asked = node::detail::AdminCommand;
 
     /// All of these outlive it.
-    ShellCommands(const ServerOptions& options, const Transport& transport, Machine& machine,
-                  const little_raft::Status& status, Changes& changes)
-        : options_(options),
-          transport_(transport),
-          machine_(machine),
-          status_(status),
-          changes_(changes) {}
+    ShellCommands(const ServerContext& server, Changes& changes)
+        : server_(server), changes_(changes) {}
 
     void begin(const Asked& command, Time now, node::OnOutcome ended) {
         if (command.verb == Asked::verify)
             return ended({node::Outcome::refused, "kv_server cannot compare the replicas' states"});
         if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
-        if (command.verb == Asked::transfer && status_.leader == command.member.id)
+        if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
             return ended({});
-        if (!status_.leader) return ended({node::Outcome::try_again, "no leader is known"});
-        if (status_.leader != status_.id)
+        if (!server_.status.leader) return ended({node::Outcome::try_again, "no leader is known"});
+        if (server_.status.leader != server_.status.id)
             return ended({node::Outcome::try_again, ask_the_leader()});
         begin_change(command, now, std::move(ended));
     }
@@ -37,7 +32,7 @@ class ShellCommands {
     /// Called in each turn of the loop. True: the next turn should come at once.
     bool advance(Time now) {
         std::erase_if(transfers_, [&](const Transfer& transfer) {
-            const bool is_done = status_.leader == transfer.to;
+            const bool is_done = server_.status.leader == transfer.to;
             if (is_done) transfer.ended({});
             if (!is_done && now >= transfer.deadline)
                 transfer.ended({node::Outcome::unknown, "that replica does not lead so far"});
@@ -60,10 +55,10 @@ class ShellCommands {
     };
 
     std::string ask_the_leader() const {
-        const auto leader = transport_.members().find(*status_.leader);
+        const auto leader = server_.transport.members().find(*server_.status.leader);
         return fmt::format(
-            "run this on replica {}, which leads{}", status_.leader->value,
-            leader == transport_.members().end() ? "" : " at " + leader->second.text());
+            "run this on replica {}, which leads{}", server_.status.leader->value,
+            leader == server_.transport.members().end() ? "" : " at " + leader->second.text());
     }
 
     /// From a reply to a RAFT command.
@@ -83,7 +78,7 @@ class ShellCommands {
         if (command.member.learner) words.push_back("learner");
         changes_.begin(words, now, [=, this](std::string_view error) {
             if (command.verb != Asked::transfer || !error.empty()) return ended(outcome_of(error));
-            const auto timeout = 4 * options_.raft.election_timeout_range.max;
+            const auto timeout = 4 * server_.options.raft.election_timeout_range.max;
             transfers_.push_back({command.member.id, now + timeout, ended});
         });
     }
@@ -91,20 +86,20 @@ class ShellCommands {
     void begin_backup(const std::string& file, node::OnOutcome ended) {
         if (backup_ended_)
             return ended({node::Outcome::try_again, "another backup is being written"});
-        if (status_.last_applied.value == 0)
+        if (server_.status.last_applied.value == 0)
             return ended({node::Outcome::try_again, "there is nothing to save yet"});
-        if (machine_.is_loading())
+        if (server_.machine.is_loading())
             return ended(
                 {node::Outcome::try_again, "this replica is loading its leader's snapshot"});
-        const std::string refusal =
-            node::detail::refusal_of_backup<node::detail::PosixDisk>({file}, options_.directory);
+        const std::string refusal = node::detail::refusal_of_backup<node::detail::PosixDisk>(
+            {file}, server_.options.directory);
         if (!refusal.empty()) return ended({node::Outcome::refused, refusal});
         backup_ended_ = std::move(ended);
-        const node::detail::SnapshotHead<Membership> head{{status_.term, status_.last_applied},
-                                                          transport_.membership()};
+        const node::detail::SnapshotHead<Membership> head{
+            {server_.status.term, server_.status.last_applied}, server_.transport.membership()};
         auto draft = std::make_shared<Saver::Draft>(file, head);
         draft->create_exclusively();
-        machine_.begin_backup(saver_, std::move(draft));
+        server_.machine.begin_backup(saver_, std::move(draft));
     }
 
     bool advance_backup() {
@@ -116,10 +111,7 @@ class ShellCommands {
         return saver_.advance();
     }
 
-    const ServerOptions& options_;
-    const Transport& transport_;
-    Machine& machine_;
-    const little_raft::Status& status_;
+    const ServerContext& server_;
     Changes& changes_;
     std::vector<Transfer> transfers_;
     node::OnOutcome backup_ended_;  // None: no backup is being written.

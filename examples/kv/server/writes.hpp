@@ -3,6 +3,7 @@
 #ifndef KV_WRITES_HPP
 #define KV_WRITES_HPP
 
+#include "context.hpp"
 #include "little_raft/node/cluster/version_gate.hpp"
 #include "memory_budget.hpp"
 #include "responder.hpp"
@@ -16,63 +17,51 @@ inline constexpr std::string_view unknown_reply =
     "or never\r\n";
 
 /// To a client whose write was not carried out and will not be: where to send it.
-inline void reply_not_leader(std::string& reply, ReplicaId id, const Transport& transport,
-                             std::size_t key_slot) {
+inline std::string not_leader_reply(const ServerContext& server, std::size_t key_slot) {
+    const Transport& transport = server.transport;
     auto leader = transport.leader();
     auto member = leader ? transport.members().find(*leader) : transport.members().end();
-    if (leader == id)
-        reply_error(reply, "TRYAGAIN the leader changed; nothing was written, try again");
-    else if (!leader && transport.was_removed())
-        reply_error(reply,
-                    "CLUSTERDOWN this replica was removed; nothing was written, ask another");
-    else if (member == transport.members().end())
-        reply_error(reply, "CLUSTERDOWN no leader is known; nothing was written, try again");
-    else
-        reply_error(reply,
-                    "MOVED " + std::to_string(key_slot) + " " + member->second.client_text());
+    if (leader == server.id)
+        return error_reply("TRYAGAIN the leader changed; nothing was written, try again");
+    if (!leader && transport.was_removed())
+        return error_reply(
+            "CLUSTERDOWN this replica was removed; nothing was written, ask another");
+    if (member == transport.members().end())
+        return error_reply("CLUSTERDOWN no leader is known; nothing was written, try again");
+    return error_reply("MOVED " + std::to_string(key_slot) + " " + member->second.client_text());
 }
 
 class Writes {
  public:
-    /// `refused`: the reason stands in reply_.
     enum class Verdict { taken, later, refused };
+    struct Admission {
+        Verdict verdict;
+        std::uint64_t ticket = 0;  ///< Of a write that is taken, for end().
+        std::string refusal = {};  ///< The reply to a write that is refused.
+    };
 
     /// All of these outlive it.
-    Writes(const ServerOptions& options, ReplicaId id, const Transport& transport, Machine& machine,
-           const Storage& storage, ServerFigures& figures, Responder& responder, std::string& reply,
-           bool& needs_poll, std::function<Time()> now)
-        : options_(options),
-          id_(id),
-          transport_(transport),
-          machine_(machine),
-          storage_(storage),
-          figures_(figures),
-          responder_(responder),
-          reply_(reply),
-          needs_poll_(needs_poll),
-          now_(std::move(now)) {}
+    Writes(ServerContext& server, Responder& responder) : server_(server), responder_(responder) {}
 
     std::size_t count() const { return writes_.waiters.size(); }
 
-    /// If so, the reason stands in reply_.
-    bool refuses(const WriteNeeds& needs) {
-        reply_.clear();
-        if (!is_leader())
-            reply_not_leader(reply_, id_, transport_, needs.key_slot);
-        else if (needs.is_new && may_have_old_members())
-            reply_error(reply_,
-                        "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
-                        "and start all members; nothing was written");
-        else if (needs.runs_script() && !machine_.prepare_scripts())
-            reply_error(reply_,
-                        "OOM the address space is too small for scripts; nothing was written");
-        else if (needs.grows && memory_.is_full())
-            reply_error(reply_, commands::out_of_memory);
-        return !reply_.empty();
+    /// The error reply to a write with these needs. Empty if the write is not refused.
+    std::string refusal_of(const WriteNeeds& needs) {
+        if (!server_.is_leader()) return not_leader_reply(server_, needs.key_slot);
+        if (needs.is_new && may_have_old_members())
+            return error_reply(
+                "ERR a member may still run version 0.1.0, which cannot do this: upgrade "
+                "and start all members; nothing was written");
+        if (needs.runs_script() && !server_.machine.prepare_scripts())
+            return error_reply(
+                "OOM the address space is too small for scripts; nothing was written");
+        if (needs.grows && memory_.is_full()) return error_reply(commands::out_of_memory);
+        return {};
     }
 
     std::size_t script_weight(const WriteNeeds& needs) const {
-        return machine_.batch_work().weight_of(needs.first_script, storage_.cluster_version());
+        return server_.machine.batch_work().weight_of(needs.first_script,
+                                                      server_.storage.cluster_version());
     }
 
     /// Whether a write has to wait for those that are under way. The client may be null.
@@ -81,19 +70,18 @@ class Writes {
         std::size_t weight_max = BatchWork::weight_in_flight_max;
         if (client && client->writes > 0) weight_max /= 2;
         if (needs.runs_script() && under_way.script_weight >= weight_max) return true;
-        return (client && client->reads > 0) || under_way.has_enough(options_.raft);
+        return (client && client->reads > 0) || under_way.has_enough(server_.options.raft);
     }
 
     /// False: not yet.
     bool take(const std::shared_ptr<Client>& client, const WriteRequest& request) {
-        const Verdict verdict = admit(client, {}, request).first;
-        if (verdict == Verdict::refused) responder_.answer_now(client);
+        const auto [verdict, ticket, refusal] = admit(client, {}, request);
+        if (verdict == Verdict::refused) responder_.answer_now(client, refusal);
         if (verdict == Verdict::taken) ++client->writes;
         return verdict != Verdict::later;
     }
 
-    /// With its ticket, for end().
-    std::pair<Verdict, std::uint64_t> take_forwarded(CommandId id, const WriteRequest& request) {
+    Admission take_forwarded(CommandId id, const WriteRequest& request) {
         return admit({}, id, request);
     }
 
@@ -104,16 +92,15 @@ class Writes {
         if (ticket == time_proposed_) {
             time_proposed_.reset();
             if (how == Outcome::overloaded)
-                retry_time_at_ = now_() + std::chrono::milliseconds(100);
+                retry_time_at_ = server_.now() + std::chrono::milliseconds(100);
         }
         if (!waiter->client || !waiter->client->is_open) return;
         --waiter->client->writes;
-        ++figures_.writes_ended[static_cast<std::size_t>(how)];
-        reply_.clear();
-        if (how == Outcome::not_leader) reply_not_leader(reply_, id_, transport_, waiter->key_slot);
-        if (how == Outcome::overloaded) reply_ = overloaded_reply;
-        if (how == Outcome::unknown) reply_ = unknown_reply;
-        responder_.answer(*waiter, how == Outcome::done ? reply : reply_);
+        ++server_.figures.writes_ended[static_cast<std::size_t>(how)];
+        if (how == Outcome::done) return responder_.answer(*waiter, reply);
+        if (how == Outcome::not_leader)
+            return responder_.answer(*waiter, not_leader_reply(server_, waiter->key_slot));
+        responder_.answer(*waiter, how == Outcome::overloaded ? overloaded_reply : unknown_reply);
     }
 
     void end_all() {
@@ -138,71 +125,69 @@ class Writes {
     /// Until deadlines are looked at again, or a key expires.
     std::chrono::milliseconds longest_pause() const {
         std::uint64_t pause = 100;
-        if (auto next = machine_.store().next_expiry(); next && may_propose_time())
+        if (auto next = server_.machine.store().next_expiry(); next && may_propose_time())
             pause = std::min(pause, *next - std::min(*next, wall_clock()));
         return std::chrono::milliseconds(pause);
     }
 
     void propose_time_if_due() {
-        if (machine_.store().next_expiry()) propose_time(wall_clock());
+        if (server_.machine.store().next_expiry()) propose_time(wall_clock());
     }
 
  private:
-    bool is_leader() const { return transport_.leader() == id_; }
-
     /// Safety: version 0.1.0 skips entries that it does not know. It takes part in no first start,
     /// and in no cluster that has an identity.
     bool may_have_old_members() const {
-        return storage_.identity().empty() && !storage_.is_marked();
+        return server_.storage.identity().empty() && !server_.storage.is_marked();
     }
 
     bool has_to_wait(const Client* client, const WriteNeeds& needs) const {
         // The identity is on its way through the log.
-        if (needs.is_new && may_have_old_members() && transport_.all_know_identities()) return true;
+        if (needs.is_new && may_have_old_members() && server_.transport.all_know_identities())
+            return true;
         // So is a later cluster version, by whose rules this write is to run.
-        const std::uint64_t version = storage_.cluster_version();
-        if (needs.is_new && node::detail::cluster_version_to_propose(version, transport_))
+        const std::uint64_t version = server_.storage.cluster_version();
+        if (needs.is_new && node::detail::cluster_version_to_propose(version, server_.transport))
             return true;
         return is_crowded(writes_, client, needs);
     }
 
     /// Either of a client, or forwarded with its id.
-    std::pair<Verdict, std::uint64_t> admit(const std::shared_ptr<Client>& client,
-                                            std::optional<CommandId> id,
-                                            const WriteRequest& request) {
+    Admission admit(const std::shared_ptr<Client>& client, std::optional<CommandId> id,
+                    const WriteRequest& request) {
         const WriteNeeds needs = WriteNeeds::of(request);
-        if (is_leader() && has_to_wait(client.get(), needs)) return {Verdict::later, 0};
-        if (refuses(needs)) return {Verdict::refused, 0};
-        const Growth growth(machine_.store(), request);
-        if (memory_.has_to_wait(needs, growth)) return {Verdict::later, 0};
-        if (needs.grows && memory_.refuses(growth)) {
-            reply_error(reply_, commands::out_of_memory);
-            return {Verdict::refused, 0};
-        }
+        if (server_.is_leader() && has_to_wait(client.get(), needs)) return {Verdict::later};
+        if (std::string refusal = refusal_of(needs); !refusal.empty())
+            return {Verdict::refused, 0, std::move(refusal)};
+        const Growth growth(server_.machine.store(), request);
+        if (memory_.has_to_wait(needs, growth)) return {Verdict::later};
+        if (needs.grows && memory_.refuses(growth))
+            return {Verdict::refused, 0, error_reply(commands::out_of_memory)};
         std::uint64_t wall = wall_clock();
         if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
-        const std::uint64_t ticket = writes_.add({.client = client,
-                                                  .slot = client ? client->open_slot() : 0,
-                                                  .key_slot = needs.key_slot,
-                                                  .bytes = bytes_of(request.words) + growth.total,
-                                                  .deadline = now_() + options_.write_timeout,
-                                                  .script_weight = script_weight(needs),
-                                                  .memory = memory_.claim(request, needs, growth)});
-        propose(id.value_or(CommandId{machine_.process(), ticket}), wall, request);
+        const std::uint64_t ticket =
+            writes_.add({.client = client,
+                         .slot = client ? client->open_slot() : 0,
+                         .key_slot = needs.key_slot,
+                         .bytes = bytes_of(request.words) + growth.total,
+                         .deadline = server_.now() + server_.options.write_timeout,
+                         .script_weight = script_weight(needs),
+                         .memory = memory_.claim(request, needs, growth)});
+        propose(id.value_or(CommandId{server_.machine.process(), ticket}), wall, request);
         return {Verdict::taken, ticket};
     }
 
     void propose(CommandId id, std::uint64_t wall, const WriteRequest& request) {
-        needs_poll_ = true;
+        server_.needs_poll = true;
         if (request.is_transaction()) {
             const Batch batch{true, memory_.is_full(), request.watched(),
                               request.packed_commands()};
-            machine_.write(id, wall, batch.words());
+            server_.machine.write(id, wall, batch.words());
         } else if (request.spec.kind == Kind::script) {
             const std::string packed = pack_command(0, request.words);
-            machine_.write(id, wall, Batch{false, memory_.is_full(), {}, {packed}}.words());
+            server_.machine.write(id, wall, Batch{false, memory_.is_full(), {}, {packed}}.words());
         } else {
-            machine_.write(id, wall, request.words);
+            server_.machine.write(id, wall, request.words);
         }
     }
 
@@ -214,39 +199,31 @@ class Writes {
     }
 
     bool may_propose_time() const {
-        return is_leader() && !time_proposed_ && now_() >= retry_time_at_;
+        return server_.is_leader() && !time_proposed_ && server_.now() >= retry_time_at_;
     }
 
     /// The time is a command of its own where no write tells it in time: when a key expires, and
     /// when the store's clock is ahead, because that of a leader was.
     void propose_time(std::uint64_t wall) {
         if (!may_propose_time()) return;
-        auto next = machine_.store().next_expiry();
+        auto next = server_.machine.store().next_expiry();
         bool expires = next && *next <= wall, ahead = is_ahead(wall);
         if (!expires && !ahead) return;
-        time_proposed_ = writes_.add({{}, 0, 0, 0, now_() + options_.write_timeout});
-        machine_.write(*time_proposed_, wall, ahead ? Words{Machine::clock_word} : Words{});
-        needs_poll_ = true;
+        time_proposed_ = writes_.add({{}, 0, 0, 0, server_.now() + server_.options.write_timeout});
+        server_.machine.write(*time_proposed_, wall, ahead ? Words{Machine::clock_word} : Words{});
+        server_.needs_poll = true;
     }
 
     /// By more than the clocks of replicas differ as a rule. Safety: version 0.1.0 knows no way
     /// back for its clock, and where there is an identity, it takes no part.
     bool is_ahead(std::uint64_t wall) const {
-        return machine_.store().time() > wall + 1000 && !storage_.identity().empty();
+        return server_.machine.store().time() > wall + 1000 && !server_.storage.identity().empty();
     }
 
-    const ServerOptions& options_;
-    ReplicaId id_;
-    const Transport& transport_;
-    Machine& machine_;
-    const Storage& storage_;
-    ServerFigures& figures_;
+    ServerContext& server_;
     Responder& responder_;
-    std::string& reply_;
-    bool& needs_poll_;
-    std::function<Time()> now_;
     Waiters writes_;
-    MemoryBudget memory_{machine_.store(), options_.memory_max};
+    MemoryBudget memory_{server_.machine.store(), server_.options.memory_max};
     Time expire_at_ = {};
     std::optional<std::uint64_t> time_proposed_;
     Time retry_time_at_ = {};

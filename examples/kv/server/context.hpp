@@ -1,0 +1,27 @@
+// What all parts of the server work with.
+#ifndef KV_CONTEXT_HPP
+#define KV_CONTEXT_HPP
+
+#include "../net/figures.hpp"
+#include "../net/options.hpp"
+
+namespace kv {
+
+/// The server owns this context, which outlives the parts that refer to it.
+struct ServerContext {
+    const ServerOptions& options;
+    ReplicaId id;
+    Transport& transport;
+    Machine& machine;
+    Storage& storage;
+    const little_raft::Status& status;
+    std::function<Time()> now;
+    ServerFigures figures = {};
+    bool needs_poll = false;  ///< The replica has new work, so the loop must not sleep.
+
+    bool is_leader() const { return transport.leader() == id; }
+};
+
+}  // namespace kv
+
+#endif  // KV_CONTEXT_HPP
