@@ -152,4 +152,18 @@ TEST_CASE("a snapshot in the background says that it was given up") {
     CHECK(told(node) == "snapshot_given_up: the leader's is newer\n");
 }
 
+TEST_CASE("a snapshot that the user asks for has the user's reason") {
+    Watched node(1, {});
+    node.elect();
+    told(node);
+    std::string reason = "it was requested";
+    SUBCASE("without a reason") { node.boot().request_snapshot(); }
+    SUBCASE("with a reason") {
+        node.boot().request_snapshot("a backup is due");
+        reason = "a backup is due";
+    }
+    node.poll();
+    CHECK(told(node) == "snapshot_begun: " + reason + "\nsnapshot_ended: it is durable\n");
+}
+
 }  // namespace
