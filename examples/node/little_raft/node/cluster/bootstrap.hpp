@@ -67,6 +67,7 @@ class FirstStart {
         /// How an operator's `add` and `remove` begin, if they are given to this replica.
         std::function<std::string(const Peer&)> command_at;
         std::string name, members_option;  ///< As on its command line.
+        bool is_new = false;               ///< See TestHooks.
     };
 
     /// `bootstrap`: the members that begin the cluster, this one among them; none for one that
@@ -130,10 +131,10 @@ class FirstStart {
         else if (witness)
             stay_out(*witness);
         else if (bootstrap_.empty())
-            takes_part_ = listened;
+            takes_part_ = listened || program_.is_new;
         else if (mark_ && all_are(Introduction::marked, peers))
             agree_on_identity(peers);
-        else if (!mark_ && listened && all_are(Introduction::empty, peers))
+        else if (!mark_ && (listened || program_.is_new) && all_are(Introduction::empty, peers))
             ask_again_or_mark(peers);
         if (!takes_part_ && listened) log_missing(peers);
     }

@@ -42,7 +42,9 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
 
     void dial() {
         said_ = {};
-        home_.lookup.start(address_.host, address_.peer_port,
+        node::Address to{address_.host, address_.peer_port};
+        if (home_.options.redirect) to = home_.options.redirect(address_.text());
+        home_.lookup.start(to.host, to.peer_port,
                            [this, self = hold()](std::error_code error, const Endpoints& found) {
                                if (stopped_) return;
                                untried_.assign(found.begin(), found.end());

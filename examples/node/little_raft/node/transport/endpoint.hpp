@@ -5,6 +5,7 @@
 #include "../util/address.hpp"
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
+#include "../util/test_hooks.hpp"
 #include "connection.hpp"
 #include "little_raft.hpp"
 
@@ -48,6 +49,7 @@ struct TransportOptions {
     std::uint64_t abilities = 0;
     /// From the start of a dial until both sides have proved who they are.
     Duration handshake_timeout = node::handshake_timeout;
+    detail::DialRedirect redirect = {};  ///< For NodeTestCluster.
 
     bool tls() const { return !tls_ca.empty() || !unencrypted; }
 };
