@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "comparable.hpp"
+#include "list_shrinker.hpp"
 #include "little_raft.hpp"
 #include "members.hpp"
 #include "subject.hpp"
@@ -61,24 +62,7 @@ void shrink(std::vector<X>& items, int tries, Fails fails) {
         }
         return false;
     };
-    for (std::size_t size = items.size(); size > 0; size /= 2) {
-        bool again = true;
-        while (std::exchange(again, false)) {
-            for (std::size_t at = 0; at < items.size();) {
-                std::size_t end = (std::min)(items.size(), at + size);
-                std::vector<X> candidate(items.begin(),
-                                         items.begin() + static_cast<std::ptrdiff_t>(at));
-                candidate.insert(candidate.end(), items.begin() + static_cast<std::ptrdiff_t>(end),
-                                 items.end());
-                if (still(candidate)) {
-                    items = std::move(candidate);
-                    again = size == 1;
-                } else {
-                    at += size;
-                }
-            }
-        }
-    }
+    detail::shrink_list(items, items.size(), still, [] { return true; });
 }
 
 /// On the heap: a machine need be neither copyable nor movable, and each has its own address.

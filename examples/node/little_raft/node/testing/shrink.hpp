@@ -1,8 +1,16 @@
-// Makes a failing list shorter.
+// Makes a failing list shorter, within a time limit.
 #ifndef LITTLE_RAFT_NODE_SHRINK_HPP
 #define LITTLE_RAFT_NODE_SHRINK_HPP
 
+#include <vector>
+
 #include "little_raft.hpp"
+
+#if __has_include(<little_raft_testing/list_shrinker.hpp>)
+#include <little_raft_testing/list_shrinker.hpp>
+#else
+#include "../../../../../tests/testing/list_shrinker.hpp"
+#endif
 
 namespace little_raft::node::detail::simulation {
 
@@ -10,17 +18,8 @@ namespace little_raft::node::detail::simulation {
 /// it also ends if a failure comes and goes.
 template <class T>
 void shrink(std::vector<T>& items, Time end, const auto& fails) {
-    for (std::size_t size = (items.size() + 1) / 2; size > 0; size /= 2)
-        for (std::size_t at = 0; at < items.size() && Clock::now() < end;) {
-            std::vector<T> fewer = items;
-            const auto first = fewer.begin() + static_cast<std::ptrdiff_t>(at);
-            fewer.erase(first,
-                        first + static_cast<std::ptrdiff_t>(std::min(size, items.size() - at)));
-            if (fails(fewer))
-                items = std::move(fewer);
-            else
-                at += size;
-        }
+    little_raft::testing::detail::shrink_list(items, (items.size() + 1) / 2, fails,
+                                              [end] { return Clock::now() < end; });
 }
 
 }  // namespace little_raft::node::detail::simulation
