@@ -141,6 +141,16 @@ TEST_CASE("a copy of a simulator goes on as the original does, and independently
     }
 }
 
+TEST_CASE("a driver that is constructed from a simulator acts on that simulator") {
+    Simulator<DigestTest> simulator(Configuration{.replicas = 3});
+    for (int k = 0; k < 100; ++k) simulator.apply({Step::run, 0, 50});
+    const std::size_t leader = Targets<DigestTest>(std::as_const(simulator)).leader_or(0);
+    CHECK(simulator.status(leader).role == Role::leader);
+    Steps<DigestTest>(simulator).propose(leader, 2);
+    CHECK(simulator.history().size() == 2);
+    CHECK(!simulator.failure());
+}
+
 TEST_CASE("fingerprints tell states apart, and orders of independent steps together") {
     Configuration configuration;
     Simulator<DigestTest> first(configuration);
@@ -336,4 +346,26 @@ TEST_CASE("schedules and configurations survive their texts; other texts are ref
     CHECK(!replay<DigestTest>("wheels=4", "", some(1)).passed);
     CHECK(!replay<DigestTest>("replicas=3", "fly 1 2;", some(1)).passed);
     CHECK(replay<DigestTest>("replicas=3", "", some(1)).passed);
+}
+
+// ----- Shrinking lists ---------------------------------------------------------------------------
+
+TEST_CASE("a list shrinks until no single item can go") {
+    // The 1 can go only after the 2, which a pass from the front reaches later.
+    auto fails = [](const std::vector<int>& items) {
+        auto has = [&](int item) { return std::count(items.begin(), items.end(), item) > 0; };
+        return has(3) && (has(1) || !has(2));
+    };
+    std::vector<int> items = {1, 2, 3};
+    detail::shrink_list(items, 1, fails, [] { return true; });
+    CHECK(items == std::vector{3});
+}
+
+TEST_CASE("shrinking a list stops when it is told to, and keeps what it has reached") {
+    int attempts = 0;
+    auto fails = [&](const std::vector<int>&) { return ++attempts > 0; };
+    std::vector<int> items = {1, 2, 3, 4, 5, 6};
+    detail::shrink_list(items, 2, fails, [&] { return attempts < 2; });
+    CHECK(attempts == 2);
+    CHECK(items == std::vector{5, 6});
 }

@@ -9,11 +9,14 @@
 #include "inspect.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "subject.hpp"
 
 namespace little_raft::testing {
 
+namespace detail {
 template <class S>
-class Simulator;
+struct SimulationState;
+}
 
 /// What the simulator saw of a process. With it, no law has to take a replica's word for these.
 struct Witnessed {
@@ -40,28 +43,28 @@ struct Witnessed {
 template <class S>
 class Conduct {
  public:
-    using Node = typename Simulator<S>::Node;
-    using Message = typename Simulator<S>::Message;
-    using AppendEntries = typename Simulator<S>::AppendEntries;
-    using InstallSnapshot = typename Simulator<S>::InstallSnapshot;
+    using Node = typename detail::SimulationState<S>::Node;
+    using Message = typename detail::SimulationState<S>::Message;
+    using AppendEntries = typename detail::SimulationState<S>::AppendEntries;
+    using InstallSnapshot = typename detail::SimulationState<S>::InstallSnapshot;
 
-    explicit Conduct(Simulator<S>& simulator) : s_(simulator) {}
+    explicit Conduct(detail::SimulationState<S>& shared) : s_(shared) {}
 
     void will_poll(std::size_t i) {
-        Node& node = s_.nodes_[i];
+        Node& node = s_.nodes[i];
         node.witnessed.poll = {Inspect::heartbeat_deadline(*node.replica),
                                !Inspect::asks(*node.replica), s_.status(i).first_log_index};
     }
 
     /// After a poll that began at `now`.
     void polled(std::size_t i, Time now) {
-        if (s_.configuration_.untimed != 0 || s_.failure()) return;
-        check_contact(i, now + s_.nodes_[i].origin);
-        check_heartbeat(i, now + s_.nodes_[i].origin);
+        if (s_.configuration.untimed != 0 || s_.failure()) return;
+        check_contact(i, now + s_.nodes[i].origin);
+        check_heartbeat(i, now + s_.nodes[i].origin);
         check_snapshot(i);
         check_trailing(i);
-        if constexpr (Simulator<S>::Traits::streams) check_streams(i);
-        if (!s_.nodes_[i].witnessed.poll.only_applies) {
+        if constexpr (SubjectTraits<S>::streams) check_streams(i);
+        if (!s_.nodes[i].witnessed.poll.only_applies) {
             check_transfer(i, now);
             check_removed(i, now);
         }
@@ -69,7 +72,7 @@ class Conduct {
     }
 
     void receives(std::size_t i, const Message& message) {
-        Witnessed& seen = s_.nodes_[i].witnessed;
+        Witnessed& seen = s_.nodes[i].witnessed;
         Time sent = never;
         if (const auto* append = std::get_if<AppendEntries>(&message.body)) sent = append->sent;
         if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) sent = chunk->sent;
@@ -80,44 +83,42 @@ class Conduct {
     }
 
     void sends(std::size_t i, const Message& message) {
-        Witnessed& seen = s_.nodes_[i].witnessed;
+        Witnessed& seen = s_.nodes[i].witnessed;
         if (std::holds_alternative<TimeoutNow>(message.body)) seen.handed_over_in = message.term;
         const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
         if (response && response->heard != Time{}) {
-            s_.ghost_.require(Law::leader_bookkeeping,
-                              std::pair(message.term, response->heard) <= seen.latest_sent,
-                              "a follower says that it heard what its leader has not sent it", i);
+            s_.ghost.require(Law::leader_bookkeeping,
+                             std::pair(message.term, response->heard) <= seen.latest_sent,
+                             "a follower says that it heard what its leader has not sent it", i);
         }
         const auto* append = std::get_if<AppendEntries>(&message.body);
         if (append && append->entries.empty()) {
             std::size_t to = replica_of(message.to);
-            s_.ghost_.require(Law::leader_bookkeeping, !contains(seen.poll.heartbeats, to),
-                              "one poll sends a follower two heartbeats", i);
+            s_.ghost.require(Law::leader_bookkeeping, !contains(seen.poll.heartbeats, to),
+                             "one poll sends a follower two heartbeats", i);
             seen.poll.heartbeats |= ReplicaSet{1} << to;
         }
         check_news(i, message);
     }
 
     void uses_state(std::size_t i, const char* otherwise) {
-        if constexpr (Simulator<S>::Traits::may_be_busy)
-            s_.ghost_.require(Law::calls_as_promised, !s_.nodes_[i].machine.is_busy(), otherwise,
-                              i);
+        if constexpr (SubjectTraits<S>::may_be_busy)
+            s_.ghost.require(Law::calls_as_promised, !s_.nodes[i].machine.is_busy(), otherwise, i);
     }
 
     /// Those in the background take turns, from half the limit on.
     void begins_snapshot(std::size_t i) {
         check_whole(i, "a snapshot is begun while a transition is applied in part");
         uses_state(i, "a snapshot is begun while the state is busy");
-        if (Simulator<S>::measures) return;  // It may be due by bytes.
+        if (SubjectTraits<S>::has_sizes) return;  // It may be due by bytes.
         std::uint64_t entries = s_.status(i).last_applied - s_.status(i).snapshot.index;
-        std::uint64_t delta = s_.configuration_.snapshot_delta;
-        bool is_due =
-            delta > 0 && (Simulator<S>::Traits::background ? 2 * entries : entries) >= delta;
-        s_.ghost_.require(Law::calls_as_promised, is_due, "a snapshot is made before it is due", i);
+        std::uint64_t delta = s_.configuration.snapshot_delta;
+        bool is_due = delta > 0 && (SubjectTraits<S>::background ? 2 * entries : entries) >= delta;
+        s_.ghost.require(Law::calls_as_promised, is_due, "a snapshot is made before it is due", i);
     }
 
     void takes_reads(std::size_t i) {
-        Node& node = s_.nodes_[i];
+        Node& node = s_.nodes[i];
         bool may_lease = s_.has_leases() && node.witnessed.handed_over_in != s_.status(i).term;
         node.witnessed.reads = {Inspect::stamp(*node.replica), node.clock(), may_lease};
     }
@@ -128,63 +129,64 @@ class Conduct {
         check_whole(i, "a read sees a transition that is applied in part");
         uses_state(i, "a read is served while the state is busy");
         const Status& now = s_.status(i);
-        const Witnessed& seen = s_.nodes_[i].witnessed;
+        const Witnessed& seen = s_.nodes[i].witnessed;
         if (now.role != Role::leader) return void(++s_.coverage()[Event::read_on_follower]);
         Time heard = little_raft::quorum(now.progress, &Progress::last_contact, never);
         bool asked = heard > seen.reads.stamp;
         ++s_.coverage()[asked ? Event::read_on_leader : Event::read_by_lease];
         // An earlier poll may have confirmed the read, by a majority of other members.
         if (asked || seen.poll.reads_confirmed) return;
-        s_.ghost_.require(Law::leases_exclude,
-                          seen.reads.may_lease && seen.reads.clock < heard + Simulator<S>::lease,
-                          "a leader answers a read by a lease that it does not have", i);
+        s_.ghost.require(
+            Law::leases_exclude,
+            seen.reads.may_lease && seen.reads.clock < heard + detail::SimulationState<S>::lease,
+            "a leader answers a read by a lease that it does not have", i);
     }
 
  private:
     void check_whole(std::size_t i, const char* otherwise) {
-        s_.ghost_.require(Law::calls_as_promised, !s_.nodes_[i].machine.inside, otherwise, i);
+        s_.ghost.require(Law::calls_as_promised, !s_.nodes[i].machine.inside, otherwise, i);
     }
 
     /// Handles hold files. And any poll may be the one that a machine asked for when it had read a
     /// chunk.
     void check_streams(std::size_t i) {
         constexpr Law law = Law::bounded_memory;
-        const auto& replica = *s_.nodes_[i].replica;
+        const auto& replica = *s_.nodes[i].replica;
         const auto* incoming = Inspect::incoming(replica);
-        s_.ghost_.require(law,
-                          !incoming || incoming->last_included.index > s_.status(i).commit_index,
-                          "a follower keeps a part of a snapshot that it does not need", i);
-        s_.ghost_.require(law, Inspect::spare(replica) == Index{},
-                          "a former leader keeps the handle of a snapshot", i);
-        if (!Inspect::outgoing(replica) || s_.nodes_[i].witnessed.poll.only_applies) return;
+        s_.ghost.require(law,
+                         !incoming || incoming->last_included.index > s_.status(i).commit_index,
+                         "a follower keeps a part of a snapshot that it does not need", i);
+        s_.ghost.require(law, Inspect::spare(replica) == Index{},
+                         "a former leader keeps the handle of a snapshot", i);
+        if (!Inspect::outgoing(replica) || s_.nodes[i].witnessed.poll.only_applies) return;
         for (const Progress& peer : s_.status(i).progress)
-            s_.ghost_.require(
-                Law::liveness,
-                !peer.chunks.awaits_read || peer.chunk_sent == Inspect::stamp(replica),
-                "a poll does not ask for the chunk that was not ready", i);
+            s_.ghost.require(Law::liveness,
+                             !peer.chunks.awaits_read || peer.chunk_sent == Inspect::stamp(replica),
+                             "a poll does not ask for the chunk that was not ready", i);
     }
 
     /// A log that is cut too far costs followers a snapshot.
     void check_trailing(std::size_t i) {
         const Status& now = s_.status(i);
-        const Witnessed::Poll& poll = s_.nodes_[i].witnessed.poll;
-        if (now.first_log_index == poll.first_log_index || poll.installs || Simulator<S>::measures)
+        const Witnessed::Poll& poll = s_.nodes[i].witnessed.poll;
+        if (now.first_log_index == poll.first_log_index || poll.installs ||
+            SubjectTraits<S>::has_sizes)
             return;
-        s_.ghost_.require(
+        s_.ghost.require(
             Law::calls_as_promised,
-            now.snapshot.index + 1 - now.first_log_index >= s_.configuration_.snapshot_trailing,
+            now.snapshot.index + 1 - now.first_log_index >= s_.configuration.snapshot_trailing,
             "fewer entries stay behind a snapshot than snapshot_trailing", i);
     }
 
     /// Whatever comes from its leader keeps a follower from elections, its own and those of others.
     void check_contact(std::size_t i, Time clock) {
-        const Node& node = s_.nodes_[i];
+        const Node& node = s_.nodes[i];
         const Status& now = s_.status(i);
         if (now.term == Term{} || node.witnessed.poll.leader_term != now.term) return;
         Time contact = Inspect::leader_contact(*node.replica);
-        s_.ghost_.require(Law::stability, contact == clock || contact == never,
-                          "a follower does not note when it heard its leader", i);
-        s_.ghost_.require(
+        s_.ghost.require(Law::stability, contact == clock || contact == never,
+                         "a follower does not note when it heard its leader", i);
+        s_.ghost.require(
             Law::stability,
             Inspect::election_deadline(*node.replica) >= clock + ElectionTimeoutRange{}.min,
             "a follower hears its leader and does not restart its election timer", i);
@@ -192,19 +194,19 @@ class Conduct {
 
     /// A replica counts on no snapshot before it is durable.
     void check_snapshot(std::size_t i) {
-        const auto& saved = s_.nodes_[i].machine.saved;
-        s_.ghost_.require(Law::calls_as_promised,
-                          s_.status(i).snapshot == (saved ? saved->last_included : LogPosition{}),
-                          "a replica counts on another snapshot than its machine has saved", i);
+        const auto& saved = s_.nodes[i].machine.saved;
+        s_.ghost.require(Law::calls_as_promised,
+                         s_.status(i).snapshot == (saved ? saved->last_included : LogPosition{}),
+                         "a replica counts on another snapshot than its machine has saved", i);
     }
 
     /// A timer that fires is set to the future, however late it fired.
     void check_heartbeat(std::size_t i, Time clock) {
-        const Node& node = s_.nodes_[i];
+        const Node& node = s_.nodes[i];
         Time next = Inspect::heartbeat_deadline(*node.replica);
         if (next == node.witnessed.poll.heartbeat_deadline) return;
-        s_.ghost_.require(Law::leader_bookkeeping, next > clock,
-                          "a leader makes up for the heartbeats that it missed", i);
+        s_.ghost.require(Law::leader_bookkeeping, next > clock,
+                         "a leader makes up for the heartbeats that it missed", i);
     }
 
     /// News of a commit is not answered, so that nothing which waits for an answer may pass for it.
@@ -213,52 +215,51 @@ class Conduct {
         if (!append || append->read != AppendEntries::needs_no_response) return;
         for (const Progress& peer : s_.status(i).progress) {
             if (peer.id != message.to) continue;
-            s_.ghost_.require(Law::leader_bookkeeping, append->entries.empty() && !peer.waiting,
-                              "what must be answered passes for news, which are not", i);
+            s_.ghost.require(Law::leader_bookkeeping, append->entries.empty() && !peer.waiting,
+                             "what must be answered passes for news, which are not", i);
         }
     }
 
     /// Whoever is elected waited until no leader of the past may answer reads without asking.
     void check_leases(std::size_t i) {
-        if (s_.status(i).role != Role::leader || s_.nodes_[i].led == s_.status(i).term) return;
-        s_.nodes_[i].led = s_.status(i).term;
-        for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
-            if (k == i || !s_.nodes_[k].replica || s_.status(k).role != Role::leader) continue;
-            s_.ghost_.elected(i, s_.status(i), s_.status(k), Inspect::lease(*s_.nodes_[k].replica),
-                              s_.nodes_[k].clock());
+        if (s_.status(i).role != Role::leader || s_.nodes[i].led == s_.status(i).term) return;
+        s_.nodes[i].led = s_.status(i).term;
+        for (std::size_t k = 0; k < s_.nodes.size(); ++k) {
+            if (k == i || !s_.nodes[k].replica || s_.status(k).role != Role::leader) continue;
+            s_.ghost.elected(i, s_.status(i), s_.status(k), Inspect::lease(*s_.nodes[k].replica),
+                             s_.nodes[k].clock());
         }
     }
 
     /// A leader that hands over takes no transitions, so it must not do that for long.
     void check_transfer(std::size_t i, Time now) {
-        Node& node = s_.nodes_[i];
+        Node& node = s_.nodes[i];
         if (!Inspect::transfer(*node.replica)) return node.transfer_since.reset();
         if (!node.transfer_since) node.transfer_since = now;
         Time end = *node.transfer_since + ElectionTimeoutRange{}.max;
         // It is another: one that it was asked for, or that of a leader which was removed or whose
         // machine stalls.
-        bool removed = !contains(s_.ghost_.in_force(i).all_voters(), i);
+        bool removed = !contains(s_.ghost.in_force(i).all_voters(), i);
         bool is_another = node.cluster.wished || removed || Inspect::machine_stalls(*node.replica);
         if (is_another && now >= end) node.transfer_since = now;
-        s_.ghost_.require(Law::liveness, now < end || node.transfer_since == now,
-                          "a leader hands over for longer than an election timeout", i);
+        s_.ghost.require(Law::liveness, now < end || node.transfer_since == now,
+                         "a leader hands over for longer than an election timeout", i);
     }
 
     /// Nor may one lead for long that has no vote any more, once this is committed. Before another
     /// leads it may be asked to hand over, which takes as long once more.
     void check_removed(std::size_t i, Time now) {
-        Node& node = s_.nodes_[i];
+        Node& node = s_.nodes[i];
         const Status& is = s_.status(i);
-        bool removed = is.role == Role::leader &&
-                       !contains(s_.ghost_.in_force(i).all_voters(), i) &&
+        bool removed = is.role == Role::leader && !contains(s_.ghost.in_force(i).all_voters(), i) &&
                        is.commit_index == is.last_log_index;
         if (!removed) return node.removed_since.reset();
         if (!node.removed_since) node.removed_since = now;
-        s_.ghost_.require(Law::liveness, now < *node.removed_since + 3 * ElectionTimeoutRange{}.max,
-                          "a leader without a vote goes on and on", i);
+        s_.ghost.require(Law::liveness, now < *node.removed_since + 3 * ElectionTimeoutRange{}.max,
+                         "a leader without a vote goes on and on", i);
     }
 
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
 };
 
 }  // namespace little_raft::testing

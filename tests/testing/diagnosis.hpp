@@ -12,10 +12,10 @@
 
 namespace little_raft::testing {
 
-template <class S>
-class Simulator;
-
 namespace detail {
+
+template <class S>
+struct SimulationState;
 
 /// Examines the machine of a replica that has applied the committed log up to `applied`.
 template <class S>
@@ -25,7 +25,7 @@ class Diagnosis {
     using M = typename Traits::M;
     using Saved = typename Traits::Saved;
 
-    Diagnosis(const Simulator<S>& simulator, Index applied) : s_(simulator), applied_(applied) {}
+    Diagnosis(const SimulationState<S>& shared, Index applied) : s_(shared), applied_(applied) {}
 
     /// A new machine that has applied the same log, without snapshots.
     std::unique_ptr<M> correct_machine() const {
@@ -70,9 +70,9 @@ class Diagnosis {
  private:
     void catch_up(M& machine, Index index) const {
         while (index < applied_) {
-            std::uint64_t number = s_.ghost().committed_at(++index).mark.number;
+            std::uint64_t number = s_.ghost.committed_at(++index).mark.number;
             if (!is_hidden(number))
-                Traits::apply(machine, s_.transition(number), s_.ghost().position_of(index));
+                Traits::apply(machine, s_.clients.transition(number), s_.ghost.position_of(index));
         }
     }
 
@@ -92,7 +92,7 @@ class Diagnosis {
         return Traits::equal(*machine, *correct_machine());
     }
 
-    const Simulator<S>& s_;
+    const SimulationState<S>& s_;
     Index applied_;
 };
 

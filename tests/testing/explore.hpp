@@ -183,7 +183,7 @@ class Explorer {
  private:
     using Traits = SubjectTraits<S>;
     using Cluster = Simulator<S>;
-    using Node = typename Cluster::Node;
+    using Node = detail::SimulatedNode<S>;
     static constexpr std::uint64_t search_max = 300'000;
 
     /// One step of the walk: an op, after another that says when the replica dies in it.
@@ -307,7 +307,7 @@ class Explorer {
                 if (move.crash && move.op == done) continue;
                 std::uint64_t delivery = 0;
                 if (move.op.step == Step::duplicate) {
-                    const auto& flying = state.cluster->flying_[move.op.a];
+                    const auto& flying = state.cluster->shared_state().network.flying()[move.op.a];
                     delivery = mix(mix(receivers[flying.to], flying.from),
                                    mix(flying.message->term.value, flying.hash));
                     if (!move.crash && without_effect.contains(delivery)) {
@@ -406,7 +406,7 @@ class Explorer {
         }
         used.transitions = cluster.ghost().fates().size() - 1;
         used.crashes = cluster.ghost().coverage()[Event::crash];
-        used.changes = cluster.changes_;
+        used.changes = cluster.shared_state().clients.changes();
         return used;
     }
     bool is_within(const Cluster& cluster) const {
@@ -534,18 +534,18 @@ class Explorer {
         }
         auto rank_of = [&](ReplicaId id) -> std::uint64_t { return rank[replica_of(id)]; };
         Print print;
-        print.local = cluster.ghost_.fingerprint(order, rank_of);
+        print.local = cluster.ghost().fingerprint(order, rank_of);
         print.local = mix(print.local, cluster.ghost().coverage()[Event::crash]);
-        print.local = mix(print.local, cluster.changes_);
+        print.local = mix(print.local, cluster.shared_state().clients.changes());
         for (std::size_t k = 0; k < order.size(); ++k) {
-            const Node& node = cluster.nodes_[order[k]];
+            const Node& node = cluster.shared_state().nodes[order[k]];
             print.local = mix(print.local, local[k].first);
             if (node.replica)
                 print.local = mix(print.local, relations_of(*node.replica, order, rank_of));
         }
         std::uint64_t messages = 0;  // In any order.
         for (std::size_t k = 0; k < cluster.messages_in_flight(); ++k) {
-            const auto& flying = cluster.flying_[k];
+            const auto& flying = cluster.shared_state().network.flying()[k];
             print.messages.push_back(Fingerprint::hash(rank[flying.from], rank[flying.to],
                                                        flying.message->term, flying.hash));
             messages += print.messages.back();
@@ -557,11 +557,11 @@ class Explorer {
     /// Of each replica, all that decides what it makes of a message, and what it has in flight.
     std::vector<std::uint64_t> receivers_of(const Cluster& cluster) const {
         std::vector<std::uint64_t> hashes(cluster.replicas());
-        for (const auto& flying : cluster.flying_)
+        for (const auto& flying : cluster.shared_state().network.flying())
             hashes[flying.from] +=
                 Fingerprint::hash(flying.from, flying.to, flying.message->term, flying.hash);
         for (std::size_t i = 0; i < hashes.size(); ++i) {
-            const Node& node = cluster.nodes_[i];
+            const Node& node = cluster.shared_state().nodes[i];
             hashes[i] = mix(mix(hashes[i], i), local_hash(cluster, i));
             if (node.replica) hashes[i] = mix(hashes[i], Fingerprint::hash(*node.replica));
         }
@@ -570,7 +570,7 @@ class Explorer {
 
     /// Of one replica, what does not speak of others by name.
     std::uint64_t local_hash(const Cluster& cluster, std::size_t i) const {
-        const Node& node = cluster.nodes_[i];
+        const Node& node = cluster.shared_state().nodes[i];
         const DiskImage& disk = cluster.ghost().disk(i);
         std::uint64_t h = mix(disk.term.value, disk.log.last_index().value);
         if constexpr (Traits::members_change) {

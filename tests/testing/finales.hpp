@@ -12,9 +12,14 @@
 #include "healing.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "narration.hpp"
 #include "random.hpp"
 #include "schedule.hpp"
+#include "simulated_delivery.hpp"
+#include "simulated_polls.hpp"
 #include "simulated_steps.hpp"
+#include "simulated_time.hpp"
+#include "simulation_state.hpp"
 #include "timed_changes.hpp"
 #include "timed_health.hpp"
 #include "timed_work.hpp"
@@ -22,25 +27,24 @@
 namespace little_raft::testing {
 
 template <class S>
-class Simulator;
-
-template <class S>
 class Finales {
  public:
-    using Traits = typename Simulator<S>::Traits;
-    using Message = typename Simulator<S>::Message;
-    using AppendEntries = typename Simulator<S>::AppendEntries;
-    using Node = typename Simulator<S>::Node;
+    using Traits = SubjectTraits<S>;
+    using Message = typename detail::SimulationState<S>::Message;
+    using AppendEntries = typename detail::SimulationState<S>::AppendEntries;
+    using Node = typename detail::SimulationState<S>::Node;
     using Set = typename Healing<S>::Set;
 
-    explicit Finales(Simulator<S>& simulator) : s_(simulator), healing_(simulator) {}
+    explicit Finales(detail::SimulationState<S>& shared) : s_(shared), healing_(shared) {}
 
     /// Heals a random majority, and then plays the finale of the configuration.
     void run() {
-        Random random(mix(s_.configuration_.seed, 0xc0e));
-        Set core = s_.faults_.crash ? healing_.draw_core(random) : everybody();
+        s_.ending.has_begun = true;
+        s_.recorder.begin_healing();
+        Random random(mix(s_.configuration.seed, 0xc0e));
+        Set core = s_.faults.crash ? healing_.draw_core(random) : everybody();
         healing_.bring_up(core);
-        std::size_t leader = healing_.settle(core, s_.nodes_.size());
+        std::size_t leader = healing_.settle(core, s_.nodes.size());
         if (s_.failure()) return;
         ++s_.coverage()[Event::healed];
         finale(random, healing_.members_among(core), leader);
@@ -50,7 +54,7 @@ class Finales {
     static constexpr Duration patience = Healing<S>::patience;
 
     void finale(Random& random, const Set& core, std::size_t leader) {
-        const auto which = static_cast<Finale>(s_.configuration_.finale);
+        const auto which = static_cast<Finale>(s_.configuration.finale);
         bool needs_fixed_members = which > Finale::none && which < Finale::costs;
         if (Traits::members_change && needs_fixed_members) return bring_all();
         switch (which) {
@@ -84,24 +88,24 @@ class Finales {
     /// Election timeouts pass in which nothing gives cause for an election.
     void stay_calm(const Set& running, std::size_t leader, Event event, int timeouts = 10) {
         Term term = s_.status(leader).term;
-        Time end = s_.nodes_[leader].now + timeouts * ElectionTimeoutRange{}.max;
+        Time end = s_.nodes[leader].now + timeouts * ElectionTimeoutRange{}.max;
         bool changed = healing_.run_until(running, end, [&] {
             return s_.status(leader).role != Role::leader || s_.status(leader).term != term;
         });
         if (s_.failure()) return;
-        s_.ghost_.require(Law::stability, !changed, "a leader is deposed without need", leader);
+        s_.ghost.require(Law::stability, !changed, "a leader is deposed without need", leader);
         ++s_.coverage()[event];
     }
 
     Set everybody() const {
         Set all;
-        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) all.push_back(i);
+        for (std::size_t i = 0; i < s_.nodes.size(); ++i) all.push_back(i);
         return all;
     }
 
     std::size_t settle_all() {
         healing_.bring_up(everybody());
-        return healing_.settle(everybody(), s_.nodes_.size());
+        return healing_.settle(everybody(), s_.nodes.size());
     }
 
     /// All are up, those who are no members any more among them: they must disturb nobody.
@@ -114,7 +118,7 @@ class Finales {
     /// The leader is heard by all and hears nobody, or only what they answered before, again and
     /// again: it must make way.
     void make_deaf(Random& random) {
-        if (s_.nodes_.size() < 3) return;
+        if (s_.nodes.size() < 3) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
         if (random.one_in(2)) {
@@ -128,29 +132,31 @@ class Finales {
                         {peer.id, id_of(leader), s_.status(leader).term, last});
             }
         }
-        if (s_.record_)
-            s_.begin_step("All links to " + s_.name_of(leader) + " break, but none from it.");
-        for (Node& node : s_.nodes_) node.unreachable = 1U << leader;
-        s_.nodes_[leader].unreachable = 0;
-        s_.end_step();
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("All links to " + detail::replica_name(leader) +
+                                   " break, but none from it.");
+        for (Node& node : s_.nodes) node.unreachable = 1U << leader;
+        s_.nodes[leader].unreachable = 0;
+        detail::end_step(s_);
         Set rest = everybody();
         rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(leader));
-        healing_.settle(rest, s_.nodes_.size(), {leader});
+        healing_.settle(rest, s_.nodes.size(), {leader});
         healing_.echoes.clear();
         if (!s_.failure()) ++s_.coverage()[Event::deaf_leader_replaced];
     }
 
     /// Nobody but one reaches a majority: that one must lead.
     void build_bridge(Random& random) {
-        if (s_.nodes_.size() < 4) return;
+        if (s_.nodes.size() < 4) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t bridge = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
-        if (s_.record_)
-            s_.begin_step("All links break but those to and from " + s_.name_of(bridge) + '.');
-        for (Node& node : s_.nodes_) node.unreachable = ~(1U << bridge);
-        s_.nodes_[bridge].unreachable = 0;
-        s_.end_step();
+        std::size_t bridge = (leader + 1 + random.index(s_.nodes.size() - 1)) % s_.nodes.size();
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("All links break but those to and from " +
+                                   detail::replica_name(bridge) + '.');
+        for (Node& node : s_.nodes) node.unreachable = ~(1U << bridge);
+        s_.nodes[bridge].unreachable = 0;
+        detail::end_step(s_);
         healing_.settle(everybody(), bridge);
         if (!s_.failure()) ++s_.coverage()[Event::bridge_led];
     }
@@ -158,22 +164,23 @@ class Finales {
     /// What one sends and is sent takes three heartbeats. It must depose nobody, and it gets all
     /// that there is; where it is not needed for a majority, nobody waits for it.
     void slow_down(Random& random) {
-        if (s_.nodes_.size() < 2) return;
+        if (s_.nodes.size() < 2) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        s_.slow_ = random.index(s_.nodes_.size());
-        if (s_.record_)
-            s_.begin_step("All that " + s_.name_of(*s_.slow_) + " sends and is sent takes 150 ms.");
-        s_.end_step();
-        s_.roomy_ = true;
+        s_.ending.slow = random.index(s_.nodes.size());
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("All that " + detail::replica_name(*s_.ending.slow) +
+                                   " sends and is sent takes 150 ms.");
+        detail::end_step(s_);
+        s_.ending.roomy = true;
         Term term = s_.status(leader).term;
-        Time before = s_.nodes_[leader].now;
+        Time before = s_.nodes[leader].now;
         for (int i = 0; i < 3 && !s_.failure(); ++i) {
-            std::uint64_t number = s_.ghost_.fates().size();
+            std::uint64_t number = s_.ghost.fates().size();
             Steps<S>(s_).propose(leader, 1);
-            Time limit = s_.nodes_[leader].now + patience;
+            Time limit = s_.nodes[leader].now + patience;
             bool applied = healing_.run_until(everybody(), limit, [&] {
-                return s_.ghost_.fate_of(number).last == TransitionState::applied;
+                return s_.ghost.fate_of(number).last == TransitionState::applied;
             });
             bool agreed = applied && (i < 2 || healing_.run_until(everybody(), limit, [&] {
                               return healing_.agree(everybody());
@@ -181,17 +188,17 @@ class Finales {
             if (!healing_.check_time(agreed, leader,
                                      "with a slow replica a transition is not replicated"))
                 return;
-            bool waits = s_.nodes_.size() < 3 || *s_.slow_ == leader || i == 2;
-            s_.ghost_.require(Law::liveness, waits || s_.nodes_[leader].now == before,
-                              "a majority that is quick waits for a replica that is slow", leader);
-            before = s_.nodes_[leader].now;
+            bool waits = s_.nodes.size() < 3 || *s_.ending.slow == leader || i == 2;
+            s_.ghost.require(Law::liveness, waits || s_.nodes[leader].now == before,
+                             "a majority that is quick waits for a replica that is slow", leader);
+            before = s_.nodes[leader].now;
         }
         bool stays = s_.status(leader).role == Role::leader && s_.status(leader).term == term;
-        s_.ghost_.require(Law::stability, stays, "a slow replica deposes a leader", leader);
+        s_.ghost.require(Law::stability, stays, "a slow replica deposes a leader", leader);
         if (!s_.failure()) stay_calm(everybody(), leader, Event::slow_borne);
-        s_.slow_.reset();
-        s_.roomy_ = false;
-        if (!s_.failure()) healing_.settle(everybody(), s_.nodes_.size());
+        s_.ending.slow.reset();
+        s_.ending.roomy = false;
+        if (!s_.failure()) healing_.settle(everybody(), s_.nodes.size());
     }
 
     /// Links, disks and machines take their time. A subject's own disk takes it anyway.
@@ -199,35 +206,35 @@ class Finales {
         if (Traits::stores) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        const auto scenario = static_cast<timed::Scenario>(s_.configuration_.scenario);
+        const auto scenario = static_cast<timed::Scenario>(s_.configuration.scenario);
         timed::World<S> world(s_, leader);
         if (scenario == timed::Scenario::none) {
             Work<S>(world, leader).run();
-        } else if (s_.configuration_ != timed::prepared(s_.configuration_)) {
+        } else if (s_.configuration != timed::prepared(s_.configuration)) {
             return;  // Its deadlines would not hold, so shrinking must not go there.
         } else if (scenario < timed::Scenario::returning_member) {
             timed::Health<S>(world, leader, random).run(scenario);
         } else if constexpr (Traits::members_change) {
             timed::Changes<S>(world, leader, random).run(scenario);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void break_links(std::size_t a, std::size_t b) {
-        if (s_.record_)
-            s_.begin_step("All links between " + s_.name_of(a) + " and " + s_.name_of(b) +
-                          " break.");
-        s_.nodes_[a].unreachable = 1U << b;
-        s_.nodes_[b].unreachable = 1U << a;
-        s_.end_step();
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("All links between " + detail::replica_name(a) + " and " +
+                                   detail::replica_name(b) + " break.");
+        s_.nodes[a].unreachable = 1U << b;
+        s_.nodes[b].unreachable = 1U << a;
+        detail::end_step(s_);
     }
 
     /// Who no longer hears the leader is helped by nobody who does.
     void cut_off(Random& random) {
-        if (s_.nodes_.size() < 3) return;
+        if (s_.nodes.size() < 3) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t other = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        std::size_t other = (leader + 1 + random.index(s_.nodes.size() - 1)) % s_.nodes.size();
         break_links(leader, other);
         stay_calm(everybody(), leader, Event::cut_off_ignored);
     }
@@ -235,69 +242,71 @@ class Finales {
     /// The leader and as many others as are no majority do not notice that the rest goes on without
     /// them.
     void read_in_minority(Random& random) {
-        if (s_.nodes_.size() < 3) return;
+        if (s_.nodes.size() < 3) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
         Set few = {leader};
-        while (few.size() < (s_.nodes_.size() - 1) / 2) {
-            std::size_t i = random.index(s_.nodes_.size());
+        while (few.size() < (s_.nodes.size() - 1) / 2) {
+            std::size_t i = random.index(s_.nodes.size());
             if (std::find(few.begin(), few.end(), i) == few.end()) few.push_back(i);
         }
         std::uint32_t side = 0;
         for (std::size_t i : few) side |= 1U << i;
         Steps<S>(s_).partition(side);
-        std::size_t known = s_.ghost_.committed().size();
-        Time limit = s_.nodes_[leader].now + patience;
+        std::size_t known = s_.ghost.committed().size();
+        Time limit = s_.nodes[leader].now + patience;
         bool elected = healing_.run_until(everybody(), limit,
-                                          [&] { return s_.ghost_.committed().size() > known; });
+                                          [&] { return s_.ghost.committed().size() > known; });
         if (!healing_.check_time(elected, leader, "a majority does not elect a leader of its own"))
             return;
         if (s_.status(leader).role == Role::leader) ++s_.coverage()[Event::minority_asked];
-        std::uint64_t first = s_.ghost_.reads().size();
+        std::uint64_t first = s_.ghost.reads().size();
         for (std::size_t i : few) {
-            if (s_.record_) s_.begin_step(s_.name_of(i) + " is asked for a read.");
-            s_.ask(i);
-            s_.poll(i);
-            s_.end_step();
+            if (s_.recorder.is_on())
+                s_.recorder.begin_step(detail::replica_name(i) + " is asked for a read.");
+            detail::ask_read(s_, i);
+            detail::poll_replica(s_, i);
+            detail::end_step(s_);
         }
         bool ended = healing_.run_until(everybody(), limit, [&] {
-            const auto& reads = s_.ghost_.reads();
+            const auto& reads = s_.ghost.reads();
             return std::all_of(reads.begin() + static_cast<std::ptrdiff_t>(first), reads.end(),
                                [](const ReadFate& read) { return read.ended; });
         });
         if (!healing_.check_time(ended, leader, "reads in a minority are not abandoned")) return;
         Steps<S>(s_).heal();
-        healing_.settle(everybody(), s_.nodes_.size());
+        healing_.settle(everybody(), s_.nodes.size());
     }
 
     /// Those who granted a lease forget that when they start again, and may not vote before it
     /// ends.
     void start_others_again(Random& random) {
-        if (s_.nodes_.size() < 3 || !s_.has_leases()) return;
+        if (s_.nodes.size() < 3 || !s_.has_leases()) return;
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        std::size_t other = (leader + 1 + random.index(s_.nodes_.size() - 1)) % s_.nodes_.size();
+        std::size_t other = (leader + 1 + random.index(s_.nodes.size() - 1)) % s_.nodes.size();
         break_links(leader, other);
-        healing_.run_until(everybody(), s_.nodes_[leader].now + patience, [&] {
-            return s_.flying_.empty() &&
-                   s_.nodes_[other].deadline < s_.nodes_[other].now + std::chrono::milliseconds(60);
+        healing_.run_until(everybody(), s_.nodes[leader].now + patience, [&] {
+            return s_.network.flying().empty() &&
+                   s_.nodes[other].deadline < s_.nodes[other].now + std::chrono::milliseconds(60);
         });
         if (s_.failure()) return;
-        if (s_.record_) s_.begin_step("All others start again, and its timer is due.");
-        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("All others start again, and its timer is due.");
+        for (std::size_t i = 0; i < s_.nodes.size(); ++i) {
             if (i == leader || i == other) continue;
-            s_.bury(i, random.next());
-            s_.boot(i);
+            detail::bury(s_, i, random.next());
+            detail::boot(s_, i);
         }
-        for (Node& node : s_.nodes_) node.now = (std::max)(node.now, s_.nodes_[other].deadline);
-        s_.poll(other);
-        s_.end_step();
+        for (Node& node : s_.nodes) node.now = (std::max)(node.now, s_.nodes[other].deadline);
+        detail::poll_replica(s_, other);
+        detail::end_step(s_);
         if (!s_.failure()) stay_calm(everybody(), leader, Event::lease_outlasted_restarts);
     }
 
     /// The first AppendEntries that is on its way to a replica from another; null: none is.
     const AppendEntries* append_for(std::size_t i, std::size_t from) const {
-        for (const auto& flying : s_.flying_) {
+        for (const auto& flying : s_.network.flying()) {
             const auto* append = std::get_if<AppendEntries>(&flying.message->body);
             if (append && flying.to == i && flying.from == from) return append;
         }
@@ -308,37 +317,38 @@ class Finales {
     /// lease ends, no read may be answered by it. At the last tick of the election timeout, nobody
     /// may vote yet.
     void end_lease(Random& random, const Set& core, std::size_t leader) {
-        if (!s_.has_leases() || s_.ghost_.in_force(leader).is_majority(ReplicaSet{1} << leader))
+        if (!s_.has_leases() || s_.ghost.in_force(leader).is_majority(ReplicaSet{1} << leader))
             return;
         std::size_t follower = leader;
         while (follower == leader) follower = core[random.index(core.size())];
         // A last transition, so that all have heard the leader just now.
         Steps<S>(s_).propose(leader, 1);
-        healing_.run_until(core, s_.nodes_[leader].now, [] { return false; });
+        healing_.run_until(core, s_.nodes[leader].now, [] { return false; });
         if (s_.failure()) return;
-        s_.flying_.clear();
-        s_.roomy_ = true;
-        s_.pass(Simulator<S>::lease);
+        s_.network.remove_all();
+        s_.ending.roomy = true;
+        detail::pass_time(s_, detail::SimulationState<S>::lease);
 
-        std::uint64_t read = s_.ghost_.reads().size();
+        std::uint64_t read = s_.ghost.reads().size();
         Steps<S>(s_).read(leader, 1);
         Steps<S>(s_).read(follower, 1);
-        s_.begin_step("The lease has just ended, and the follower's question arrives.");
-        s_.poll(follower);
-        for (auto& flying : std::exchange(s_.flying_, {}))
-            if (flying.to == leader) s_.hand_over(flying.take(), flying.record);
-        s_.flying_.clear();
-        s_.poll(leader);
+        s_.recorder.begin_step("The lease has just ended, and the follower's question arrives.");
+        detail::poll_replica(s_, follower);
+        for (auto& flying : s_.network.remove_all())
+            if (flying.to == leader)
+                detail::Delivery<S>(s_).hand_over(flying.take(), flying.record);
+        s_.network.remove_all();
+        detail::poll_replica(s_, leader);
         const AppendEntries* answer = append_for(follower, leader);
         bool answered =
-            s_.ghost_.read_fate(read).ended ||
+            s_.ghost.read_fate(read).ended ||
             (answer && answer->read != Time{} && answer->read != AppendEntries::needs_no_response);
-        s_.ghost_.require(Law::leases_exclude, !answered, "a lease lasts longer than it may",
-                          leader);
-        s_.end_step();
+        s_.ghost.require(Law::leases_exclude, !answered, "a lease lasts longer than it may",
+                         leader);
+        detail::end_step(s_);
         if (s_.failure()) return;
 
-        s_.pass(Simulator<S>::drift_max - Duration{1});
+        detail::pass_time(s_, detail::SimulationState<S>::drift_max - Duration{1});
         const Status& led = s_.status(leader);
         // hand_over judges the response.
         tell({id_of(leader), id_of(follower), led.term,
@@ -349,11 +359,12 @@ class Finales {
 
     /// Delivers a message that the simulator has made up.
     void tell(const Message& message, const char* words) {
-        s_.begin_step(words);
-        std::uint32_t record = s_.record_ ? s_.record_message(message) : 0;
-        s_.note(Record::What::send, replica_of(message.from), "sends", record);
-        s_.hand_over(message, record);
-        s_.end_step();
+        s_.recorder.begin_step(words);
+        std::uint32_t record =
+            s_.recorder.is_on() ? s_.recorder.add_message(Narration<S>::tell(message)) : 0;
+        s_.recorder.note(Record::What::send, replica_of(message.from), "sends", record);
+        detail::Delivery<S>(s_).hand_over(message, record);
+        detail::end_step(s_);
     }
 
     /// A follower dies, and the simulator answers in its name: first that it has no log, and later
@@ -362,7 +373,7 @@ class Finales {
     void lose_disk(Random& random) {
         std::size_t leader = settle_all();
         if (s_.failure()) return;
-        const Electorate members = s_.ghost_.in_force(leader);
+        const Electorate members = s_.ghost.in_force(leader);
         Set spare;
         for (std::size_t i : healing_.members_among(everybody()))
             if (i != leader && members.is_majority(~(ReplicaSet{1} << i))) spare.push_back(i);
@@ -370,10 +381,10 @@ class Finales {
         std::size_t lost = spare[random.index(spare.size())];
         Set rest = everybody();
         std::erase(rest, lost);
-        s_.bury(lost, 0);
-        s_.roomy_ = true;
-        Time died = s_.nodes_[leader].clock();
-        bool beats = healing_.run_until(rest, s_.nodes_[leader].now + patience, [&] {
+        detail::bury(s_, lost, 0);
+        s_.ending.roomy = true;
+        Time died = s_.nodes[leader].clock();
+        bool beats = healing_.run_until(rest, s_.nodes[leader].now + patience, [&] {
             return append_for(lost, leader) &&
                    append_for(lost, leader)->sent > died + std::chrono::milliseconds(1);
         });
@@ -382,7 +393,7 @@ class Finales {
         const Status& led = s_.status(leader);
         AppendEntriesResponse response{
             false, led.last_log_index, {}, 0, append_for(lost, leader)->sent};
-        s_.ghost_.disk_lost(lost, led.term);
+        s_.ghost.disk_lost(lost, led.term);
         tell({id_of(lost), id_of(leader), led.term, response}, "A follower has lost its log.");
         for (int round = 0; round < 3 && !s_.failure(); ++round) {
             Steps<S>(s_).propose(leader, 1);
@@ -393,10 +404,9 @@ class Finales {
                 Steps<S>(s_).change(leader, Targets<S>::exactly(members.members, learners));
             }
             Duration time = std::chrono::milliseconds(random.below(700));
-            healing_.run_until(rest, s_.nodes_[leader].now + time, [] { return false; });
+            healing_.run_until(rest, s_.nodes[leader].now + time, [] { return false; });
             if (s_.failure()) return;
-            response = {
-                true, led.last_log_index, {}, 0, Inspect::stamp(*s_.nodes_[leader].replica)};
+            response = {true, led.last_log_index, {}, 0, Inspect::stamp(*s_.nodes[leader].replica)};
             tell({id_of(lost), id_of(leader), led.term, response}, "It claims the whole log.");
         }
         ++s_.coverage()[Event::lost_disk_ignored];
@@ -404,27 +414,29 @@ class Finales {
 
     /// One more comes back, which hears nobody. PreVote keeps it from raising terms.
     void bring_outsider(const Set& core, std::size_t leader) {
-        std::size_t outsider = s_.nodes_.size();
-        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
-            if (!s_.nodes_[i].replica) outsider = i;
+        std::size_t outsider = s_.nodes.size();
+        for (std::size_t i = 0; i < s_.nodes.size(); ++i) {
+            if (!s_.nodes[i].replica) outsider = i;
         }
-        if (outsider == s_.nodes_.size()) return;
-        if (s_.record_) s_.begin_step(s_.name_of(outsider) + " comes back, but hears nobody.");
-        for (Node& node : s_.nodes_) node.unreachable = 1U << outsider;
-        s_.nodes_[outsider].unreachable = 0;
-        s_.nodes_[outsider].now = s_.nodes_[leader].now;
-        s_.boot(outsider);
-        s_.end_step();
+        if (outsider == s_.nodes.size()) return;
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step(detail::replica_name(outsider) +
+                                   " comes back, but hears nobody.");
+        for (Node& node : s_.nodes) node.unreachable = 1U << outsider;
+        s_.nodes[outsider].unreachable = 0;
+        s_.nodes[outsider].now = s_.nodes[leader].now;
+        detail::boot(s_, outsider);
+        detail::end_step(s_);
         Term term = s_.status(outsider).term;
         Set running = core;
         running.push_back(outsider);
         stay_calm(running, leader, Event::outsider_ignored);
         if (s_.failure()) return;
-        s_.ghost_.require(Law::stability, s_.status(outsider).term == term,
-                          "a replica that nobody answers raises its term", outsider);
+        s_.ghost.require(Law::stability, s_.status(outsider).term == term,
+                         "a replica that nobody answers raises its term", outsider);
     }
 
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     Healing<S> healing_;
 };
 

@@ -16,12 +16,10 @@
 #include "history.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "step_recorder.hpp"
 #include "subject.hpp"
 
 namespace little_raft::testing {
-
-template <class S>
-class Simulator;
 
 template <class S>
 class MachineOracle {
@@ -39,22 +37,22 @@ class MachineOracle {
     }
 
     /// Its state must be that of a machine that applied what is committed up to there.
-    void check_machine(Simulator<S>& s, std::size_t i) {
-        auto& machine = s.nodes_[i].machine;
+    void check_machine(detail::SimulationState<S>& s, std::size_t i) {
+        auto& machine = s.nodes[i].machine;
         machine.touched = false;
         Index index = s.status(i).last_applied;
-        s.ghost_.require(Law::state_machine_safety,
-                         machine.applied_hash == s.ghost_.applied_hash(index),
-                         "a machine did not apply exactly what is committed, in order", i);
+        s.ghost.require(Law::state_machine_safety,
+                        machine.applied_hash == s.ghost.applied_hash(index),
+                        "a machine did not apply exactly what is committed, in order", i);
         if constexpr (Traits::digests) {
-            while (model_.digests.size() <= s.ghost_.committed().size()) {
+            while (model_.digests.size() <= s.ghost.committed().size()) {
                 apply_to(s, *model_.machine, Index{model_.digests.size()});
                 model_.digests.push_back(S::digest(*model_.machine));
             }
-            s.ghost_.require(Law::state_machine_safety,
-                             machine.inside || S::digest(*machine.machine) ==
-                                                   model_.digests[as_size(index.value)],
-                             wrong_state, i);
+            s.ghost.require(Law::state_machine_safety,
+                            machine.inside ||
+                                S::digest(*machine.machine) == model_.digests[as_size(index.value)],
+                            wrong_state, i);
         } else {
             Shadow& shadow = shadows_[i];
             if (!shadow.machine || shadow.index > index) {
@@ -62,32 +60,34 @@ class MachineOracle {
                 shadow.index = {};
             }
             while (shadow.index < index) apply_to(s, *shadow.machine, ++shadow.index);
-            s.ghost_.require(Law::state_machine_safety,
-                             machine.inside || Traits::equal(*machine.machine, *shadow.machine),
-                             wrong_state, i);
+            s.ghost.require(Law::state_machine_safety,
+                            machine.inside || Traits::equal(*machine.machine, *shadow.machine),
+                            wrong_state, i);
         }
-        if (s.record_ && s.failure()) show_states(s, i, index);
+        if (s.recorder.is_on() && s.failure()) show_states(s, i, index);
         if constexpr (Traits::observes) check_answers(s, i);
         if constexpr (Traits::has_invariant) {
             std::string broken;
             if (!machine.inside) broken = S::invariant(*machine.machine);
             ++s.coverage()[Law::own_invariant];
             if (!broken.empty()) {
-                s.ghost_.fail(Law::own_invariant, std::move(broken), i);
-                if (s.record_ && s.failure()->law == Law::own_invariant) show_states(s, i, index);
+                s.ghost.fail(Law::own_invariant, std::move(broken), i);
+                if (s.recorder.is_on() && s.failure()->law == Law::own_invariant)
+                    show_states(s, i, index);
             }
         }
     }
 
     /// The answers again, from the clients' side, which knows nothing of logs. It finds words for
     /// an answer that was seen to be wrong, too.
-    void judge_history([[maybe_unused]] Simulator<S>& s) {
+    void judge_history([[maybe_unused]] detail::SimulationState<S>& s) {
         if constexpr (MachineModel<S>::is_possible) {
-            bool wants_words = s.record_ && s.failure() && s.failure()->law == Law::linearizability;
+            bool wants_words =
+                s.recorder.is_on() && s.failure() && s.failure()->law == Law::linearizability;
             if (s.failure() && !wants_words) return;
-            Linearizability found = s.explain(s.history());
+            Linearizability found = s.clients.explain(s.clients.history());
             if (s.failure()) {
-                if (found.verdict == Verdict::not_linearizable) s.ghost_.explain(found.text);
+                if (found.verdict == Verdict::not_linearizable) s.ghost.explain(found.text);
                 return;
             }
             ++s.coverage()[Law::linearizability];
@@ -97,8 +97,8 @@ class MachineOracle {
                               (found.verdict == Verdict::not_linearizable && !log_explains(s));
             ++s.coverage()[is_settled ? Event::history_decided : Event::history_undecided];
             if (!is_settled || found.verdict == Verdict::linearizable) return;
-            s.ghost_.fail(Law::linearizability, "no order explains all answers", 0);
-            s.ghost_.explain(found.text);
+            s.ghost.fail(Law::linearizability, "no order explains all answers", 0);
+            s.ghost.explain(found.text);
         }
     }
 
@@ -130,54 +130,55 @@ class MachineOracle {
     };
 
     /// Tells what the machine's state is, what it should be, and why the two may differ.
-    void show_states(Simulator<S>& s, std::size_t i, Index index) {
+    void show_states(detail::SimulationState<S>& s, std::size_t i, Index index) {
         const detail::Diagnosis<S> diagnosis(s, index);
         std::string text;
         if constexpr (Traits::shows_machine || Traits::has_state) {
             text =
-                "The machine of " + s.name_of(i) + ": " + Traits::show_state(s.machine(i)) +
+                "The machine of " + detail::replica_name(i) + ": " +
+                Traits::show_state(*s.nodes[i].machine.machine) +
                 "\nOne that applied the same: " + Traits::show_state(*diagnosis.correct_machine()) +
                 '\n';
         }
         if (s.failure()->detail == wrong_state)
-            text += "Likely cause: " + diagnosis.likely_cause(s.nodes_[i].machine.restored) + '\n';
-        if (!text.empty()) s.ghost_.explain(std::move(text));
+            text += "Likely cause: " + diagnosis.likely_cause(s.nodes[i].machine.restored) + '\n';
+        if (!text.empty()) s.ghost.explain(std::move(text));
     }
 
-    void apply_to(Simulator<S>& s, typename Traits::M& machine, Index index) {
-        std::uint64_t number = s.ghost_.committed_at(index).mark.number;
+    void apply_to(detail::SimulationState<S>& s, typename Traits::M& machine, Index index) {
+        std::uint64_t number = s.ghost.committed_at(index).mark.number;
         if (is_hidden(number)) return;
-        Traits::apply(machine, s.transition(number), s.ghost_.position_of(index));
+        Traits::apply(machine, s.clients.transition(number), s.ghost.position_of(index));
         if constexpr (Traits::observes) {
             if (expected_.size() <= number) expected_.resize(as_size(number + 1));
             if (!expected_[as_size(number)])
-                expected_[as_size(number)] = S::observe(machine, s.transition(number));
+                expected_[as_size(number)] = S::observe(machine, s.clients.transition(number));
         }
     }
 
-    void check_answers([[maybe_unused]] Simulator<S>& s, std::size_t i) {
+    void check_answers([[maybe_unused]] detail::SimulationState<S>& s, std::size_t i) {
         for (std::uint64_t number : answered_now) {
             if constexpr (std::equality_comparable<AnswerOf<S>>) {
-                s.ghost_.require(Law::linearizability,
-                                 s.calls_[as_size(number)].answer == expected_[as_size(number)],
-                                 "an answer is not that of one machine that applies all in order",
-                                 i);
+                s.ghost.require(
+                    Law::linearizability,
+                    s.clients.calls()[as_size(number)].answer == expected_[as_size(number)],
+                    "an answer is not that of one machine that applies all in order", i);
             }
         }
         answered_now.clear();
     }
 
     /// Whether the order of the committed log explains all answers.
-    bool log_explains(Simulator<S>& s) const {
+    bool log_explains(detail::SimulationState<S>& s) const {
         std::unique_ptr<typename Traits::M> machine(new typename Traits::M(Traits::machine()));
         std::uint64_t latest_call = 0;
         std::size_t answers = 0;
         Index index;
-        for (const Committed& entry : s.ghost_.committed()) {
+        for (const Committed& entry : s.ghost.committed()) {
             ++index;
             if (is_hidden(entry.mark.number)) continue;
-            const ClientCall<S>& call = s.calls_[as_size(entry.mark.number)];
-            const T& transition = s.transition(entry.mark.number);
+            const ClientCall<S>& call = s.clients.calls()[as_size(entry.mark.number)];
+            const T& transition = s.clients.transition(entry.mark.number);
             Traits::apply(*machine, transition, {entry.mark.term, index});
             latest_call = (std::max)(latest_call, call.invoked);
             if (call.refused) return false;
@@ -187,8 +188,8 @@ class MachineOracle {
             if (!is_right || *call.answered < latest_call) return false;
         }
         auto is_answered = [](const ClientCall<S>& call) { return call.answered.has_value(); };
-        return answers == static_cast<std::size_t>(
-                              std::count_if(s.calls_.begin() + 1, s.calls_.end(), is_answered));
+        return answers == static_cast<std::size_t>(std::count_if(
+                              s.clients.calls().begin() + 1, s.clients.calls().end(), is_answered));
     }
 
     std::vector<std::optional<AnswerOf<S>>> expected_;

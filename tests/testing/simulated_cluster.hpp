@@ -21,15 +21,17 @@
 
 namespace little_raft::testing {
 
+namespace detail {
 template <class S>
-class Simulator;
+struct SimulationState;
+}
 
 template <class S>
 struct SimulatedClusterBase {
     using Traits = SubjectTraits<S>;
     using Message = typename Traits::Message;
 
-    Simulator<S>* simulator = nullptr;
+    detail::SimulationState<S>* shared = nullptr;
     std::size_t node = 0;
     std::vector<Message> inbox;
 
@@ -43,8 +45,8 @@ struct SimulatedClusterBase {
     }
     /// Within a poll, time passes only where things have costs.
     Time get_raft_time() const requires Traits::tells_time {
-        const auto* world = simulator->work_;
-        return simulator->nodes_[node].clock() + (world ? world->spent(node) : Duration{});
+        const auto* world = shared->work;
+        return shared->nodes[node].clock() + (world ? world->spent(node) : Duration{});
     }
     void register_raft_event(const RaftEvent& event) requires Traits::keeps_events {
         events.push_back(event);
@@ -76,27 +78,27 @@ struct SimulatedCluster<S, true> : SimulatedClusterBase<S> {
 template <class S>
 auto SimulatedClusterBase<S>::receive_messages() -> std::vector<Message> {
     request.reset();
-    simulator->nodes_[node].witnessed.poll.only_applies = false;
-    if (inbox.size() == 1 && simulator->is_quiet(node)) {
+    shared->nodes[node].witnessed.poll.only_applies = false;
+    if (inbox.size() == 1 && shared->is_quiet(node)) {
         if (auto* asked = std::get_if<RequestVote>(&inbox.front().body)) request = *asked;
         asks = inbox.front().from;
     }
-    for (const Message& message : inbox) Conduct<S>(*simulator).receives(node, message);
+    for (const Message& message : inbox) Conduct<S>(*shared).receives(node, message);
     return std::exchange(inbox, {});
 }
 
 template <class S>
 void SimulatedClusterBase<S>::send_message(ReplicaId to, Message message) {
-    Simulator<S>& s = *simulator;
-    auto& sender = s.nodes_[node];
+    detail::SimulationState<S>& s = *shared;
+    auto& sender = s.nodes[node];
     if (sender.dead) return;
     ++s.coverage()[Event::message];
-    s.ghost_.sent(node, message, to == asks ? request : std::nullopt);
+    s.ghost.sent(node, message, to == asks ? request : std::nullopt);
     if (auto* vote = std::get_if<RequestVoteResponse>(&message.body))
         granted = granted || vote->vote_granted;
     std::size_t receiver = replica_of(to);
-    if (to != message.to || receiver >= s.nodes_.size()) {
-        return s.ghost_.fail(Law::persist_before_send, "a message is sent to a stranger", node);
+    if (to != message.to || receiver >= s.nodes.size()) {
+        return s.ghost.fail(Law::persist_before_send, "a message is sent to a stranger", node);
     }
     Conduct<S>(s).sends(node, message);
     if constexpr (Traits::encodes) {
@@ -104,43 +106,43 @@ void SimulatedClusterBase<S>::send_message(ReplicaId to, Message message) {
         std::optional<Message> decoded = Traits::decode(text);
         bool same = decoded && Traits::encode(*decoded) == text &&
                     decoded->body.index() == message.body.index();
-        if (!s.ghost_.require(Law::messages_survive, same,
-                              "a message is not the same after encode and decode", node)) {
-            return s.ghost_.explain("It is of kind " + std::string(kind_of(message)) +
-                                    "; check_serialization tells what becomes of it.\n");
+        if (!s.ghost.require(Law::messages_survive, same,
+                             "a message is not the same after encode and decode", node)) {
+            return s.ghost.explain("It is of kind " + std::string(kind_of(message)) +
+                                   "; check_serialization tells what becomes of it.\n");
         }
         message = *std::move(decoded);
     }
-    s.trace(message.from.value << 40 | message.to.value << 32 | message.term.value << 8 |
-            message.body.index());
-    if (s.work_) return s.work_->send(node, receiver, std::move(message));
+    s.recorder.trace(message.from.value << 40 | message.to.value << 32 | message.term.value << 8 |
+                     message.body.index());
+    if (s.work) return s.work->send(node, receiver, std::move(message));
     // Without time, one copy of a message is as good as any number, since it can be repeated.
-    std::uint64_t hash = s.configuration_.untimed != 0 ? s.hash_of_body(message) : 0;
-    if (s.configuration_.untimed != 0 && s.is_in_flight(message, hash)) return;
-    std::uint32_t record = s.record_ ? s.record_message(message) : 0;
-    if (s.record_) s.note(Record::What::send, node, "sends", record);
-    Duration travel = std::chrono::microseconds(200 + s.random_.below(20'000));
-    Time arrival = s.time_ + sender.delay + travel;
-    if (s.slow_)
-        arrival = sender.now + (s.slow_ == node || s.slow_ == receiver ? s.slowness : Duration{});
-    s.flying_.push_back({arrival, hash, std::make_shared<Message>(std::move(message)), record,
-                         static_cast<std::uint8_t>(node), static_cast<std::uint8_t>(receiver)});
-    if (s.flying_.size() <= s.room()) return;
-    s.forget(0);
-    s.overflowed_ = true;
+    std::uint64_t hash = s.configuration.untimed != 0 ? s.clients.hash_of_body(message) : 0;
+    if (s.configuration.untimed != 0 && s.network.is_in_flight(message, hash)) return;
+    std::uint32_t record =
+        s.recorder.is_on() ? s.recorder.add_message(Narration<S>::tell(message)) : 0;
+    if (s.recorder.is_on()) s.recorder.note(Record::What::send, node, "sends", record);
+    Duration travel = std::chrono::microseconds(200 + s.random.below(20'000));
+    Time arrival = s.time + sender.delay + travel;
+    if (s.ending.slow)
+        arrival = sender.now +
+                  (s.ending.slow == node || s.ending.slow == receiver ? s.slowness : Duration{});
+    s.network.add({arrival, hash, std::make_shared<Message>(std::move(message)), record,
+                   static_cast<std::uint8_t>(node), static_cast<std::uint8_t>(receiver)},
+                  s.room());
 }
 
 template <class S>
 auto SimulatedCluster<S, true>::get_pending_membership() -> std::optional<Membership> {
-    if (this->wanted) this->simulator->ghost_.change_taken(this->node, *this->wanted);
+    if (this->wanted) this->shared->ghost.change_taken(this->node, *this->wanted);
     return std::exchange(this->wanted, {});
 }
 
 template <class S>
 void SimulatedCluster<S, true>::register_membership(const Membership& membership,
                                                     MembershipState state) {
-    Simulator<S>& s = *this->simulator;
-    const auto& owner = s.nodes_[this->node];
+    detail::SimulationState<S>& s = *this->shared;
+    const auto& owner = s.nodes[this->node];
     if (owner.dead) return;
     bool lives = owner.replica != nullptr;
     // A constructor passes over the entries that its machine has kept. Their indexes cannot be seen
@@ -148,13 +150,13 @@ void SimulatedCluster<S, true>::register_membership(const Membership& membership
     if (SubjectTraits<S>::keeps_own_state && !lives && state == MembershipState::applied) return;
     if (state == MembershipState::applied)
         Conduct<S>(s).uses_state(this->node, "a membership is applied while the state is busy");
-    s.trace(testing::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
-    s.ghost_.membership_reported(this->node, membership, state,
-                                 lives ? s.status(this->node).last_applied : Index{},
-                                 lives ? Inspect::log(*owner.replica).last.index : Index{});
-    if (s.record_) {
-        s.note(Record::What::members, this->node,
-               "members " + to_text(membership) + ": " + Narration<S>::name_of(state));
+    s.recorder.trace(testing::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
+    s.ghost.membership_reported(this->node, membership, state,
+                                lives ? s.status(this->node).last_applied : Index{},
+                                lives ? Inspect::log(*owner.replica).last.index : Index{});
+    if (s.recorder.is_on()) {
+        s.recorder.note(Record::What::members, this->node,
+                        "members " + to_text(membership) + ": " + Narration<S>::name_of(state));
     }
 }
 

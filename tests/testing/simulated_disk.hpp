@@ -24,8 +24,16 @@
 
 namespace little_raft::testing {
 
+namespace detail {
 template <class S>
-class Simulator;
+struct SimulationState;
+
+// A slow sync takes time. simulated_time.hpp defines these two.
+template <class S>
+void pass_time(SimulationState<S>& s, Duration time);
+template <class S>
+void run_others(SimulationState<S>& s, std::size_t i, Duration time);
+}  // namespace detail
 
 /// Where the subject's own Storage lives, if it has one: a directory for each replica, and a copy
 /// of each as of its last sync.
@@ -104,7 +112,7 @@ struct SimulatedDisk {
         bool fails = false;
     };
 
-    Simulator<S>* simulator = nullptr;
+    detail::SimulationState<S>* shared = nullptr;
     std::size_t node = 0;
     std::vector<LogEntry> entries;  // Of the log whose marks the ghost has.
     std::vector<Write> unsynced;
@@ -150,23 +158,23 @@ struct SimulatedDisk {
 
 template <class S>
 bool SimulatedDisk<S>::dies(unsigned kind) {
-    auto& owner = simulator->nodes_[node];
+    auto& owner = shared->nodes[node];
     if (calls_left && *calls_left == 0) owner.dead = true;
     if (calls_left && *calls_left > 0) --*calls_left;
     if (owner.dead) return true;
     auto bit = static_cast<std::uint8_t>(1U << kind);
     constexpr unsigned synced = 8;
-    simulator->ghost_.require(Law::calls_as_promised, (called & (bit | synced)) == 0,
-                              "a poll calls the Storage more often than promised", node);
+    shared->ghost.require(Law::calls_as_promised, (called & (bit | synced)) == 0,
+                          "a poll calls the Storage more often than promised", node);
     called = static_cast<std::uint8_t>(called | bit);
     return false;
 }
 
 template <class S>
 auto SimulatedDisk<S>::load() -> State {
-    DiskImage& image = simulator->ghost_.disk(node);
+    DiskImage& image = shared->ghost.disk(node);
     if constexpr (SubjectTraits<S>::stores) {
-        auto& own = simulator->own_storage_;
+        auto& own = shared->own_storage;
         own.storages[node].reset();
         if (own.power_lost[node]) own.replace(own.live(node), own.synced(node));
         own.storages[node] =
@@ -188,8 +196,8 @@ auto SimulatedDisk<S>::load() -> State {
                 undo();
             }
         }
-        if (!simulator->ghost_.require(Law::nothing_synced_is_lost, is_at(state),
-                                       "the Storage does not load what was written to it", node)) {
+        if (!shared->ghost.require(Law::nothing_synced_is_lost, is_at(state),
+                                   "the Storage does not load what was written to it", node)) {
             auto told = [](Term term, std::optional<ReplicaId> vote, LogPosition base,
                            const auto& log) {
                 return "term " + std::to_string(term.value) + ", vote for " +
@@ -198,7 +206,7 @@ auto SimulatedDisk<S>::load() -> State {
                        std::to_string(base.index.value) + " of term " +
                        std::to_string(base.term.value);
             };
-            simulator->ghost_.explain(
+            shared->ghost.explain(
                 "It loads " +
                 told(state.term, state.voted_for, state.last_included, state.entries) +
                 ";\nwhat was synced: " +
@@ -212,7 +220,7 @@ auto SimulatedDisk<S>::load() -> State {
     image.synced_index = image.synced_last = image.log.last_index();
     begun.reset();
     syncing = false;
-    if (simulator->syncs_meanwhile()) given = image.log;
+    if (shared->syncs_meanwhile()) given = image.log;
     return {image.term, image.voted_for, image.log.base, entries};
 }
 
@@ -221,32 +229,31 @@ void SimulatedDisk<S>::save_vote(Term term, std::optional<ReplicaId> voted_for) 
     if (dies(0)) return;
     put_vote(term, voted_for);
     if constexpr (SubjectTraits<S>::stores)
-        simulator->own_storage_.calls(node).save_vote(term, voted_for);
+        shared->own_storage.calls(node).save_vote(term, voted_for);
 }
 
 template <class S>
 void SimulatedDisk<S>::append(Index first_index, const std::vector<LogEntry>& added) {
     if (dies(1)) return;
-    if (simulator->syncs_meanwhile() && !give_entries(first_index, added)) return;
+    if (shared->syncs_meanwhile() && !give_entries(first_index, added)) return;
     put_entries(first_index, added);
     if constexpr (SubjectTraits<S>::stores)
-        simulator->own_storage_.calls(node).append(first_index, added);
+        shared->own_storage.calls(node).append(first_index, added);
 }
 
 template <class S>
 void SimulatedDisk<S>::compact(LogPosition last_included) {
     if (dies(2)) return;
-    if (simulator->syncs_meanwhile()) give_base(last_included);
+    if (shared->syncs_meanwhile()) give_base(last_included);
     put_base(last_included);
-    if constexpr (SubjectTraits<S>::stores)
-        simulator->own_storage_.calls(node).compact(last_included);
+    if constexpr (SubjectTraits<S>::stores) shared->own_storage.calls(node).compact(last_included);
 }
 
 template <class S>
 bool SimulatedDisk<S>::give_entries(Index first_index, const std::vector<LogEntry>& added) {
     bool follows = first_index > given.base.index && first_index <= given.last_index() + 1;
-    if (!simulator->ghost_.require(Law::calls_as_promised, follows,
-                                   "appended entries do not follow what is on disk", node))
+    if (!shared->ghost.require(Law::calls_as_promised, follows,
+                               "appended entries do not follow what is on disk", node))
         return false;
     given.marks.resize(static_cast<std::size_t>(first_index - given.base.index - 1));
     for (const LogEntry& entry : added) given.marks.push_back({entry.term});
@@ -267,39 +274,39 @@ void SimulatedDisk<S>::keep_up(const auto& replica) {
     const auto& log = Inspect::log(replica);
     put_vote(status.term, status.voted_for);
     // What a snapshot of its own covers may stay until the next poll writes.
-    if (!simulator->ghost_.disk(node).log.holds(log.base)) put_base(log.base);
+    if (!shared->ghost.disk(node).log.holds(log.base)) put_base(log.base);
     Index first = (std::max)(log.base.index + 1, Inspect::stable_index(replica) + 1);
     put_entries(first, log.slice(first).first);
 }
 
 template <class S>
 void SimulatedDisk<S>::put_vote(Term term, std::optional<ReplicaId> voted_for) {
-    DiskImage& image = simulator->ghost_.disk(node);
-    if (simulator->syncs_meanwhile() && image.term == term && image.voted_for == voted_for) return;
+    DiskImage& image = shared->ghost.disk(node);
+    if (shared->syncs_meanwhile() && image.term == term && image.voted_for == voted_for) return;
     unsynced.push_back({.kind = Write::vote, .term = image.term, .voted_for = image.voted_for});
-    simulator->ghost_.require(Law::terms_never_fall, term >= image.term,
-                              "a lower term is written to disk", node);
+    shared->ghost.require(Law::terms_never_fall, term >= image.term,
+                          "a lower term is written to disk", node);
     image.term = term;
     image.voted_for = voted_for;
-    simulator->note(Record::What::disk, node, "writes term and vote");
+    shared->recorder.note(Record::What::disk, node, "writes term and vote");
 }
 
 template <class S>
 void SimulatedDisk<S>::put_entries(Index first_index, const std::vector<LogEntry>& all) {
     std::size_t held = 0;
-    if (simulator->syncs_meanwhile()) {
-        const LogImage& log = std::as_const(simulator->ghost_).disk(node).log;
+    if (shared->syncs_meanwhile()) {
+        const LogImage& log = std::as_const(shared->ghost).disk(node).log;
         auto is_there = [&](Index index, const LogEntry& entry) {
             return index <= log.last_index() && log[index].term == entry.term &&
-                   log[index].number == simulator->number_of(entry);
+                   log[index].number == shared->clients.number_of(entry);
         };
         while (held < all.size() && is_there(first_index + held, all[held])) ++held;
         if (held == all.size() && log.last_index() + 1 == first_index + held) return;
     }
     const std::vector<LogEntry> added(all.begin() + static_cast<std::ptrdiff_t>(held), all.end());
     first_index = first_index + held;
-    if (!simulator->ghost_.cuts(node, first_index)) return;
-    DiskImage& image = simulator->ghost_.disk(node);
+    if (!shared->ghost.cuts(node, first_index)) return;
+    DiskImage& image = shared->ghost.disk(node);
     LogImage& log = image.log;
     auto kept = static_cast<std::size_t>(first_index - log.base.index - 1);
     unsynced.push_back({.kind = Write::append, .kept = kept, .added = added.size()});
@@ -309,34 +316,34 @@ void SimulatedDisk<S>::put_entries(Index first_index, const std::vector<LogEntry
         unsynced.back().entries.assign(entries.begin() + cut, entries.end());
         log.marks.erase(log.marks.begin() + cut, log.marks.end());
         entries.erase(entries.begin() + cut, entries.end());
-        simulator->note(Record::What::truncate, node, "cuts its log");
+        shared->recorder.note(Record::What::truncate, node, "cuts its log");
     }
     image.synced_index = (std::min)(image.synced_index, first_index - 1);
     if (begun) begun->synced.index = (std::min)(begun->synced.index, first_index - 1);
     for (const LogEntry& entry : added) {
         if constexpr (SubjectTraits<S>::members_change)
             if (auto* membership = std::get_if<Config>(&entry.command))
-                simulator->ghost_.know(*membership);
-        std::uint64_t number = simulator->number_of(entry);
+                shared->ghost.know(*membership);
+        std::uint64_t number = shared->clients.number_of(entry);
         log.push(entry.term, number);
         entries.push_back(entry);
-        if (simulator->record_) {
-            simulator->note(
+        if (shared->recorder.is_on()) {
+            shared->recorder.note(
                 Record::What::append, node,
                 Narration<S>::show(entry) + " at " + std::to_string(log.last_index().value));
         }
     }
-    simulator->ghost_.log_changed(node);
+    shared->ghost.log_changed(node);
 }
 
 template <class S>
 void SimulatedDisk<S>::put_base(LogPosition last_included) {
-    Ghost& ghost = simulator->ghost_;
+    Ghost& ghost = shared->ghost;
     DiskImage& image = ghost.disk(node);
     LogImage& log = image.log;
-    if (simulator->syncs_meanwhile() && log.base == last_included) return;
+    if (shared->syncs_meanwhile() && log.base == last_included) return;
     Index index = last_included.index;
-    const auto& saved = simulator->nodes_[node].machine.saved;
+    const auto& saved = shared->nodes[node].machine.saved;
     bool covered = saved && index <= saved->last_included.index;
     if (!ghost.require(Law::calls_as_promised, covered && index >= log.base.index,
                        "the log is cut where no saved snapshot covers it", node))
@@ -359,7 +366,7 @@ void SimulatedDisk<S>::put_base(LogPosition last_included) {
     log.base = last_included;
     log.base_hash = ghost.committed_hash(index);
     ghost.log_changed(node);
-    simulator->note(Record::What::disk, node, "compacts its log");
+    shared->recorder.note(Record::What::disk, node, "compacts its log");
 }
 
 template <class S>
@@ -373,12 +380,12 @@ auto SimulatedDisk<S>::sync()
     if (fails) {
         fails = false;
         failed = true;
-        ++simulator->coverage()[Event::failed_sync];
-        simulator->note(Record::What::disk, node, "fails to sync");
+        ++shared->coverage()[Event::failed_sync];
+        shared->recorder.note(Record::What::disk, node, "fails to sync");
         return false;
     }
     if constexpr (SubjectTraits<S>::async_disk) {
-        if (simulator->syncs_meanwhile()) {
+        if (shared->syncs_meanwhile()) {
             begin_sync();
             syncing = begun.has_value();
             if (syncing) return std::nullopt;
@@ -386,47 +393,47 @@ auto SimulatedDisk<S>::sync()
         }
     }
     if (slow > 0) {
-        auto& owner = simulator->nodes_[node];
+        auto& owner = shared->nodes[node];
         Duration time = std::chrono::milliseconds(std::exchange(slow, 0));
-        if (simulator->configuration_.long_polls != 0) {
-            simulator->meanwhile(node, time);
-        } else if (simulator->has_leases() || !simulator->faults_.clock_skew) {
-            simulator->pass(time);
+        if (shared->configuration.long_polls != 0) {
+            detail::run_others(*shared, node, time);
+        } else if (shared->has_leases() || !shared->faults.clock_skew) {
+            detail::pass_time(*shared, time);
         } else {
             owner.delay = time;
             owner.now += time;
         }
-        ++simulator->coverage()[Event::slow_sync];
-        simulator->note(Record::What::disk, node, "is slow to sync");
+        ++shared->coverage()[Event::slow_sync];
+        shared->recorder.note(Record::What::disk, node, "is slow to sync");
     }
-    if (simulator->work_) simulator->work_->waits(node);
+    if (shared->work) shared->work->waits(node);
     if constexpr (SubjectTraits<S>::stores) {
-        auto& own = simulator->own_storage_;
+        auto& own = shared->own_storage;
         if (!own.calls(node).sync()) return false;
         own.replace(own.synced(node), own.live(node));
     }
     unsynced.clear();
-    simulator->ghost_.synced(node);
+    shared->ghost.synced(node);
     return true;
 }
 
 template <class S>
 void SimulatedDisk<S>::begin_sync() {
-    const auto& log = Inspect::log(*simulator->nodes_[node].replica);
-    simulator->ghost_.require(
-        Law::calls_as_promised, given.base == log.base && given.holds(log.last),
-        "a sync begins before the Storage was given all changes of the log", node);
-    bool quick = slow == 0 && simulator->random_.one_in(4);
+    const auto& log = Inspect::log(*shared->nodes[node].replica);
+    shared->ghost.require(Law::calls_as_promised, given.base == log.base && given.holds(log.last),
+                          "a sync begins before the Storage was given all changes of the log",
+                          node);
+    bool quick = slow == 0 && shared->random.one_in(4);
     auto takes = slow > 0 ? Duration(std::chrono::milliseconds(slow))
-                          : std::chrono::microseconds(100 + simulator->random_.below(15'000));
-    if (simulator->work_) {
-        takes = simulator->work_->speed(node).sync;
+                          : std::chrono::microseconds(100 + shared->random.below(15'000));
+    if (shared->work) {
+        takes = shared->work->speed(node).sync;
         quick = takes == Duration{};
     }
     bool is_slow = std::exchange(slow, 0) > 0;
-    if (is_slow) ++simulator->coverage()[Event::slow_sync];
-    begun = {Synced::of(std::as_const(simulator->ghost_).disk(node)), unsynced.size(),
-             simulator->time_ + takes, is_slow, std::exchange(fails_late, false)};
+    if (is_slow) ++shared->coverage()[Event::slow_sync];
+    begun = {Synced::of(std::as_const(shared->ghost).disk(node)), unsynced.size(),
+             shared->time + takes, is_slow, std::exchange(fails_late, false)};
     if (quick) end_sync();
 }
 
@@ -435,42 +442,42 @@ void SimulatedDisk<S>::end_sync() {
     Begun first = *std::exchange(begun, std::nullopt);
     if (first.fails || failed) {
         failed = true;
-        ++simulator->coverage()[Event::failed_sync];
-        return simulator->note(Record::What::disk, node, "fails to sync");
+        ++shared->coverage()[Event::failed_sync];
+        return shared->recorder.note(Record::What::disk, node, "fails to sync");
     }
     unsynced.erase(unsynced.begin(), unsynced.begin() + static_cast<std::ptrdiff_t>(first.writes));
-    ++simulator->coverage()[Event::sync_ended];
-    if (first.synced.index < first.synced.last) ++simulator->coverage()[Event::sync_overtaken];
-    simulator->ghost_.synced(node, first.synced);
-    simulator->note(Record::What::disk, node, "has synced what it began to");
+    ++shared->coverage()[Event::sync_ended];
+    if (first.synced.index < first.synced.last) ++shared->coverage()[Event::sync_overtaken];
+    shared->ghost.synced(node, first.synced);
+    shared->recorder.note(Record::What::disk, node, "has synced what it began to");
 }
 
 template <class S>
 void SimulatedDisk<S>::crash(std::uint64_t entropy) {
     if constexpr (SubjectTraits<S>::stores) {
         // What it lost shows when it is opened again.
-        simulator->own_storage_.storages[node].reset();
-        simulator->own_storage_.power_lost[node] = entropy % 2 == 0;
+        shared->own_storage.storages[node].reset();
+        shared->own_storage.power_lost[node] = entropy % 2 == 0;
         return;
     }
-    DiskImage& image = simulator->ghost_.disk(node);
+    DiskImage& image = shared->ghost.disk(node);
     std::size_t kept = as_size(entropy % (unsynced.size() + 1));
     entropy /= unsynced.size() + 1;
-    if (kept < unsynced.size()) ++simulator->coverage()[Event::unsynced_write_lost];
+    if (kept < unsynced.size()) ++shared->coverage()[Event::unsynced_write_lost];
     while (unsynced.size() > kept + 1) undo();
     if (unsynced.size() > kept) {
         // Of the first write that was lost, some may be there.
         const Write& torn = unsynced.back();
         std::size_t survive = torn.kind == Write::append ? as_size(entropy % (torn.added + 1)) : 0;
         if (survive > 0) {
-            ++simulator->coverage()[Event::append_torn];
+            ++shared->coverage()[Event::append_torn];
             entries.erase(entries.begin() + static_cast<std::ptrdiff_t>(torn.kept + survive),
                           entries.end());
             image.log.marks.resize(torn.kept + survive);
         } else {
             undo();
         }
-        simulator->ghost_.log_changed(node);
+        shared->ghost.log_changed(node);
     }
     unsynced.clear();
     image.synced_term = image.term;
@@ -482,7 +489,7 @@ void SimulatedDisk<S>::crash(std::uint64_t entropy) {
 
 template <class S>
 void SimulatedDisk<S>::undo() {
-    DiskImage& image = simulator->ghost_.disk(node);
+    DiskImage& image = shared->ghost.disk(node);
     LogImage& log = image.log;
     Write& last = unsynced.back();
     switch (last.kind) {
@@ -508,13 +515,13 @@ void SimulatedDisk<S>::undo() {
 
 template <class S>
 bool SimulatedDisk<S>::is_at(const State& state) const {
-    const DiskImage& image = std::as_const(simulator->ghost_).disk(node);
+    const DiskImage& image = std::as_const(shared->ghost).disk(node);
     if (state.term != image.term || state.voted_for != image.voted_for ||
         !(state.last_included == image.log.base) || state.entries.size() != entries.size())
         return false;
     for (std::size_t k = 0; k < entries.size(); ++k) {
         if (state.entries[k].term != entries[k].term ||
-            simulator->number_of(state.entries[k]) != image.log.marks[k].number)
+            shared->clients.number_of(state.entries[k]) != image.log.marks[k].number)
             return false;
     }
     return true;

@@ -25,8 +25,10 @@
 
 namespace little_raft::testing {
 
+namespace detail {
 template <class S>
-class Simulator;
+struct SimulationState;
+}
 
 /// A read is known by its number alone: what it would see follows from when it is answered.
 struct SimulatedRead {
@@ -43,7 +45,7 @@ struct SimulatedMachineBase {
     using Read = SimulatedRead;
     using Applied = std::conditional_t<AppliesInSteps<typename Traits::M>, RaftApplyStep, void>;
 
-    Simulator<S>* simulator = nullptr;
+    detail::SimulationState<S>* shared = nullptr;
     std::size_t node = 0;
     std::unique_ptr<typename Traits::M> machine;  // Gone with its process.
     std::vector<std::uint64_t> pending;           // By their numbers.
@@ -161,11 +163,11 @@ void SimulatedMachineBase<S>::start() {
         auto found = saved ? detail::Streams<S>::receive(*machine, saved_chunks) : std::nullopt;
         if (found) saved->data = std::move(found->data);
         if (saved && !found) {
-            simulator->ghost_.fail(Law::snapshots_come_back, "a new machine loses chunks", node);
+            shared->ghost.fail(Law::snapshots_come_back, "a new machine loses chunks", node);
             return;
         }
     }
-    const Ghost& ghost = simulator->ghost_;
+    const Ghost& ghost = shared->ghost;
     applied_hash = ghost.applied_hash(position.index);
     if constexpr (Traits::keeps_own_state) {
         // The new machine is brought to the state that the last one left.
@@ -181,14 +183,15 @@ void SimulatedMachineBase<S>::start() {
         while (index < position.index) {
             std::uint64_t number = ghost.committed_at(++index).mark.number;
             if (!is_hidden(number))
-                Traits::apply(*machine, simulator->transition(number), ghost.position_of(index));
+                Traits::apply(*machine, shared->clients.transition(number),
+                              ghost.position_of(index));
         }
     }
 }
 
 template <class S>
 void SimulatedMachineBase<S>::crash(std::uint64_t entropy) {
-    Simulator<S>& s = *simulator;
+    detail::SimulationState<S>& s = *shared;
     if (Traits::streams && saved) saved->data = {};
     machine.reset();
     busy_polls = 0;
@@ -204,21 +207,21 @@ void SimulatedMachineBase<S>::crash(std::uint64_t entropy) {
     } else {
         ++s.coverage()[Event::state_lost_in_part];
         Index index = position.index - 1 - random.below(most);
-        while (index > Index{} && is_hidden(s.ghost_.committed_at(index).mark.number))
+        while (index > Index{} && is_hidden(s.ghost.committed_at(index).mark.number))
             index = index - 1;
-        position = index == Index{} ? LogPosition{} : s.ghost_.position_of(index);
+        position = index == Index{} ? LogPosition{} : s.ghost.position_of(index);
     }
     if (saved && position.index < saved->last_included.index)
         ++s.coverage()[Event::state_behind_snapshot];
-    if (s.record_)
-        s.note(Record::What::disk, node,
-               "keeps its state up to " + std::to_string(position.index.value));
+    if (s.recorder.is_on())
+        s.recorder.note(Record::What::disk, node,
+                        "keeps its state up to " + std::to_string(position.index.value));
 }
 
 template <class S>
 void SimulatedMachineBase<S>::restore(const Saved& snapshot) {
     Traits::restore(*machine, snapshot);
-    if (!simulator->record_) return;
+    if (!shared->recorder.is_on()) return;
     restored = snapshot;
     if (Traits::streams) restored->data = {};  // A handle would keep the snapshot's files open.
 }
@@ -226,54 +229,49 @@ void SimulatedMachineBase<S>::restore(const Saved& snapshot) {
 template <class S>
 void SimulatedMachineBase<S>::will_poll() {
     if (!is_busy()) return maybe_become_busy(100);
-    busy_polls = simulator->has_faults() ? busy_polls - 1 : 0;
-    if (is_busy()) ++simulator->coverage()[Event::state_busy];
+    busy_polls = shared->has_faults() ? busy_polls - 1 : 0;
+    if (is_busy()) ++shared->coverage()[Event::state_busy];
 }
 
 template <class S>
 void SimulatedMachineBase<S>::maybe_become_busy(std::uint64_t one_in) {
-    Simulator<S>& s = *simulator;
-    if (!Traits::may_be_busy || !s.has_faults() || !s.random_.one_in(one_in)) return;
-    busy_polls = 1 + s.random_.below(s.random_.one_in(2) ? 4 : 40);
-    s.note(Record::What::snapshot, node, "gives its state to a worker");
+    detail::SimulationState<S>& s = *shared;
+    if (!Traits::may_be_busy || !s.has_faults() || !s.random.one_in(one_in)) return;
+    busy_polls = 1 + s.random.below(s.random.one_in(2) ? 4 : 40);
+    s.recorder.note(Record::What::snapshot, node, "gives its state to a worker");
 }
 
 template <class S>
 void SimulatedMachineBase<S>::register_transition_state(const typename Traits::Id& id,
                                                         TransitionState state) {
-    Simulator<S>& s = *simulator;
-    if (s.nodes_[node].dead) return;
+    detail::SimulationState<S>& s = *shared;
+    if (s.nodes[node].dead) return;
     machine->register_transition_state(id, state);
-    std::uint64_t number = s.number_of(id);
-    s.trace(number * 16 + static_cast<std::uint64_t>(state));
-    s.ghost_.reported(node, number, state);
-    if (s.record_) {
-        s.note(Record::What::state, node,
-               "transition " + std::to_string(number) + ": " + Narration<S>::name_of(state));
+    std::uint64_t number = s.clients.number_of(id);
+    s.recorder.trace(number * 16 + static_cast<std::uint64_t>(state));
+    s.ghost.reported(node, number, state);
+    if (s.recorder.is_on()) {
+        s.recorder.note(
+            Record::What::state, node,
+            "transition " + std::to_string(number) + ": " + Narration<S>::name_of(state));
     }
-    if (number == noop_number || number >= s.calls_.size()) return;
-    const Fate& fate = s.ghost_.fate_of(number);
-    if (fate.replica != node || fate.incarnation != s.ghost_.incarnation(node)) return;
-    ClientCall<S>& call = s.calls_[as_size(number)];
-    call.refused = fate.is_abandoned();
-    if (state == TransitionState::applied) {
-        call.answered = ++s.moment_;
-        if constexpr (Traits::observes) {
-            call.answer = S::observe(*machine, s.transition(number));
-            s.oracle_.answered_now.push_back(number);
-        }
-    }
+    if (number == noop_number || number >= s.clients.calls().size()) return;
+    const Fate& fate = s.ghost.fate_of(number);
+    if (fate.replica != node || fate.incarnation != s.ghost.incarnation(node)) return;
+    s.clients.set_refused(number, fate.is_abandoned());
+    if (state != TransitionState::applied) return;
+    s.clients.answer(number, *machine);
+    if constexpr (Traits::observes) s.oracle.answered_now.push_back(number);
 }
 
 template <class S>
 RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
-    Simulator<S>& s = *simulator;
-    if (s.nodes_[node].dead) return RaftApplyStep::done;
+    detail::SimulationState<S>& s = *shared;
+    if (s.nodes[node].dead) return RaftApplyStep::done;
     Conduct<S>(s).uses_state(node, "a transition is applied while the state is busy");
     // While there are faults, a poll may end before any step.
     bool may_pause = AppliesInSteps<typename Traits::M> && s.has_faults();
-    if (may_pause && pause_calls == 0 && s.random_.one_in(16))
-        pause_calls = 1 + s.random_.below(40);
+    if (may_pause && pause_calls == 0 && s.random.one_in(16)) pause_calls = 1 + s.random.below(40);
     held = may_pause && pause_calls > 0 && --pause_calls > 0;
     if (held) return RaftApplyStep::not_now;
     RaftApplyStep made = Traits::step(*machine, transition, next);
@@ -281,25 +279,25 @@ RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     if (inside) return made;
     if (made != RaftApplyStep::done) Traits::apply(*machine, transition, next);
     if constexpr (Traits::keeps_own_state) position = next;
-    if (s.work_) s.work_->applies(node);
-    std::uint64_t number = s.number_of(transition.get_id());
-    if constexpr (Traits::keeps_own_state) s.ghost_.keeps(node, position, number);
+    if (s.work) s.work->applies(node);
+    std::uint64_t number = s.clients.number_of(transition.get_id());
+    if constexpr (Traits::keeps_own_state) s.ghost.keeps(node, position, number);
     if constexpr (Traits::hears_positions) {
-        const auto& log = Inspect::log(*s.nodes_[node].replica);
-        s.ghost_.require(Law::calls_as_promised,
-                         log.holds(next) && s.number_of(log[next.index]) == number,
-                         "a machine is told another position than that of its transition", node);
+        const auto& log = Inspect::log(*s.nodes[node].replica);
+        s.ghost.require(Law::calls_as_promised,
+                        log.holds(next) && s.clients.number_of(log[next.index]) == number,
+                        "a machine is told another position than that of its transition", node);
     }
     if constexpr (std::equality_comparable<Transition>) {
-        bool same = number != unknown_number && transition == s.transition(number);
-        s.ghost_.require(Law::state_machine_safety, same,
-                         "what is applied is not what was proposed", node);
+        bool same = number != unknown_number && transition == s.clients.transition(number);
+        s.ghost.require(Law::state_machine_safety, same, "what is applied is not what was proposed",
+                        node);
     }
     applied_hash = mix(applied_hash, number);
     touched = true;
-    s.trace(number);
+    s.recorder.trace(number);
     ++s.coverage()[Event::apply];
-    if (s.record_) s.note(Record::What::apply, node, Traits::show(transition));
+    if (s.recorder.is_on()) s.recorder.note(Record::What::apply, node, Traits::show(transition));
     return RaftApplyStep::done;
 }
 
@@ -308,9 +306,9 @@ auto SimulatedMachineBase<S>::get_pending_transitions() -> std::vector<Transitio
     std::vector<Transition> taken;
     if (pending.empty()) return taken;
     for (std::uint64_t number : pending) {
-        taken.push_back(simulator->transition(number));
-        simulator->ghost_.taken(number);
-        simulator->calls_[as_size(number)].taken = true;
+        taken.push_back(shared->clients.transition(number));
+        shared->ghost.taken(number);
+        shared->clients.set_taken(number);
     }
     pending.clear();
     return taken;
@@ -318,35 +316,36 @@ auto SimulatedMachineBase<S>::get_pending_transitions() -> std::vector<Transitio
 
 template <class S>
 auto SimulatedMachineBase<S>::get_pending_reads() -> std::vector<Read> {
-    for (const Read& read : reads) simulator->ghost_.read_taken(read.number);
-    if (!reads.empty()) Conduct<S>(*simulator).takes_reads(node);
+    for (const Read& read : reads) shared->ghost.read_taken(read.number);
+    if (!reads.empty()) Conduct<S>(*shared).takes_reads(node);
     return std::exchange(reads, {});
 }
 
 template <class S>
 void SimulatedMachineBase<S>::apply_read(const Read& read) {
-    Simulator<S>& s = *simulator;
-    if (s.nodes_[node].dead) return;
-    if (s.work_) s.work_->serves_read(node);
+    detail::SimulationState<S>& s = *shared;
+    if (s.nodes[node].dead) return;
+    if (s.work) s.work->serves_read(node);
     // The first failure is the one reported, and a stale value says more than a missing lease.
-    s.ghost_.read_ended(node, read.number, s.status(node).last_applied);
+    s.ghost.read_ended(node, read.number, s.status(node).last_applied);
     Conduct<S>(s).answers_read(node);
-    s.trace(read.number * 16 + 8);
-    if (s.record_) {
-        s.note(Record::What::read, node,
-               "read " + std::to_string(read.number) + " sees up to " +
-                   std::to_string(s.status(node).last_applied.value));
+    s.recorder.trace(read.number * 16 + 8);
+    if (s.recorder.is_on()) {
+        s.recorder.note(Record::What::read, node,
+                        "read " + std::to_string(read.number) + " sees up to " +
+                            std::to_string(s.status(node).last_applied.value));
     }
 }
 
 template <class S>
 void SimulatedMachineBase<S>::abandon_read(const Read& read) {
-    Simulator<S>& s = *simulator;
-    if (s.nodes_[node].dead) return;
-    s.ghost_.read_ended(node, read.number, std::nullopt);
-    s.trace(read.number * 16 + 9);
-    if (s.record_)
-        s.note(Record::What::read, node, "read " + std::to_string(read.number) + " is abandoned");
+    detail::SimulationState<S>& s = *shared;
+    if (s.nodes[node].dead) return;
+    s.ghost.read_ended(node, read.number, std::nullopt);
+    s.recorder.trace(read.number * 16 + 9);
+    if (s.recorder.is_on())
+        s.recorder.note(Record::What::read, node,
+                        "read " + std::to_string(read.number) + " is abandoned");
 }
 
 /// Followers get the data that the user's machine returns now, so wrong data leads to a wrong
@@ -354,7 +353,7 @@ void SimulatedMachineBase<S>::abandon_read(const Read& read) {
 template <class S>
 auto SimulatedMachine<S, true>::get_snapshot() -> std::optional<Saved> {
     std::optional<Saved> snapshot = this->saved;
-    const auto& process = this->simulator->nodes_[this->node];
+    const auto& process = this->shared->nodes[this->node];
     if (streams || !snapshot || process.booting || process.dead) return snapshot;
     auto own = this->machine->get_snapshot();
     if (own && own->last_included == snapshot->last_included) snapshot->data = std::move(own->data);
@@ -364,18 +363,18 @@ auto SimulatedMachine<S, true>::get_snapshot() -> std::optional<Saved> {
 template <class S>
 auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term last_included_term,
                                                 const auto&... membership) -> Created {
-    Simulator<S>& s = *this->simulator;
-    if (s.nodes_[this->node].dead) return Created();
+    detail::SimulationState<S>& s = *this->shared;
+    if (s.nodes[this->node].dead) return Created();
     Saved snapshot{{last_included_term, last_included_index}, {}, membership...};
     Conduct<S>(s).begins_snapshot(this->node);
-    (s.ghost_.snapshot_taken(last_included_index, membership), ...);
+    (s.ghost.snapshot_taken(last_included_index, membership), ...);
     this->maybe_become_busy(2);
     if constexpr (SubjectTraits<S>::background) {
         begin_saving(std::move(snapshot));
     } else {
         snapshot.data = SubjectTraits<S>::begin_snapshot(*this->machine, snapshot.last_included,
                                                          snapshot.membership);
-        if (s.work_) s.work_->saves(this->node);
+        if (s.work) s.work->saves(this->node);
         keep(std::move(snapshot));
         return this->saved->data;
     }
@@ -383,29 +382,30 @@ auto SimulatedMachine<S, true>::create_snapshot(Index last_included_index, Term 
 
 template <class S>
 void SimulatedMachine<S, true>::keep(Saved snapshot) {
-    Simulator<S>& s = *this->simulator;
+    detail::SimulationState<S>& s = *this->shared;
     this->saved = std::move(snapshot);
     note_saved();
     ++s.coverage()[Event::snapshot_created];
-    if (s.record_) {
-        s.note(Record::What::snapshot, this->node,
-               "saves a snapshot up to " + std::to_string(this->saved->last_included.index.value));
+    if (s.recorder.is_on()) {
+        s.recorder.note(
+            Record::What::snapshot, this->node,
+            "saves a snapshot up to " + std::to_string(this->saved->last_included.index.value));
     }
 }
 
 template <class S>
 void SimulatedMachine<S, true>::begin_saving(Saved snapshot) {
-    Simulator<S>& s = *this->simulator;
-    if (!s.ghost_.require(Law::calls_as_promised, !this->saving,
-                          "a snapshot is begun while another is under way", this->node))
+    detail::SimulationState<S>& s = *this->shared;
+    if (!s.ghost.require(Law::calls_as_promised, !this->saving,
+                         "a snapshot is begun while another is under way", this->node))
         return;
     SubjectTraits<S>::begin_snapshot(*this->machine, snapshot.last_included, snapshot.membership);
-    s.ghost_.saves(this->node);
+    s.ghost.saves(this->node);
     // A walk through all states must not depend on chance.
     std::uint64_t polls = 2;
-    if (s.configuration_.untimed == 0) polls = 1 + s.random_.below(s.random_.one_in(2) ? 4 : 60);
+    if (s.configuration.untimed == 0) polls = 1 + s.random.below(s.random.one_in(2) ? 4 : 60);
     this->saving = {std::move(snapshot), s.status(this->node).term, polls};
-    s.note(Record::What::snapshot, this->node, "begins a snapshot");
+    s.recorder.note(Record::What::snapshot, this->node, "begins a snapshot");
 }
 
 template <class S>
@@ -418,7 +418,7 @@ void SimulatedMachine<S, true>::work() {
 
 template <class S>
 void SimulatedMachine<S, true>::end_saving() {
-    Simulator<S>& s = *this->simulator;
+    detail::SimulationState<S>& s = *this->shared;
     this->saving->bytes = SubjectTraits<S>::await_snapshot(*this->machine);
     Saved snapshot = this->saving->snapshot;
     if (auto made = this->machine->get_snapshot()) snapshot.data = std::move(made->data);
@@ -431,12 +431,12 @@ void SimulatedMachine<S, true>::end_saving() {
 
 template <class S>
 std::optional<std::uint64_t> SimulatedMachine<S, true>::sync_snapshot() {
-    Simulator<S>& s = *this->simulator;
-    if (s.nodes_[this->node].dead) return std::nullopt;
-    if (!s.ghost_.require(Law::calls_as_promised, this->saving.has_value(),
-                          "sync_snapshot is asked though no snapshot is under way", this->node))
+    detail::SimulationState<S>& s = *this->shared;
+    if (s.nodes[this->node].dead) return std::nullopt;
+    if (!s.ghost.require(Law::calls_as_promised, this->saving.has_value(),
+                         "sync_snapshot is asked though no snapshot is under way", this->node))
         return std::nullopt;
-    s.ghost_.saves(this->node);
+    s.ghost.saves(this->node);
     std::optional<std::uint64_t> bytes = this->saving->bytes;
     if (bytes) this->saving.reset();
     return bytes;
@@ -444,80 +444,81 @@ std::optional<std::uint64_t> SimulatedMachine<S, true>::sync_snapshot() {
 
 template <class S>
 void SimulatedMachine<S, true>::set_snapshot(const Saved& snapshot) {
-    Simulator<S>& s = *this->simulator;
-    if (s.nodes_[this->node].dead) return;
-    if (s.work_) s.work_->saves(this->node);
+    detail::SimulationState<S>& s = *this->shared;
+    if (s.nodes[this->node].dead) return;
+    if (s.work) s.work->saves(this->node);
     Conduct<S>(s).uses_state(this->node, "a snapshot is set while the state is busy");
     if (s.failure() && streams) return;  // Its handle may stand for nothing.
-    if (streams && !s.nodes_[this->node].booting &&
-        !s.ghost_.require(Law::calls_as_promised, arrived_ == snapshot.last_included,
-                          "a snapshot is set before the machine is ready for it", this->node))
+    if (streams && !s.nodes[this->node].booting &&
+        !s.ghost.require(Law::calls_as_promised, arrived_ == snapshot.last_included,
+                         "a snapshot is set before the machine is ready for it", this->node))
         return;
     if (std::exchange(this->saving, {})) ++s.coverage()[Event::snapshot_overtaken];
     if constexpr (SubjectTraits<S>::keeps_own_state) {
-        s.ghost_.require(
-            Law::calls_as_promised, this->position.index < snapshot.last_included.index,
-            "a machine is given a snapshot though its own state has come as far", this->node);
+        s.ghost.require(Law::calls_as_promised, this->position.index < snapshot.last_included.index,
+                        "a machine is given a snapshot though its own state has come as far",
+                        this->node);
         this->position = snapshot.last_included;
     }
     this->restore(snapshot);
     this->inside = false;
     this->touched = true;
-    if (snapshot.last_included.index.value > s.ghost_.committed().size()) {
-        return s.ghost_.fail(Law::state_machine_safety,
-                             "a snapshot of what is not committed is installed", this->node);
+    if (snapshot.last_included.index.value > s.ghost.committed().size()) {
+        return s.ghost.fail(Law::state_machine_safety,
+                            "a snapshot of what is not committed is installed", this->node);
     }
-    this->applied_hash = s.ghost_.applied_hash(snapshot.last_included.index);
+    this->applied_hash = s.ghost.applied_hash(snapshot.last_included.index);
     this->saved = snapshot;
     note_saved();
     this->maybe_become_busy(2);
-    if (s.nodes_[this->node].booting) {
-        if (!s.record_) return;
-        return s.note(
+    if (s.nodes[this->node].booting) {
+        if (!s.recorder.is_on()) return;
+        return s.recorder.note(
             Record::What::snapshot, this->node,
             "loads its snapshot up to " + std::to_string(snapshot.last_included.index.value));
     }
-    s.ghost_.installed(this->node);
+    s.ghost.installed(this->node);
     ++s.coverage()[Event::snapshot_installed];
-    if (s.record_) {
-        s.note(Record::What::install, this->node,
-               "installs a snapshot up to " + std::to_string(snapshot.last_included.index.value));
+    if (s.recorder.is_on()) {
+        s.recorder.note(
+            Record::What::install, this->node,
+            "installs a snapshot up to " + std::to_string(snapshot.last_included.index.value));
     }
 }
 
 template <class S>
 auto SimulatedMachine<S, true>::read_chunk(const SnapshotData& data, std::uint64_t offset,
                                            std::uint64_t bytes_max) -> std::optional<SnapshotData> {
-    Simulator<S>& s = *this->simulator;
-    if (s.nodes_[this->node].dead ||
-        !s.ghost_.require(Law::calls_as_promised, offset < data.get_raft_size() && bytes_max > 0,
-                          "a chunk is asked for that has no bytes", this->node))
+    detail::SimulationState<S>& s = *this->shared;
+    if (s.nodes[this->node].dead ||
+        !s.ghost.require(Law::calls_as_promised, offset < data.get_raft_size() && bytes_max > 0,
+                         "a chunk is asked for that has no bytes", this->node))
         return std::nullopt;
-    if (s.has_disk_faults() && s.random_.one_in(4)) {
+    if (s.has_disk_faults() && s.random.one_in(4)) {
         ++s.coverage()[Event::chunk_not_ready];
         return std::nullopt;
     }
-    if (s.has_disk_faults() && s.random_.one_in(40)) {
+    if (s.has_disk_faults() && s.random.one_in(40)) {
         ++s.coverage()[Event::snapshot_unreadable];
         return SnapshotData{};
     }
-    if (s.has_disk_faults() && s.random_.one_in(4)) bytes_max = 1 + s.random_.below(bytes_max);
+    if (s.has_disk_faults() && s.random.one_in(4)) bytes_max = 1 + s.random.below(bytes_max);
     auto chunk = detail::Streams<S>::read(*this->machine, data, offset, bytes_max);
-    s.ghost_.require(Law::snapshots_come_back, chunk.has_value(),
-                     "read_raft_chunk returns no bytes, or too many", this->node);
+    s.ghost.require(Law::snapshots_come_back, chunk.has_value(),
+                    "read_raft_chunk returns no bytes, or too many", this->node);
     return chunk;
 }
 
 template <class S>
 bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk& chunk) {
-    Simulator<S>& s = *this->simulator;
+    detail::SimulationState<S>& s = *this->shared;
     arrived_ = {};
-    if (s.nodes_[this->node].dead ||
-        !s.ghost_.require(Law::calls_as_promised, chunk.offset == received.get_raft_size(),
-                          "a machine is given a chunk that is not the next", this->node))
+    if (s.nodes[this->node].dead ||
+        !s.ghost.require(Law::calls_as_promised, chunk.offset == received.get_raft_size(),
+                         "a machine is given a chunk that is not the next", this->node))
         return false;
-    if (s.has_disk_faults() && s.random_.one_in(10)) {
-        const bool fails = s.random_.one_in(3);
+    if (s.has_disk_faults() && s.random.one_in(10)) {
+        const bool fails = s.random.one_in(3);
         ++s.coverage()[fails ? Event::chunks_lost : Event::chunk_not_taken];
         if (fails) received = {};
         return false;
@@ -525,12 +526,12 @@ bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk
     typename detail::Streams<S>::Chunk given{chunk.last_included, chunk.offset, chunk.data,
                                              chunk.done, chunk.sent};
     if constexpr (SubjectTraits<S>::keeps_membership) given.membership = chunk.membership;
-    if (!s.ghost_.require(
+    if (!s.ghost.require(
             Law::snapshots_come_back, detail::Streams<S>::append(*this->machine, received, given),
             "after append_raft_chunk, the size is not that of what has arrived", this->node))
         return false;
     if (!chunk.done) return true;
-    if (s.has_disk_faults() && s.random_.one_in(3)) return false;  // It syncs.
+    if (s.has_disk_faults() && s.random.one_in(3)) return false;  // It syncs.
     arrived_ = chunk.last_included;
     return true;
 }
@@ -545,9 +546,8 @@ void SimulatedMachine<S, true>::note_saved() {
         if (!own) return;
         this->saved_chunks = detail::Streams<S>::copy(*this->machine, *own);
         this->saved->data = std::move(own->data);
-        this->simulator->ghost_.require(
-            Law::snapshots_come_back, !this->saved_chunks.chunks.empty(),
-            "read_raft_chunk returns no bytes, or too many", this->node);
+        this->shared->ghost.require(Law::snapshots_come_back, !this->saved_chunks.chunks.empty(),
+                                    "read_raft_chunk returns no bytes, or too many", this->node);
     }
 }
 
@@ -562,8 +562,8 @@ void SimulatedMachine<S, true>::check_saved() {
     } else if constexpr (detail::Comparable<SnapshotData>) {
         same = same && given->data == this->saved->data;
     }
-    this->simulator->ghost_.require(Law::snapshots_come_back, same,
-                                    "get_snapshot does not give what was saved last", this->node);
+    this->shared->ghost.require(Law::snapshots_come_back, same,
+                                "get_snapshot does not give what was saved last", this->node);
 }
 
 }  // namespace little_raft::testing

@@ -15,22 +15,23 @@
 #include "little_raft.hpp"
 #include "record.hpp"
 #include "schedule.hpp"
+#include "simulated_delivery.hpp"
+#include "simulated_polls.hpp"
+#include "simulated_time.hpp"
+#include "simulation_state.hpp"
 
 namespace little_raft::testing {
-
-template <class S>
-class Simulator;
 
 /// Which replica, message or members the numbers of a step mean at present.
 template <class S>
 class Targets {
  public:
-    using Flying = typename Simulator<S>::Flying;
+    using Flying = typename detail::SimulationState<S>::Flying;
 
-    explicit Targets(const Simulator<S>& simulator) : s_(simulator) {}
+    explicit Targets(const detail::SimulationState<S>& shared) : s_(shared) {}
 
     Op resolve(const Op& op) const {
-        Op exact{op.step, static_cast<std::uint32_t>(op.a % s_.nodes_.size()), op.b};
+        Op exact{op.step, static_cast<std::uint32_t>(op.a % s_.nodes.size()), op.b};
         switch (op.step) {
             case Step::deliver:
             case Step::duplicate:
@@ -38,15 +39,17 @@ class Targets {
             case Step::corrupt: {
                 std::optional<std::size_t> at = find(op);
                 if (!at) return op;
-                const Flying& found = s_.flying_[*at];
+                const Flying& found = s_.network.flying()[*at];
                 std::uint32_t place = 0;
                 for (std::size_t k = 0; k < *at; ++k)
-                    place +=
-                        s_.flying_[k].from == found.from && s_.flying_[k].to == found.to ? 1 : 0;
+                    place += s_.network.flying()[k].from == found.from &&
+                                     s_.network.flying()[k].to == found.to
+                                 ? 1
+                                 : 0;
                 return {op.step, Op::on_link(found.from, found.to, place), op.b | Op::exact};
             }
             case Step::time_out:
-                if (s_.configuration_.untimed != 0 || op.b % 4 >= 2) return exact;
+                if (s_.configuration.untimed != 0 || op.b % 4 >= 2) return exact;
                 return {op.step, static_cast<std::uint32_t>(leader_or(exact.a)), 2};
             case Step::propose:
                 if (op.b / 4 % 4 != 0) exact.a = static_cast<std::uint32_t>(leader_or(exact.a));
@@ -60,7 +63,7 @@ class Targets {
                 exact.a = static_cast<std::uint32_t>(leader_or(exact.a));
                 [[fallthrough]];
             case Step::one_way:
-                exact.b = static_cast<std::uint32_t>(op.b % s_.nodes_.size());
+                exact.b = static_cast<std::uint32_t>(op.b % s_.nodes.size());
                 return exact;
             case Step::partition:
                 return op;
@@ -78,20 +81,22 @@ class Targets {
 
     /// Some replica that takes itself for the leader; a if there is none.
     std::size_t leader_or(std::size_t a) const {
-        for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
-            std::size_t i = (a + k) % s_.nodes_.size();
-            if (s_.nodes_[i].replica && s_.status(i).role == Role::leader) return i;
+        for (std::size_t k = 0; k < s_.nodes.size(); ++k) {
+            std::size_t i = (a + k) % s_.nodes.size();
+            if (s_.nodes[i].replica && s_.status(i).role == Role::leader) return i;
         }
         return a;
     }
 
     /// The message that a step is about, if there is one.
     std::optional<std::size_t> find(const Op& op) const {
-        if (s_.flying_.empty()) return std::nullopt;
-        if (op.b < Op::exact) return s_.pick(op.a);
+        if (s_.network.flying().empty()) return std::nullopt;
+        if (op.b < Op::exact) return s_.network.pick(op.a);
         std::uint32_t place = op.a;
-        for (std::size_t k = 0; k < s_.flying_.size(); ++k) {
-            if (Op::on_link(s_.flying_[k].from, s_.flying_[k].to, 0) != op.a % Op::links) continue;
+        for (std::size_t k = 0; k < s_.network.flying().size(); ++k) {
+            if (Op::on_link(s_.network.flying()[k].from, s_.network.flying()[k].to, 0) !=
+                op.a % Op::links)
+                continue;
             if (place < Op::links) return k;
             place -= Op::links;
         }
@@ -100,7 +105,7 @@ class Targets {
 
     /// Mostly a leader.
     std::size_t asked_to_change(std::uint32_t a) const {
-        return a / 16 % 8 == 0 ? a % s_.nodes_.size() : leader_or(a % s_.nodes_.size());
+        return a / 16 % 8 == 0 ? a % s_.nodes.size() : leader_or(a % s_.nodes.size());
     }
 
     // The bits of b are a set of members; above a set of those of them who are learners, which
@@ -115,11 +120,11 @@ class Targets {
 
     /// The same as two sets.
     std::uint32_t members_of(std::uint32_t b, std::size_t i) const {
-        ReplicaSet all = (ReplicaSet{1} << s_.nodes_.size()) - 1;
+        ReplicaSet all = (ReplicaSet{1} << s_.nodes.size()) - 1;
         if (b < with_learners) return with_learners | (b & all);
         if (b < 2 * with_learners) return with_learners | (b & (all | all << learner_bits));
-        const Electorate& now = s_.ghost_.in_force(i);
-        std::size_t k = b % with_learners % s_.nodes_.size();
+        const Electorate& now = s_.ghost.in_force(i);
+        std::size_t k = b % with_learners % s_.nodes.size();
         ReplicaSet one = ReplicaSet{1} << k;
         ReplicaSet members = now.members;
         ReplicaSet learners = now.members & ~now.all_voters();
@@ -135,22 +140,22 @@ class Targets {
     }
 
  private:
-    const Simulator<S>& s_;
+    const detail::SimulationState<S>& s_;
 };
 
 template <class S>
 class Steps {
  public:
-    using Traits = typename Simulator<S>::Traits;
-    using Node = typename Simulator<S>::Node;
-    using Flying = typename Simulator<S>::Flying;
-    using Message = typename Simulator<S>::Message;
-    using Disk = typename Simulator<S>::Disk;
+    using Traits = SubjectTraits<S>;
+    using Node = typename detail::SimulationState<S>::Node;
+    using Flying = typename detail::SimulationState<S>::Flying;
+    using Message = typename detail::SimulationState<S>::Message;
+    using Disk = SimulatedDisk<S>;
 
-    explicit Steps(Simulator<S>& simulator) : s_(simulator), targets_(simulator) {}
+    explicit Steps(detail::SimulationState<S>& shared) : s_(shared), targets_(shared) {}
 
     void apply(const Op& op) {
-        std::size_t a = op.a % s_.nodes_.size();
+        std::size_t a = op.a % s_.nodes.size();
         switch (op.step) {
             case Step::deliver:
                 return take_message(op, Take::deliver);
@@ -175,7 +180,7 @@ class Steps {
             case Step::partition:
                 return partition(op.a);
             case Step::one_way:
-                return one_way(a, op.b % s_.nodes_.size());
+                return one_way(a, op.b % s_.nodes.size());
             case Step::heal:
                 return heal();
             case Step::pause:
@@ -191,7 +196,7 @@ class Steps {
             case Step::fail_sync:
                 return fail_sync(a, op.b % 2 == 1);
             case Step::transfer:
-                return transfer(targets_.leader_or(a), op.b % s_.nodes_.size());
+                return transfer(targets_.leader_or(a), op.b % s_.nodes.size());
             case Step::end_sync:
                 return end_sync(s_.syncing_or(a));
             case Step::change:
@@ -202,86 +207,89 @@ class Steps {
     }
 
     void propose(std::size_t i, std::uint64_t count) {
-        if (s_.record_) {
-            s_.begin_step("The machine of " + s_.name_of(i) + " is given " + std::to_string(count) +
-                          (count == 1 ? " transition." : " transitions."));
+        if (s_.recorder.is_on()) {
+            s_.recorder.begin_step("The machine of " + detail::replica_name(i) + " is given " +
+                                   std::to_string(count) +
+                                   (count == 1 ? " transition." : " transitions."));
         }
-        if (s_.nodes_[i].replica) {
+        if (s_.nodes[i].replica) {
             for (; count > 0; --count) {
-                std::uint64_t number = s_.new_transition(i);
-                s_.nodes_[i].machine.pending.push_back(number);
+                std::uint64_t number = s_.clients.new_transition(s_.ghost, i);
+                s_.nodes[i].machine.pending.push_back(number);
                 ++s_.coverage()[Event::proposed];
-                if (s_.record_)
-                    s_.note(Record::What::propose, i, Traits::show(s_.transition(number)));
+                if (s_.recorder.is_on())
+                    s_.recorder.note(Record::What::propose, i,
+                                     Traits::show(s_.clients.transition(number)));
             }
-            s_.poll(i);
+            detail::poll_replica(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void read(std::size_t i, std::uint64_t count) {
-        if (s_.record_) {
-            s_.begin_step(s_.name_of(i) + " is asked for " + std::to_string(count) +
-                          (count == 1 ? " read." : " reads."));
+        if (s_.recorder.is_on()) {
+            s_.recorder.begin_step(detail::replica_name(i) + " is asked for " +
+                                   std::to_string(count) + (count == 1 ? " read." : " reads."));
         }
-        if (s_.nodes_[i].replica) {
-            for (; count > 0; --count) s_.ask(i);
-            s_.poll(i);
+        if (s_.nodes[i].replica) {
+            for (; count > 0; --count) detail::ask_read(s_, i);
+            detail::poll_replica(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void partition(std::uint32_t inside) {
-        for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
-            s_.nodes_[i].unreachable = ((inside >> i) & 1U) != 0 ? ~inside : inside;
+        for (std::size_t i = 0; i < s_.nodes.size(); ++i) {
+            s_.nodes[i].unreachable = ((inside >> i) & 1U) != 0 ? ~inside : inside;
         }
-        if (s_.record_) {
+        if (s_.recorder.is_on()) {
             std::string names;
-            for (std::size_t i = 0; i < s_.nodes_.size(); ++i) {
+            for (std::size_t i = 0; i < s_.nodes.size(); ++i) {
                 if (((inside >> i) & 1U) != 0) names += ' ' + std::to_string(i + 1);
             }
-            s_.begin_step("The network splits:" + names + " on one side, the rest on the other.");
-            s_.end_step();
+            s_.recorder.begin_step("The network splits:" + names +
+                                   " on one side, the rest on the other.");
+            detail::end_step(s_);
         }
     }
 
     void heal() {
-        for (Node& node : s_.nodes_) node.unreachable = 0;
-        if (s_.record_) s_.begin_step("All links work.");
-        s_.end_step();
+        for (Node& node : s_.nodes) node.unreachable = 0;
+        if (s_.recorder.is_on()) s_.recorder.begin_step("All links work.");
+        detail::end_step(s_);
     }
 
     void transfer(std::size_t i, std::size_t to) {
-        if (s_.record_)
-            s_.begin_step("Leadership shall go from " + s_.name_of(i) + " to " + s_.name_of(to) +
-                          ".");
-        if (s_.nodes_[i].replica) {
-            s_.nodes_[i].cluster.transfer_to = id_of(to);
-            s_.poll(i);
-            if (s_.nodes_[i].replica && Inspect::transfer(*s_.nodes_[i].replica))
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("Leadership shall go from " + detail::replica_name(i) + " to " +
+                                   detail::replica_name(to) + ".");
+        if (s_.nodes[i].replica) {
+            s_.nodes[i].cluster.transfer_to = id_of(to);
+            detail::poll_replica(s_, i);
+            if (s_.nodes[i].replica && Inspect::transfer(*s_.nodes[i].replica))
                 ++s_.coverage()[Event::transfer_begun];
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void change(std::size_t i, std::uint32_t b) {
         Membership wanted;
         b = targets_.members_of(b, i);
-        std::string address = "change " + std::to_string(++s_.changes_);
-        for (std::size_t k = 0; k < s_.nodes_.size(); ++k) {
+        std::string address = "change " + std::to_string(s_.clients.new_change());
+        for (std::size_t k = 0; k < s_.nodes.size(); ++k) {
             if (contains(b, k))
                 wanted.members.push_back(
                     {id_of(k), address, contains(b, k + Targets<S>::learner_bits)});
         }
-        if (s_.record_)
-            s_.begin_step(s_.name_of(i) +
-                          " is asked to make these the members: " + to_text(wanted) + '.');
-        if (Traits::members_change && s_.nodes_[i].replica) {
-            s_.ghost_.change_asked(i, wanted);
-            s_.nodes_[i].cluster.wanted = wanted;
-            s_.poll(i);
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step(detail::replica_name(i) +
+                                   " is asked to make these the members: " + to_text(wanted) + '.');
+        if (Traits::members_change && s_.nodes[i].replica) {
+            s_.ghost.change_asked(i, wanted);
+            s_.nodes[i].cluster.wanted = wanted;
+            detail::poll_replica(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
  private:
@@ -292,25 +300,30 @@ class Steps {
         if (!found) return;
         std::size_t at = *found;
         bool arrives = how == Take::deliver || how == Take::duplicate;
-        if (arrives && s_.configuration_.next_lives != 0 && !s_.nodes_[s_.flying_[at].to].replica)
+        if (arrives && s_.configuration.next_lives != 0 &&
+            !s_.nodes[s_.network.flying()[at].to].replica)
             return;
-        if (arrives && s_.oldest_beside(at) != at) ++s_.coverage()[Event::overtaken];
-        Flying flying = how == Take::duplicate ? s_.flying_[at] : s_.forget(at);
+        if (arrives && s_.network.oldest_beside(at) != at) ++s_.coverage()[Event::overtaken];
+        Flying flying = how == Take::duplicate ? s_.network.flying()[at] : s_.network.remove(at);
         Message message = flying.take();
         static constexpr std::array<Event, 4> events = {Event::delivery, Event::duplicate,
                                                         Event::drop, Event::corrupted};
         if (how != Take::deliver) ++s_.coverage()[events[static_cast<std::size_t>(how)]];
-        if (s_.record_) {
+        if (s_.recorder.is_on()) {
             static constexpr std::array<const char*, 4> words = {
                 "arrives", "arrives and stays on its way", "is lost", "is damaged and lost"};
-            s_.begin_step(s_.name_of(flying) + ' ' + words[static_cast<std::size_t>(how)]);
-            if (how == Take::drop) s_.note(Record::What::drop, flying.to, "lost", flying.record);
+            s_.recorder.begin_step(s_.recorder.message_name(flying.record) + ' ' +
+                                   words[static_cast<std::size_t>(how)]);
+            if (how == Take::drop)
+                s_.recorder.note(Record::What::drop, flying.to, "lost", flying.record);
             if (how == Take::corrupt)
-                s_.note(Record::What::corrupt, flying.to, "damaged", flying.record);
+                s_.recorder.note(Record::What::corrupt, flying.to, "damaged", flying.record);
         }
         if (how == Take::corrupt) decode_damaged(message, op.b % Op::exact);
-        if (arrives) s_.hand_over(std::move(message), flying.record, how == Take::duplicate);
-        s_.end_step();
+        if (arrives)
+            detail::Delivery<S>(s_).hand_over(std::move(message), flying.record,
+                                              how == Take::duplicate);
+        detail::end_step(s_);
     }
 
     /// A transport notices damage; but its decoder has seen the bytes.
@@ -328,151 +341,157 @@ class Steps {
 
     /// 0 and 1: a leader's next deadline; 2: that of a; 3: that of a, and all clocks move as far.
     void time_out(std::size_t a, std::uint32_t whose) {
-        if (whose < 2 && s_.configuration_.untimed == 0) a = targets_.leader_or(a);
-        Node& node = s_.nodes_[a];
-        if (s_.record_) s_.begin_step("A timer of " + s_.name_of(a) + " is due.");
+        if (whose < 2 && s_.configuration.untimed == 0) a = targets_.leader_or(a);
+        Node& node = s_.nodes[a];
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("A timer of " + detail::replica_name(a) + " is due.");
         if (node.replica && node.deadline != never) {
             Duration ahead = (std::max)(node.deadline - node.now, Duration{});
-            s_.note(Record::What::time_out, a, "reaches its deadline");
-            if (s_.configuration_.untimed != 0) {
+            s_.recorder.note(Record::What::time_out, a, "reaches its deadline");
+            if (s_.configuration.untimed != 0) {
                 ahead = {};
-                node.due =
-                    whose == 0 ? Simulator<S>::Timer::election : Simulator<S>::Timer::heartbeat;
+                node.due = whose == 0 ? detail::DueTimer::election : detail::DueTimer::heartbeat;
             } else if (s_.has_leases()) {
                 pass_for(node, ahead);
-            } else if (whose == 3 || !s_.faults_.clock_skew) {
-                for (Node& each : s_.nodes_) each.now += ahead;
-                s_.time_ += ahead;
+            } else if (whose == 3 || !s_.faults.clock_skew) {
+                detail::skip_time(s_, ahead);
             } else {
                 node.now += ahead;
             }
-            s_.poll(a);
+            detail::poll_replica(s_, a);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     /// All clocks move, this one by so much at least.
     void pass_for(const Node& node, Duration time) {
-        s_.pass(time * 100 / static_cast<Duration::rep>(node.rate) + Duration{2});
+        detail::pass_time(s_, time * 100 / static_cast<Duration::rep>(node.rate) + Duration{2});
     }
 
     void advance(std::chrono::milliseconds by) {
-        if (s_.record_) s_.begin_step(std::to_string(by.count()) + " ms pass.");
-        s_.pass(by);
-        s_.end_step();
+        if (s_.recorder.is_on()) s_.recorder.begin_step(std::to_string(by.count()) + " ms pass.");
+        detail::pass_time(s_, by);
+        detail::end_step(s_);
     }
 
     /// Ordinary operation: whatever comes first, a deadline or a message, comes.
     void run_for(Duration by) {
-        if (s_.record_) s_.begin_step("The cluster runs.");
-        s_.go_on(by);
-        s_.end_step();
+        if (s_.recorder.is_on()) s_.recorder.begin_step("The cluster runs.");
+        detail::run_events(s_, by);
+        detail::end_step(s_);
     }
 
     void crash(std::size_t i, std::uint64_t calls, std::uint64_t entropy) {
-        Node& node = s_.nodes_[i];
-        if (s_.record_) {
-            s_.begin_step(calls > 0 ? s_.name_of(i) + " will die after " +
-                                          std::to_string(calls - 1) + " more calls of its disk."
-                                    : s_.name_of(i) + " dies.");
+        Node& node = s_.nodes[i];
+        if (s_.recorder.is_on()) {
+            s_.recorder.begin_step(calls > 0
+                                       ? detail::replica_name(i) + " will die after " +
+                                             std::to_string(calls - 1) + " more calls of its disk."
+                                       : detail::replica_name(i) + " dies.");
         }
         if (node.replica && calls > 0) {
             node.disk.calls_left = calls - 1;
             node.entropy = entropy;
         } else if (node.replica) {
-            s_.bury(i, entropy);
+            detail::bury(s_, i, entropy);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void restart(std::size_t i) {
-        if (s_.record_) s_.begin_step(s_.name_of(i) + " is started again.");
-        if (s_.nodes_[i].replica && s_.nodes_[i].disk.failed)
-            s_.bury(i, mix(s_.configuration_.seed, s_.coverage()[Event::crash]));
-        if (!s_.nodes_[i].replica) {
-            if (!s_.nodes_[i].has_lived) ++s_.coverage()[Event::late_start];
-            if (!s_.nodes_[i].has_lived || s_.configuration_.next_lives != 0) s_.nodes_[i].now = {};
-            s_.boot(i);
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step(detail::replica_name(i) + " is started again.");
+        if (s_.nodes[i].replica && s_.nodes[i].disk.failed)
+            detail::bury(s_, i, mix(s_.configuration.seed, s_.coverage()[Event::crash]));
+        if (!s_.nodes[i].replica) {
+            if (!s_.nodes[i].has_lived) ++s_.coverage()[Event::late_start];
+            if (!s_.nodes[i].has_lived || s_.configuration.next_lives != 0) s_.nodes[i].now = {};
+            detail::boot(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void one_way(std::size_t i, std::size_t k) {
-        if (i != k) s_.nodes_[i].unreachable |= 1U << k;
-        if (s_.record_) s_.begin_step(s_.name_of(i) + " no longer reaches " + s_.name_of(k) + '.');
-        s_.end_step();
+        if (i != k) s_.nodes[i].unreachable |= 1U << k;
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step(detail::replica_name(i) + " no longer reaches " +
+                                   detail::replica_name(k) + '.');
+        detail::end_step(s_);
     }
 
     void pause(std::size_t i) {
-        if (s_.record_) s_.begin_step(s_.name_of(i) + " stops running for a while.");
-        if (s_.nodes_[i].replica && !s_.nodes_[i].paused) {
-            s_.nodes_[i].paused = true;
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step(detail::replica_name(i) + " stops running for a while.");
+        if (s_.nodes[i].replica && !s_.nodes[i].paused) {
+            s_.nodes[i].paused = true;
             ++s_.coverage()[Event::paused];
-            s_.note(Record::What::pause, i, "is paused");
+            s_.recorder.note(Record::What::pause, i, "is paused");
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void resume(std::size_t i) {
-        if (s_.record_) s_.begin_step(s_.name_of(i) + " runs again.");
-        if (s_.nodes_[i].paused) {
-            s_.nodes_[i].paused = false;
-            s_.note(Record::What::resume, i, "runs again");
-            s_.poll(i);
+        if (s_.recorder.is_on()) s_.recorder.begin_step(detail::replica_name(i) + " runs again.");
+        if (s_.nodes[i].paused) {
+            s_.nodes[i].paused = false;
+            s_.recorder.note(Record::What::resume, i, "runs again");
+            detail::poll_replica(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void clock_rate(std::size_t i, std::uint64_t drawn) {
         std::uint64_t percent =
-            s_.has_leases() ? Simulator<S>::bounded_rate(drawn) : 50 + drawn % 151;
-        s_.nodes_[i].rate = percent;
+            s_.has_leases() ? detail::SimulationState<S>::bounded_rate(drawn) : 50 + drawn % 151;
+        s_.nodes[i].rate = percent;
         ++s_.coverage()[Event::clock_changed];
-        if (s_.record_)
-            s_.begin_step("The clock of " + s_.name_of(i) + " runs at " + std::to_string(percent) +
-                          "%.");
-        s_.end_step();
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("The clock of " + detail::replica_name(i) + " runs at " +
+                                   std::to_string(percent) + "%.");
+        detail::end_step(s_);
     }
 
     void clock_jump(std::size_t i, std::chrono::milliseconds by) {
         if (s_.has_leases()) return advance(by);
-        s_.nodes_[i].now += by;
+        s_.nodes[i].now += by;
         ++s_.coverage()[Event::clock_changed];
-        if (s_.record_) {
-            s_.begin_step("The clock of " + s_.name_of(i) + " jumps by " +
-                          std::to_string(by.count()) + " ms.");
+        if (s_.recorder.is_on()) {
+            s_.recorder.begin_step("The clock of " + detail::replica_name(i) + " jumps by " +
+                                   std::to_string(by.count()) + " ms.");
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void slow_disk(std::size_t i, std::uint64_t milliseconds) {
-        s_.nodes_[i].disk.slow = milliseconds;
-        if (s_.record_) {
-            s_.begin_step("The next sync of " + s_.name_of(i) + " will take " +
-                          std::to_string(milliseconds) + " ms.");
+        s_.nodes[i].disk.slow = milliseconds;
+        if (s_.recorder.is_on()) {
+            s_.recorder.begin_step("The next sync of " + detail::replica_name(i) + " will take " +
+                                   std::to_string(milliseconds) + " ms.");
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
     void fail_sync(std::size_t i, bool late) {
-        Disk& disk = s_.nodes_[i].disk;
-        if (s_.nodes_[i].replica && !disk.failed)
+        Disk& disk = s_.nodes[i].disk;
+        if (s_.nodes[i].replica && !disk.failed)
             (late && s_.syncs_meanwhile() ? disk.fails_late : disk.fails) = true;
-        if (s_.record_) s_.begin_step("The next sync of " + s_.name_of(i) + " will fail.");
-        s_.end_step();
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("The next sync of " + detail::replica_name(i) + " will fail.");
+        detail::end_step(s_);
     }
 
     void end_sync(std::size_t i) {
-        if (s_.record_) s_.begin_step("A sync of " + s_.name_of(i) + " ends.");
-        Node& node = s_.nodes_[i];
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("A sync of " + detail::replica_name(i) + " ends.");
+        Node& node = s_.nodes[i];
         if (node.replica && s_.may_end_sync(i)) {
             node.disk.end_sync();
-            s_.poll(i);
+            detail::poll_replica(s_, i);
         }
-        s_.end_step();
+        detail::end_step(s_);
     }
 
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     Targets<S> targets_;
 };
 

@@ -63,7 +63,7 @@ class Changes {
 
     /// It needs longer to catch up than a change waits without progress.
     void add_slowly(std::size_t other) {
-        const Configuration& is = s_.configuration();
+        const Configuration& is = s_.configuration;
         const std::uint64_t window = is.inflight_messages * is.entries_per_message;
         for (int round = 0; round < 35; ++round) client_.write(window, promptly);
         world_.speed(other).delay = timeout / 4;
@@ -110,7 +110,7 @@ class Changes {
     }
 
     World<S>& world_;
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     Client<S> client_;
     Random& random_;
     Membership wanted_;

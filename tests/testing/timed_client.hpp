@@ -36,7 +36,7 @@ class Client {
         if (s_.failure()) return;
         std::uint64_t last = 0;
         for (; count > 0; --count) last = world_.propose(leader);
-        auto applied = [&] { return s_.ghost().fate_of(last).last == TransitionState::applied; };
+        auto applied = [&] { return s_.ghost.fate_of(last).last == TransitionState::applied; };
         world_.require(run_until(within, applied), "a transition is not applied in time", leader);
     }
 
@@ -45,7 +45,7 @@ class Client {
         const std::uint64_t abandoned = s_.coverage()[Event::read_abandoned];
         std::uint64_t last = 0;
         for (; count > 0; --count) last = world_.read(i);
-        bool ended = run_until(within, [&] { return s_.ghost().read_fate(last).ended; });
+        bool ended = run_until(within, [&] { return s_.ghost.read_fate(last).ended; });
         world_.require(ended && s_.coverage()[Event::read_abandoned] == abandoned,
                        "a read is not answered in time", i);
     }
@@ -78,7 +78,7 @@ class Client {
     }
 
     World<S>& world_;
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
 };
 
 }  // namespace little_raft::testing::timed

@@ -76,7 +76,7 @@ class Health {
 
     /// Nobody waits for it, and what it has yet to apply is bounded.
     void slow_down_machine(std::size_t sick) {
-        const Configuration& is = s_.configuration();
+        const Configuration& is = s_.configuration;
         const Duration apply = draw_ms(5, 10);
         set_cost(sick, apply);
         const std::uint64_t window = is.inflight_messages * is.entries_per_message;
@@ -125,7 +125,7 @@ class Health {
     }
 
     World<S>& world_;
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     Client<S> client_;
     Random& random_;
 };

@@ -21,7 +21,7 @@ class Work {
     Work(timed::World<S>& world, std::size_t leader)
         : world_(world),
           s_(world.simulator()),
-          is_(s_.configuration()),
+          is_(s_.configuration),
           costs_(world.costs()),
           first_(leader),
           leader_(leader),
@@ -100,9 +100,9 @@ class Work {
     void look_at_taken() {
         for (; given_ > 0; --given_) {
             auto it = asked_.end() - static_cast<std::ptrdiff_t>(given_);
-            if (!s_.ghost().fate_of(it->number).taken) return;
+            if (!s_.ghost.fate_of(it->number).taken) return;
             auto before = static_cast<std::uint64_t>(it - asked_.begin());
-            if (s_.ghost().fate_of(it->number).last == TransitionState::abandoned_overloaded) {
+            if (s_.ghost.fate_of(it->number).last == TransitionState::abandoned_overloaded) {
                 world_.require(before >= is_.uncommitted_entries,
                                "a transition is refused as too much, though there is little to do",
                                leader_);
@@ -171,11 +171,11 @@ class Work {
         bool hands_over = heir_ && world_.now() < paused_until_ + ElectionTimeoutRange{}.min;
         world_.require(is_led() || hands_over, "a leader is lost though a majority answers it",
                        leader_);
-        while (!asked_.empty() && s_.ghost().fate_of(asked_.front().number).is_final())
+        while (!asked_.empty() && s_.ghost.fate_of(asked_.front().number).is_final())
             asked_.pop_front();
         world_.require(asked_.empty() || world_.now() <= asked_.front().until,
                        "a transition takes longer than its costs", leader_);
-        while (!reads_.empty() && s_.ghost().read_fate(reads_.front().number).ended)
+        while (!reads_.empty() && s_.ghost.read_fate(reads_.front().number).ended)
             reads_.pop_front();
         world_.require(reads_.empty() || world_.now() <= reads_.front().until,
                        "a read takes longer than its costs", leader_);
@@ -223,7 +223,7 @@ class Work {
     }
 
     timed::World<S>& world_;
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     const Configuration& is_;
     const Costs& costs_;
     const std::size_t first_;  // It led before the work.

@@ -1,4 +1,4 @@
-// Moves the replicas of a Simulator through time in which everything has a cost: links have a
+// Moves the replicas of a simulation through time in which everything has a cost: links have a
 // bandwidth and a delay, disks take time to sync and machines to apply, and a poll that takes long
 // makes the next one late. It checks what must hold under any load.
 #pragma once
@@ -18,11 +18,12 @@
 #include "inspect.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "simulated_delivery.hpp"
+#include "simulated_polls.hpp"
+#include "simulated_time.hpp"
+#include "simulation_state.hpp"
 
 namespace little_raft::testing {
-
-template <class S>
-class Simulator;
 
 namespace timed {
 
@@ -42,36 +43,36 @@ inline constexpr const char* wrong_address = "nowhere";
 template <class S>
 class World {
  public:
-    using Message = typename Simulator<S>::Message;
+    using Message = typename detail::SimulationState<S>::Message;
     static constexpr bool travels_whole =
         !little_raft::detail::ByteString<typename SubjectTraits<S>::D> &&
         !SubjectTraits<S>::streams;
 
-    World(Simulator<S>& simulator, std::size_t leader)
-        : s_(simulator),
-          costs_(narrowed(s_.configuration_), leader, !s_.syncs_meanwhile()),
+    World(detail::SimulationState<S>& shared, std::size_t leader)
+        : s_(shared),
+          costs_(narrowed(s_.configuration), leader, !s_.syncs_meanwhile()),
           places_(s_.replicas()),
-          begin_(s_.time_) {
+          begin_(s_.time) {
         for (std::size_t i = 0; i < places_.size(); ++i)
             speed(i) = {.sync = costs_.sync(i), .apply = costs_.apply(i), .delay = costs_.delay()};
-        s_.work_ = this;
+        s_.work = this;
     }
     World(const World&) = delete;
     World& operator=(const World&) = delete;
-    ~World() { s_.work_ = nullptr; }
+    ~World() { s_.work = nullptr; }
 
-    Simulator<S>& simulator() { return s_; }
+    detail::SimulationState<S>& simulator() { return s_; }
     const Costs& costs() const { return costs_; }
     Speed& speed(std::size_t i) { return places_[i].speed; }
-    Time now() const { return s_.time_; }
+    Time now() const { return s_.time; }
     const Membership& membership(std::size_t i) const {
-        return std::get<0>(Inspect::memberships(*s_.nodes_[i].replica));
+        return std::get<0>(Inspect::memberships(*s_.nodes[i].replica));
     }
 
     /// In how many parts a replica's snapshot travels.
     std::uint64_t chunks(std::size_t i) const {
         if constexpr (SubjectTraits<S>::snapshotting && !travels_whole) {
-            return s_.nodes_[i].machine.saved_bytes / s_.configuration_.chunk_bytes + 1;
+            return s_.nodes[i].machine.saved_bytes / s_.configuration.chunk_bytes + 1;
         }
         return 1;
     }
@@ -80,7 +81,7 @@ class World {
     void go_on(Time end) {
         Time next = (std::min)(end, first_arrival());
         for (std::size_t i = 0; i < places_.size(); ++i) next = (std::min)(next, due(i));
-        s_.pass((std::max)(next - now(), Duration{}));
+        detail::pass_time(s_, (std::max)(next - now(), Duration{}));
         tell();
         for (; first_arrival() <= now(); wire_.erase(wire_.begin())) arrive();
     }
@@ -90,41 +91,41 @@ class World {
     }
 
     void require(bool holds, const char* what, std::size_t i) {
-        if (s_.failure() || s_.ghost_.require(Law::progress, holds, what, i)) return;
-        s_.ghost_.explain("It was " + elapsed() + " after the work began.\n");
+        if (s_.failure() || s_.ghost.require(Law::progress, holds, what, i)) return;
+        s_.ghost.explain("It was " + elapsed() + " after the work began.\n");
     }
 
     // ----- What users and operators do
 
     /// These two return the number by which the Ghost knows it.
     std::uint64_t propose(std::size_t i) {
-        std::uint64_t number = s_.new_transition(i);
-        s_.nodes_[i].machine.pending.push_back(number);
+        std::uint64_t number = s_.clients.new_transition(s_.ghost, i);
+        s_.nodes[i].machine.pending.push_back(number);
         ++s_.coverage()[Event::proposed];
         places_[i].called = true;
         return number;
     }
     std::uint64_t read(std::size_t i) {
         places_[i].called = true;
-        return s_.ask(i);
+        return detail::ask_read(s_, i);
     }
     void transfer(std::size_t from, std::size_t to) {
-        s_.nodes_[from].cluster.transfer_to = id_of(to);
+        s_.nodes[from].cluster.transfer_to = id_of(to);
         places_[from].called = true;
     }
     void change(std::size_t i, const Membership& wanted) {
-        s_.ghost_.change_asked(i, wanted);
-        s_.nodes_[i].cluster.wanted = wanted;
+        s_.ghost.change_asked(i, wanted);
+        s_.nodes[i].cluster.wanted = wanted;
         places_[i].called = true;
     }
     /// Whether the change that this replica was asked for has neither begun nor been abandoned.
     bool change_waits(std::size_t i) const {
-        return s_.nodes_[i].cluster.wanted || Inspect::wanted(*s_.nodes_[i].replica);
+        return s_.nodes[i].cluster.wanted || Inspect::wanted(*s_.nodes[i].replica);
     }
-    void kill(std::size_t i) { s_.bury(i, 0); }
+    void kill(std::size_t i) { detail::bury(s_, i, 0); }
     void restart(std::size_t i) {
         places_[i] = {speed(i)};
-        s_.boot(i);
+        detail::boot(s_, i);
     }
 
     // ----- What the simulator asks and tells
@@ -133,9 +134,11 @@ class World {
         if (has_wrong_address(from, to)) return;
         std::uint64_t entries = 0;
         Duration chunk = {};
-        if (auto* append = std::get_if<typename Simulator<S>::AppendEntries>(&message.body))
+        if (auto* append =
+                std::get_if<typename detail::SimulationState<S>::AppendEntries>(&message.body))
             entries = append->entries.size();
-        if (auto* part = std::get_if<typename Simulator<S>::InstallSnapshot>(&message.body)) {
+        if (auto* part =
+                std::get_if<typename detail::SimulationState<S>::InstallSnapshot>(&message.body)) {
             chunk = costs_.chunk(chunks(from), travels_whole);
             if (part->offset == 0) ++snapshots_sent;
             std::pair latest(part->last_included.index, part->offset);
@@ -192,7 +195,7 @@ class World {
 
     /// When a replica is polled next.
     Time due(std::size_t i) const {
-        const auto& node = s_.nodes_[i];
+        const auto& node = s_.nodes[i];
         if (!node.replica) return never;
         if (places_[i].speed.tick > Duration{})
             return places_[i].busy_until + places_[i].speed.tick;
@@ -207,8 +210,8 @@ class World {
         std::size_t to = replica_of(message.to);
         if (!s_.is_alive(to)) return;
         ++s_.coverage()[Event::delivery];
-        if (std::holds_alternative<RequestVote>(message.body)) s_.ghost_.vote_asked(to);
-        s_.nodes_[to].cluster.inbox.push_back(std::move(message));
+        if (std::holds_alternative<RequestVote>(message.body)) s_.ghost.vote_asked(to);
+        s_.nodes[to].cluster.inbox.push_back(std::move(message));
         places_[to].called = true;
     }
 
@@ -216,21 +219,22 @@ class World {
         Place& place = places_[i];
         place.called = false;
         place.spent = place.saved = {};
-        auto& disk = s_.nodes_[i].disk;
+        auto& disk = s_.nodes[i].disk;
         if (disk.begun && disk.begun->due <= now()) disk.end_sync();
-        s_.poll(i);
+        detail::poll_replica(s_, i);
         place.busy_until = now() + std::chrono::microseconds(1) + place.spent + place.saved;
         require(place.spent <= place.speed.poll_max, "a poll works for too long", i);
-        if (place.speed.tick == Duration{} && s_.random_.one_in(8)) check_wake_up(i);
+        if (place.speed.tick == Duration{} && s_.random.one_in(8)) check_wake_up(i);
     }
 
     /// If a replica does not ask for another poll at once, such a poll finds nothing to do.
     void check_wake_up(std::size_t i) {
-        if (s_.failure() || s_.nodes_[i].deadline <= s_.nodes_[i].now) return;
-        if (Inspect::compacted(*s_.nodes_[i].replica)) return;  // Nobody waits for that write.
-        std::uint64_t before = s_.trace();
-        s_.poll(i);
-        require(s_.trace() == before, "a poll leaves work, and does not ask for the next one", i);
+        if (s_.failure() || s_.nodes[i].deadline <= s_.nodes[i].now) return;
+        if (Inspect::compacted(*s_.nodes[i].replica)) return;  // Nobody waits for that write.
+        std::uint64_t before = s_.recorder.trace();
+        detail::poll_replica(s_, i);
+        require(s_.recorder.trace() == before,
+                "a poll leaves work, and does not ask for the next one", i);
     }
 
     std::string elapsed() const {
@@ -239,13 +243,13 @@ class World {
 
     /// A step in the record is a while.
     void tell() {
-        if (!s_.record_ || now() < next_step_) return;
-        if (next_step_ != Time{}) s_.end_step();
-        s_.begin_step("The cluster has worked for " + elapsed() + '.');
+        if (!s_.recorder.is_on() || now() < next_step_) return;
+        if (next_step_ != Time{}) detail::end_step(s_);
+        s_.recorder.begin_step("The cluster has worked for " + elapsed() + '.');
         next_step_ = now() + std::chrono::milliseconds(100);
     }
 
-    Simulator<S>& s_;
+    detail::SimulationState<S>& s_;
     Costs costs_;
     std::vector<Place> places_;
     std::multimap<Time, Message> wire_;  // By when they arrive.
