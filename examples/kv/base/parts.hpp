@@ -17,7 +17,6 @@ using asio::ip::tcp;
 using node::DiskError, node::detail::StreamedSnapshot;
 using Disk = node::detail::PosixDisk;
 using Storage = node::DiskStorage<Command>;
-using Snapshot = little_raft::Snapshot<StreamedSnapshot, Membership>;
 using SnapshotJob = node::detail::SnapshotJob<Disk>;
 using Transport = node::Transport<Command, StreamedSnapshot, Membership, Address>;
 using TransportOptions = node::TransportOptions<Address>;

@@ -251,9 +251,9 @@ inline void add_raft(CLI::App& app, Settings& s) {
                "drift apart by less than this many milliseconds in an election timeout");
     add_number(
         app, "--snapshot-every", s.server.raft.snapshot_delta,
-        "Writes between two snapshots, at most; large ones make the next one due sooner. With "
-        "the default, a large state also waits for writes of a quarter of its size. 0: no "
-        "snapshots")
+        "Writes between two snapshots. The first snapshot after a start may come sooner, and so "
+        "may one after large writes or long scripts. With the default, a large state also waits "
+        "for writes of a quarter of its size. 0: no snapshots")
         ->capture_default_str();
     app.add_flag("--forward-writes", s.server.forwards_writes,
                  "Take writes also as a follower, and let requests wait through an election, "
@@ -515,11 +515,8 @@ inline void complete(Settings& s, const std::map<ReplicaId, Address>& members) {
     raft.heartbeat_timeout = milliseconds(s.heartbeat_ms);
     raft.election_timeout_range = {milliseconds(s.election_ms), milliseconds(2 * s.election_ms)};
     if (s.lease_drift_ms) raft.lease_reads = milliseconds(*s.lease_drift_ms);
-    if (raft.snapshot_delta == snapshot_every_default)
-        raft.snapshot_growth_percent = node::detail::snapshot_growth_percent;
-    // Not all replicas at the same place in the log, so that most go on while one saves its state.
-    raft.snapshot_delta += raft.snapshot_delta / 10 * (s.id % 5);
-    raft.snapshot_trailing = raft.snapshot_delta / 10;
+    node::detail::set_snapshot_every(raft, raft.snapshot_delta,
+                                     raft.snapshot_delta == snapshot_every_default);
     // The log may take this twice, behind a snapshot and after it, so half of what the keys may.
     if (s.server.memory_max > 0)
         raft.log_bytes_max =

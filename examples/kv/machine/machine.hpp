@@ -7,12 +7,9 @@
 #include <functional>
 
 #include "batches.hpp"
-#include "little_raft/node/cluster/health.hpp"
-#include "little_raft/node/cluster/snapshot_receiver.hpp"
-#include "little_raft/node/cluster/snapshot_sender.hpp"
+#include "little_raft/node/cluster/snapshot_adapter.hpp"
 #include "loader.hpp"
 #include "saver.hpp"
-#include "snapshot_schedule.hpp"
 
 namespace kv {
 
@@ -21,10 +18,11 @@ enum class Outcome { done, not_leader, overloaded, unknown };
 
 /// Satisfies little_raft's StateMachine, LinearizableReads, and all that it offers for large
 /// snapshots.
-class Machine {
+class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
+    friend SnapshotAdapter;
+
  public:
     using Transition = Command;
-    using SnapshotData = StreamedSnapshot;
     struct Read {
         const CommandSpec* spec;  ///< That of EXEC for a Batch.
         std::uint64_t ticket;
@@ -39,7 +37,8 @@ class Machine {
     /// `process`: drawn at random when the process starts.
     Machine(Storage& storage, std::uint64_t process, Ended write_ended, Ended read_ended,
             TakesBack takes_read_back)
-        : storage_(storage),
+        : SnapshotAdapter(storage, {log_event}, Loader::read_outline),
+          storage_(storage),
           process_(process),
           write_ended_(std::move(write_ended)),
           read_ended_(std::move(read_ended)),
@@ -75,7 +74,7 @@ class Machine {
     /// Called in each turn of the loop. True: the next turn should come at once.
     bool advance() {
         const bool copies = saver_.advance();
-        if (saver_.is_under_way()) snapshot_failures_.on_begin(saver_.progress_at());
+        if (saver_.is_under_way()) on_save_progress(saver_.progress_at());
         try {
             return loader_.advance() || copies;
         } catch (const std::exception& error) {
@@ -88,17 +87,13 @@ class Machine {
     void stop() {
         saver_.stop();
         loader_.stop();
-        sender_.stop();
-        receiver_.stop();
+        stop_transfers();
     }
 
     /// The draft's head names the last applied entry. Precondition: it is not loading.
     void begin_backup(Saver& saver, std::shared_ptr<Saver::Draft> draft) {
         saver.begin(store_.begin_copy(), std::move(draft), &Saver::Draft::replace_target, wake_);
     }
-
-    SnapshotSchedule& snapshot_schedule() { return schedule_; }
-    const node::detail::SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
 
     /// The entry gets the highest version that this replica's log has had.
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
@@ -216,66 +211,12 @@ class Machine {
 
     bool is_raft_state_busy() const { return is_loading(); }
 
-    void create_snapshot(little_raft::Index index, little_raft::Term term,
-                         const Membership& membership) {
-        snapshot_failures_.on_begin(little_raft::Clock::now());
-        schedule_.on_begun();
-        saver_.begin(
-            store_.begin_copy(), storage_.snapshots().begin_own({{term, index}, membership}),
-            [this](Saver::Draft& draft) { storage_.install(draft); }, wake_);
-    }
-
-    std::optional<std::uint64_t> sync_snapshot() {
-        try {
-            // Safety: declared in here. If it were assigned instead, g++ 12 would optimize its
-            // initial value away, and a snapshot that failed could count as saved.
-            const auto saved = saver_.take_result();
-            if (!saved) return std::nullopt;
-            snapshot_failures_.on_success();
-            schedule_.on_saved(saved->bytes);
-            spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
-                         static_cast<double>(saved->bytes) / 1e6, saved->index.value,
-                         saved->seconds);
-            return saved->bytes;
-        } catch (const std::exception& error) {
-            snapshot_failures_.add(error, storage_, {log_event});
-            return std::nullopt;
-        }
-    }
-    bool defers_raft_snapshot() const { return !schedule_.is_due(); }
-    bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
-
-    std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
-    std::optional<StreamedSnapshot> read_raft_chunk(const StreamedSnapshot& snapshot,
-                                                    std::uint64_t offset, std::uint64_t bytes_max) {
-        return sender_.read_chunk(snapshot, offset, bytes_max);
-    }
-    bool append_raft_chunk(
-        StreamedSnapshot& received,
-        const little_raft::InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
-        return receiver_.append_chunk(received, chunk);
-    }
-
-    void set_snapshot(const Snapshot& snapshot) {
-        if (!started_) return load_stored(storage_.open_snapshot());
-        saver_.give_up();
-        snapshot_failures_ = {};
-        schedule_.on_loaded(snapshot.data.get_raft_size());
-        const auto received = receiver_.take(snapshot.data);
-        loader_.begin(received.draft->finished(), received.front);
-        save_origin();  // Safety: the storage makes it durable before the snapshot.
-        storage_.save_received(received.draft);
-    }
-
     /// At the start, in this thread. The snapshot may be null.
     void load_stored(const Storage::OpenSnapshot& snapshot) {
         if (!snapshot) return;
         if (!load_file(store_, snapshot)) return storage_.fail(no_state_in_snapshot);
-        schedule_.on_loaded(snapshot->head().data_size);
         save_origin();
     }
-    /// The constructor of Replica has returned: the next snapshot is a leader's.
-    void started() { started_ = true; }
 
  private:
     /// No client can send it: it is no command that find_command() knows, so version 0.1.0 skips
@@ -283,6 +224,29 @@ class Machine {
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
     static constexpr std::uint64_t version_ticket = UINT64_MAX;
+
+    // ----- What the adapter calls ----------------------------------------------------------------
+
+    void begin_save(std::shared_ptr<Saver::Draft> draft, Saver::Install install) {
+        saver_.begin(store_.begin_copy(), std::move(draft), std::move(install), wake_);
+    }
+
+    std::optional<std::uint64_t> take_saved_size() {
+        const auto saved = saver_.take_result();
+        if (!saved) return std::nullopt;
+        spdlog::info("snapshot made: {:.1f} MB, up to entry {}, in {:.2f} s",
+                     static_cast<double>(saved->bytes) / 1e6, saved->index.value, saved->seconds);
+        return saved->bytes;
+    }
+
+    void give_up_save() { saver_.give_up(); }
+
+    void begin_load(const Storage::OpenSnapshot& snapshot, const std::string& outline) {
+        loader_.begin(snapshot, outline);
+        save_origin();  // Safety: the storage makes it durable before the snapshot.
+    }
+
+    // ---------------------------------------------------------------------------------------------
 
     void end_write(CommandId id, Outcome how, std::string_view reply) {
         is_forwarded(id) ? on_forwarded_end(id, how, reply) : write_ended_(id.number, how, reply);
@@ -293,7 +257,6 @@ class Machine {
             throw std::runtime_error(
                 needs_later_program("write " + command.id.text(), command.version));
         store_.raise_cluster_version(command.version);
-        schedule_.on_applied(command);
         reply_.clear();
         auto time = unpack_command(*command.body, words_);
         if (!time) return reply_error(reply_, "ERR the log holds what is no command");
@@ -312,7 +275,7 @@ class Machine {
     void run_logged(const Batch& batch, const Command& command) {
         if (batches_.work().was_last_long()) send_queued_messages();
         store_.hide_wall_clock(true);
-        schedule_.on_steps(
+        add_replay_steps(
             batches_.run_logged(batch, command.version, command.id.process == process_, reply_));
         store_.hide_wall_clock(false);
     }
@@ -359,16 +322,10 @@ class Machine {
     std::function<void()> wake_ = [this] { storage_.wake_loop(); };
     Saver saver_{"saves a snapshot"};
     Loader loader_{store_, wake_};
-    node::detail::SnapshotSender<Command, Disk> sender_{storage_, {log_event}};
-    node::detail::SnapshotReceiver<Command, Disk> receiver_{
-        storage_, {log_event}, Loader::read_outline};
-    node::detail::SnapshotFailures snapshot_failures_;
-    SnapshotSchedule schedule_;
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
-    bool started_ = false;
     bool proposes_identity_ = false, proposes_version_ = false;
 };
 

@@ -30,7 +30,6 @@ class Server {
           storage_options_(std::move(storage)),
           transport_options_(std::move(transport)) {
         if (options_.port == 0) options_.port = address().port;
-        machine_.snapshot_schedule().start(options_.raft, driver_.status());
         machine_.send_queued_messages = [this] { transport_.flush(); };
         connect_forwarding();
         if (!LuaHeap::fits_easily())
@@ -269,7 +268,7 @@ class Server {
                    io_,
                    io_.get_executor(),
                    {.id = id_,
-                    .raft = SnapshotSchedule::always_due(options_.raft),
+                    .raft = options_.raft,
                     .change_timeout = options_.change_timeout,
                     .program = "kv_server",
                     .members_option = "--bootstrap",

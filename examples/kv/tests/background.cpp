@@ -50,6 +50,32 @@ TEST_CASE("snapshot_hangs") {
     CHECK(log_says(cluster, 0, "the snapshot holds what is no state"));
 }
 
+TEST_CASE("snapshot_every") {
+    constexpr std::uint64_t count = 50;
+    Cluster cluster(
+        {.arguments = {"--snapshot-every", std::to_string(count), "--heartbeat", "10"}});
+    const auto number = [&](std::size_t i, const std::string& name) {
+        return std::stoull("0" + raft_field(cluster, i, name));
+    };
+    // All replicas keep up, so that none is sent a snapshot.
+    const auto write_up_to = [&](std::uint64_t index) {
+        for (std::uint64_t last = 0; (last = number(0, "last_applied")) < index;) {
+            cluster.wait_for_leader();  // This makes one write.
+            for (std::size_t i : {0u, 1u, 2u})
+                REQUIRE(wait_until([&] { return number(i, "last_applied") > last; }));
+        }
+    };
+
+    // Only the first snapshot of each replica is staggered.
+    std::uint64_t due[] = {count, 42, 34};
+    for (int round = 0; round < 6; ++round) {
+        const auto next = static_cast<std::size_t>(std::min_element(due, due + 3) - due);
+        write_up_to(due[next]);
+        REQUIRE(wait_until([&] { return number(next, "snapshot_index") >= due[next]; }));
+        due[next] = number(next, "snapshot_index") + count;
+    }
+}
+
 TEST_CASE("events") {
     Cluster cluster({});
     std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % cluster.size();

@@ -1,8 +1,8 @@
 // Replicas put off their snapshots while another one saves.
-#include "little_raft/node/engine/snapshot_turns.hpp"
+#include "little_raft/node/cluster/snapshot_turns.hpp"
 
+#include "journal.hpp"
 #include "little_raft/node/engine/calls/proposer.hpp"
-#include "nodes.hpp"
 
 namespace {
 
@@ -37,6 +37,18 @@ struct Held {
     }
     void load(std::string_view) {}
     Saves* saves = nullptr;
+};
+
+/// Its checkpoints are far larger than the log, and can be held.
+struct HeldJournal : Journal {
+    void checkpoint(const fs::path& directory) const {
+        const bool is_held = saves->are_held;
+        saves->begun += is_held;
+        while (is_held && saves->are_held) std::this_thread::sleep_for(1ms);
+        Journal::checkpoint(directory);
+        std::ofstream(directory / "pages") << std::string(300'000, 'p');
+    }
+    Held::Saves* saves = nullptr;
 };
 
 }  // namespace
@@ -161,5 +173,27 @@ TEST_CASE("turns_do_not_fill_the_log") {
     int applied = 0;
     while (applied < 1000 && !error_of(leader.submit(0, 20s))) ++applied;
     CHECK(applied == 1000);
+    followers.are_held = false;
+}
+
+TEST_CASE("turns_do_not_fill_the_log_of_a_database") {
+    Scratch scratch;
+    Held::Saves leaders, followers;
+    NodeOptions voter = options(scratch, 1, 1);
+    voter.log_bytes_max = 2000;
+    const std::string word(1000, 'w');
+    Node<HeldJournal> leader(voter, {{}, &leaders});
+    Node<HeldJournal> follower(joining(scratch, 2), {{}, &followers});
+    leader.add({{2}, own_address(2), true}).get();
+    while (leader.status().raft.snapshot.index == Index{}) leader.submit(word).get();
+
+    followers.are_held = true;
+    while (followers.begun == 0) leader.submit("x").get();
+    std::this_thread::sleep_for(4 * voter.heartbeat);
+    const Index before = leader.status().raft.last_applied;
+    int applied = 0;
+    while (applied < 100 && !error_of(leader.submit(word, 20s))) ++applied;
+    CHECK(applied == 100);
+    CHECK(eventually([&] { return leader.status().raft.snapshot.index > before; }));
     followers.are_held = false;
 }

@@ -24,7 +24,7 @@ inline constexpr const char* usage = R"(
   --heartbeat MS              (50)
   --election-timeout MS       (500)
   --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
-  --snapshot-every N          entries of the log (10000); 0: never
+  --snapshot-every N          entries of the log between two snapshots (10000); 0: never
   --log-bytes-max N           so much log causes a snapshot, too (67108864)
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back

@@ -16,6 +16,7 @@
 #include "health.hpp"
 #include "monitor.hpp"
 #include "rollback_guard.hpp"
+#include "snapshot_schedule.hpp"
 #include "version_gate.hpp"
 
 namespace little_raft::node::detail {
@@ -40,9 +41,9 @@ struct DriverOptions {
 /// - on_end(fault): the replica has stopped. Ends all requests.
 /// - static command_at(peer): see FirstStart::Program.
 ///
-/// Besides what Replica and MemberChanges call, Machine has started(), next_id(),
-/// snapshot_failures() and propose_identity(identity), which returns false if one is under way. It
-/// reports its faults to the storage. One that knows several cluster versions also has
+/// Machine derives from SnapshotAdapter. Besides what Replica and MemberChanges call, it has
+/// next_id() and propose_identity(identity), which returns false if one is under way. It reports
+/// its faults to the storage. A machine that knows several cluster versions also has
 /// cluster_version() and propose_cluster_version(version).
 template <class Program, class Machine, class Address = node::Address,
           Environment Env = SystemEnvironment>
@@ -88,6 +89,7 @@ class Driver {
     Transport& transport() { return transport_; }
     Machine& machine() { return machine_; }
     Administration<Transport, Machine>& administration() { return administration_; }
+    SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     const Status& status() const { return replica_.status(); }
 
     /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
@@ -188,9 +190,17 @@ class Driver {
             const Time due = replica_.poll(at);
             polled_at_ = at;
             rollback_.after_poll();
+            // The snapshot begins before further messages arrive, and so at the entry that is due.
+            if (maybe_request_snapshot(at)) continue;
             if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
             if (due > at || now() - began >= repeat_within) return due;
         }
+    }
+
+    bool maybe_request_snapshot(Time at) {
+        const char* why = snapshot_schedule_.maybe_request(status(), machine_.snapshot_facts(), at);
+        if (why) replica_.request_snapshot(why);
+        return why != nullptr;
     }
 
     /// What is not urgent waits for one more turn, if that comes soon: an answer has caused the
@@ -326,8 +336,9 @@ class Driver {
     Transport transport_;
     Logger log_ = transport_.logger();
     Machine machine_;
-    Replica<Transport, Machine, Storage> replica_{options_.id, initial_members_, transport_,
-                                                  machine_,    storage_,         options_.raft};
+    Replica<Transport, Machine, Storage> replica_{
+        options_.id, initial_members_, transport_,
+        machine_,    storage_,         SnapshotSchedule::only_on_request(options_.raft)};
     FirstStart<Transport, Storage, Env> bootstrap_{
         options_.id,
         initial_members_,
@@ -347,6 +358,7 @@ class Driver {
                                                       options_.raft.election_timeout_range.max};
 
     bool holds_back_ = false;  // The last turn has not flushed.
+    SnapshotSchedule snapshot_schedule_{options_.raft};
     Health health_;
     Monitor* monitor_ = nullptr;
     Term handed_over_in_;

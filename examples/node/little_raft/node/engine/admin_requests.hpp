@@ -7,11 +7,11 @@
 #define LITTLE_RAFT_NODE_ADMIN_REQUESTS_HPP
 
 #include "../cluster/administration.hpp"
+#include "../cluster/snapshot_turns.hpp"
 #include "../transport/transport.hpp"
 #include "calls/answer_exchange.hpp"
 #include "checks/peer_reports.hpp"
 #include "machine.hpp"
-#include "snapshot_turns.hpp"
 
 namespace little_raft::node {
 

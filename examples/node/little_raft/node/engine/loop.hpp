@@ -131,7 +131,7 @@ class BasicLoop {
     void before_poll(Time now) {
         watchdog_.on_turn();
         machine_.advance();
-        take_turns(now);
+        announce_save(now);
         inbox_.take_each(
             [this](PendingCommand& command, std::string_view bytes) { take(command, bytes); },
             [this](Call& call) { take(std::move(call)); });
@@ -247,9 +247,7 @@ class BasicLoop {
         transport_.send_note(to, to_bytes(message));
     }
 
-    void take_turns(Time now) {
-        machine_.defer_snapshot(turns_.must_wait(now) &&
-                                !machine_.is_snapshot_overdue(options_.log_bytes_max));
+    void announce_save(Time now) {
         const SavePhase phase = machine_.save_phase();
         const auto notice = turns_.maybe_announce(phase, now);
         commands_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);
@@ -376,6 +374,7 @@ class BasicLoop {
     Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();
     const Status& status_ = driver_.status();
+    SnapshotTurns& turns_ = driver_.snapshot_turns();
     AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
                                        &driver_.administration()};
     BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
@@ -397,7 +396,6 @@ class BasicLoop {
     AnswerExchange answer_exchange_{
         machine_.state().runner().keys, options_.id, options_.election_timeout,
         [this](ReplicaId to, const AnswerRequest& request) { send(to, request); }};
-    SnapshotTurns turns_{options_.heartbeat, options_.election_timeout};
 
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {}, leader_known_at_ = {};

@@ -3,15 +3,12 @@
 #define LITTLE_RAFT_NODE_MACHINE_HPP
 
 #include "../cluster/environment.hpp"
-#include "../cluster/health.hpp"
-#include "../cluster/snapshot_receiver.hpp"
-#include "../cluster/snapshot_sender.hpp"
+#include "../cluster/snapshot_adapter.hpp"
 #include "calls/proposal_queue.hpp"
 #include "calls/proposer.hpp"
 #include "calls/read_queue.hpp"
 #include "calls/watches.hpp"
 #include "checks/state_digests.hpp"
-#include "snapshot_turns.hpp"
 
 namespace little_raft::node {
 
@@ -19,22 +16,23 @@ namespace detail {
 
 /// Satisfies StateMachine, LinearizableReads, and all that the library offers for large snapshots.
 template <Environment Env>
-class BasicMachine {
+class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typename Env::Disk> {
     using Disk = typename Env::Disk;
+    using Adapter = SnapshotAdapter<BasicMachine, Proposal, Disk>;
+    friend Adapter;
 
  public:
-    using Storage = DiskStorage<Proposal, Membership, Disk>;
+    using typename Adapter::Storage;
     using Files = StateFiles<Disk>;
     using Jobs = StateJobs<Disk>;
     using Transition = Proposal;
-    using SnapshotData = StreamedSnapshot;
-    using Snapshot = little_raft::Snapshot<StreamedSnapshot, Membership>;
     /// Stands for all reads that were asked for together.
     struct Read {};
 
     /// Storage and commands outlive this.
     BasicMachine(Service service, Storage& storage, Commands& commands, Logger log = {})
-        : storage_(storage),
+        : Adapter(storage, log, Files::read_front),
+          storage_(storage),
           commands_(commands),
           log_(std::move(log)),
           state_(
@@ -55,7 +53,7 @@ class BasicMachine {
     /// prevents a start.
     void started() {
         if (!storage_.open_snapshot()) files_.load(nullptr, ignore_bytes);
-        started_ = true;
+        Adapter::started();
     }
     /// Called before each poll.
     void advance() {
@@ -63,8 +61,7 @@ class BasicMachine {
             jobs_.advance(log_);
             digests_.advance();
         });
-        if (save_job_ && save_job_->report(Env::now(), log_))
-            snapshot_failures_.on_begin(Env::now());
+        if (save_job_ && save_job_->report(Env::now(), log_)) this->on_save_progress(Env::now());
     }
 
     void propose(ReplicaId from, Proposal proposal) { proposals_.add(from, std::move(proposal)); }
@@ -89,7 +86,6 @@ class BasicMachine {
     /// Called for each entry of verify() that is applied, with its sequence.
     std::function<void(std::uint64_t, Index)> on_verify_entry = [](std::uint64_t, Index) {};
 
-    const SnapshotFailures& snapshot_failures() const { return snapshot_failures_; }
     ReplicatedState& state() { return state_; }
     Files& files() { return files_; }
     Jobs& jobs() { return jobs_; }
@@ -102,22 +98,14 @@ class BasicMachine {
 
     /// Of this replica's own snapshot. One that hangs counts as none.
     SavePhase save_phase() const {
-        if (!save_job_ || snapshot_failures_.age(Env::now()) >= std::chrono::minutes(1))
+        if (!save_job_ || this->snapshot_failures().age(Env::now()) >= std::chrono::minutes(1))
             return SavePhase::none;
         return jobs_.is_busy() ? SavePhase::holds_state : SavePhase::finishes;
-    }
-    void defer_snapshot(bool defers) { defers_snapshot_ = defers; }
-    /// Liveness: a leader with a full log takes no commands, so it must not defer a snapshot until
-    /// then. This holds long before.
-    bool is_snapshot_overdue(std::uint64_t log_bytes_max) const {
-        const auto last = storage_.open_snapshot();
-        const std::uint64_t limit = std::max(log_bytes_max, last ? last->size() : 0);
-        return log_bytes_max > 0 && bytes_since_snapshot_ / overdue_growth > limit;
     }
 
     void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
         if (save_job_) work.push_back({NodeSnapshotWork::saving, save_job_->bytes_done()});
-        if (const auto bytes = receiver_.bytes_written())
+        if (const auto bytes = this->bytes_received())
             work.push_back({NodeSnapshotWork::receiving, *bytes});
         if (const auto* job = jobs_.load_job())
             work.push_back({NodeSnapshotWork::loading, job->bytes_done(), jobs_.load_size()});
@@ -185,8 +173,6 @@ class BasicMachine {
         bool is_done = true;
         attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
         if (proposal.client == ClientId{}) on_cluster_state();
-        if (is_done)
-            bytes_since_snapshot_ += sizeof(Entry<Proposal, Membership>) + proposal.get_size();
         return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }
     void register_transition_state(const Proposal::Id& id, TransitionState state) {
@@ -202,59 +188,35 @@ class BasicMachine {
 
     bool is_raft_state_busy() const { return jobs_.is_busy(); }
 
-    void create_snapshot(Index index, Term term, const Membership& membership) {
-        snapshot_failures_.on_begin(Env::now());
-        bytes_since_snapshot_ = 0;
-        attempt_to_save([&] {
-            save_job_ = jobs_.save(
-                Files::Target::snapshot,
-                storage_.snapshots().begin_own({{term, index}, membership}),
-                [this](auto& draft) { storage_.install(draft); }, std::move(given_up_));
-        });
-    }
-    std::optional<std::uint64_t> sync_snapshot() {
-        if (!save_job_ || !save_job_->has_ended()) return std::nullopt;
-        const auto job = std::move(save_job_);
-        std::optional<std::uint64_t> bytes;
-        attempt_to_save([&] {
-            job->rethrow_failure();
-            bytes = storage_.open_snapshot()->size();
-            snapshot_failures_.on_success();
-        });
-        return bytes;
-    }
-    bool defers_raft_snapshot() const { return defers_snapshot_; }
-    bool has_raft_snapshot_failed() { return snapshot_failures_.take(); }
-
-    std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
-    std::optional<StreamedSnapshot> read_raft_chunk(const StreamedSnapshot& snapshot,
-                                                    std::uint64_t offset, std::uint64_t bytes_max) {
-        return sender_.read_chunk(snapshot, offset, bytes_max);
-    }
-    bool append_raft_chunk(StreamedSnapshot& received,
-                           const InstallSnapshot<StreamedSnapshot, Membership>& chunk) {
-        return receiver_.append_chunk(received, chunk);
-    }
-    void set_snapshot(const Snapshot& snapshot) {
-        if (!started_) return load_stored(storage_.open_snapshot());
-        // Safety: its result must not be taken for that of a later one.
-        if (save_job_) given_up_ = std::move(save_job_);
-        if (given_up_) given_up_->cancel();
-        snapshot_failures_ = {};
-        bytes_since_snapshot_ = 0;
-        digests_.on_snapshot();
-        attempt([&] {
-            const auto received = receiver_.take(snapshot.data);
-            jobs_.load(received.draft->finished(), received.front);
-            on_cluster_state();
-            storage_.save_received(received.draft);
-            commands_.on_snapshot();
-        });
-    }
-
  private:
     static constexpr std::chrono::milliseconds step_time{2};
-    static constexpr std::uint64_t overdue_growth = 3;
+
+    // ----- What the adapter calls ----------------------------------------------------------------
+
+    void begin_save(std::shared_ptr<typename Storage::Draft> draft, auto install) {
+        save_job_ =
+            jobs_.save(Files::Target::snapshot, std::move(draft), install, std::move(given_up_));
+    }
+
+    std::optional<std::uint64_t> take_saved_size() {
+        if (!save_job_ || !save_job_->has_ended()) return std::nullopt;
+        std::exchange(save_job_, nullptr)->rethrow_failure();
+        return storage_.open_snapshot()->size();
+    }
+
+    void give_up_save() {
+        if (save_job_) given_up_ = std::move(save_job_);
+        if (given_up_) given_up_->cancel();
+    }
+
+    void begin_load(const typename Storage::OpenSnapshot& snapshot, std::string_view front) {
+        digests_.on_snapshot();
+        jobs_.load(snapshot, front);
+        on_cluster_state();
+        commands_.on_snapshot();
+    }
+
+    // ---------------------------------------------------------------------------------------------
 
     /// The entry of a timer stays before all timers that a recovery has skipped. So it fires none
     /// of those, whatever the commands before that entry do.
@@ -283,17 +245,6 @@ class BasicMachine {
         commands_.set_cluster_version(cluster_.version);
     }
 
-    /// Saving changes nothing in the state, so the replica can go on without that snapshot.
-    void attempt_to_save(const std::function<void()>& work) {
-        attempt([&] {
-            try {
-                work();
-            } catch (const std::exception& wrong) {
-                snapshot_failures_.add(wrong, storage_, log_);
-            }
-        });
-    }
-
     /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
     template <class Work>
     void attempt(const Work& work) {
@@ -317,18 +268,12 @@ class BasicMachine {
     ReadQueue reads_;
     Watches<Env> watches_;
     bool proposed_identity_ = false;
-    bool started_ = false;
-    bool defers_snapshot_ = false;
-    std::uint64_t bytes_since_snapshot_ = 0;  // Of the entries applied since the last one began.
     std::string error_;
-    SnapshotFailures snapshot_failures_;
     Files files_{state_, storage_, log_};
     Jobs jobs_{files_, storage_};
     StateDigests<Disk> digests_{state_, jobs_};
     std::unique_ptr<typename Jobs::Job> save_job_;
     std::unique_ptr<typename Jobs::Job> given_up_;  // A leader's snapshot has overtaken it.
-    SnapshotSender<Proposal, Disk> sender_{storage_, log_};
-    SnapshotReceiver<Proposal, Disk> receiver_{storage_, log_, Files::read_front};
 };
 
 }  // namespace detail

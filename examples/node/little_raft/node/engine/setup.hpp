@@ -93,16 +93,11 @@ Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o, bool has_d
     raft.seed = Env::random_number();
     raft.incarnation = Env::random_number() | 1;
     raft.lease_reads = o.lease_drift.value_or(Duration::max());
-    raft.snapshot_delta = o.snapshot_every;
-    raft.snapshot_trailing = o.snapshot_every / 10;
     raft.log_bytes_max = o.log_bytes_max;
     raft.snapshot_chunk_bytes = Env::tuning().chunk_bytes;
     raft.incremental_snapshots = has_database;
-    if (o.snapshot_every == NodeOptions().snapshot_every) {
-        raft.snapshot_growth_percent = detail::snapshot_growth_percent;
-        // A checkpoint interrupts the database, so it waits for log_bytes_max.
-        if (has_database) raft.snapshot_delta = UINT64_MAX;
-    }
+    detail::set_snapshot_every(raft, o.snapshot_every,
+                               o.snapshot_every == NodeOptions().snapshot_every);
     return raft;
 }
 

@@ -20,10 +20,6 @@ inline constexpr std::size_t key_bytes_max = 255;
 /// What version 0.1.0 understands; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
 
-/// By default a state is saved again only when the log has grown by this share of its size. So a
-/// byte of log causes four of snapshots at most, and the log adds little to the state's memory.
-inline constexpr std::uint64_t snapshot_growth_percent = 25;
-
 /// The simulation lowers these, so that a short run reaches them.
 struct Tuning {
     std::uint64_t segment_bytes = std::uint64_t{8} << 20;

@@ -17,6 +17,13 @@ struct SaveNotice {
 /// A save that `finishes` has given the state back, and still works on its file.
 enum class SavePhase { none, holds_state, finishes };
 
+/// How many members have a lower id than this replica.
+inline std::uint64_t rank_by_id(const Status& status) {
+    std::uint64_t rank = 0;
+    for (const Progress& peer : status.progress) rank += peer.id < status.id;
+    return rank;
+}
+
 class SnapshotTurns {
  public:
     SnapshotTurns(Duration heartbeat, Duration election_timeout)
@@ -48,8 +55,7 @@ class SnapshotTurns {
         if (!must_wait(now)) waited_for_.clear();
         if (waited_for_.try_emplace(from, notice.number).first->second != notice.number) return;
         // Of those that wait, the lowest id begins first, and is heard before the next one would.
-        const auto rank = std::count_if(status.progress.begin(), status.progress.end(),
-                                        [&](const Progress& peer) { return peer.id < status.id; });
+        const auto rank = static_cast<int>(rank_by_id(status));
         wait_until_ = now + election_timeout_ + rank * heartbeats_per_rank * heartbeat_;
     }
 

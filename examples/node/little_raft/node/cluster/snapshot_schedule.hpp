@@ -1,0 +1,128 @@
+// When a replica takes a snapshot, for Node and kv_server. The manual has the rules on the page
+// snapshot_timing.md. This file reads no clock and calls nothing: the Driver asks it after each
+// poll, and carries out the answer.
+#ifndef LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
+#define LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
+
+#include "snapshot_turns.hpp"
+
+namespace little_raft::node::detail {
+
+/// Turns --snapshot-every into a Replica's options. Precondition: incremental_snapshots is set.
+template <class Machine>
+void set_snapshot_every(Options<Machine>& raft, std::uint64_t entries, bool is_default) {
+    raft.snapshot_delta = entries;
+    raft.snapshot_trailing = entries / 10;
+    if (!is_default) return;
+    // A state is saved again only when the log has grown by this share of its size. So a byte of
+    // log causes four bytes of snapshots at most, and the log adds little to the state's memory.
+    raft.snapshot_growth_percent = 25;
+    // A checkpoint interrupts the database, so it waits for log_bytes_max.
+    if (raft.incremental_snapshots) raft.snapshot_delta = UINT64_MAX;
+}
+
+/// What a machine knows about its snapshots, and a Replica's Status does not tell.
+struct SnapshotFacts {
+    enum class Origin { found_at_start, received, saved };
+
+    std::uint64_t size = 0;                  ///< Of the last snapshot, in bytes.
+    Origin origin = Origin::found_at_start;  ///< Of the last snapshot.
+    /// The work that a restart would repeat, beyond reading the log. A step takes about as long as
+    /// saving four bytes.
+    std::uint64_t replay_steps = 0;
+};
+
+class SnapshotSchedule {
+ public:
+    template <class Machine>
+    explicit SnapshotSchedule(const Options<Machine>& raft)
+        : entries_max_(raft.snapshot_delta),
+          growth_percent_(raft.snapshot_growth_percent),
+          log_bytes_max_(raft.log_bytes_max),
+          is_incremental_(raft.incremental_snapshots),
+          turns_(raft.heartbeat_timeout, raft.election_timeout_range.min) {}
+
+    /// The options for the Replica, which then begins no snapshot unless it is asked to.
+    template <class Machine>
+    static Options<Machine> only_on_request(Options<Machine> raft) {
+        raft.snapshot_delta = 0;
+        return raft;
+    }
+
+    /// A program whose saves hold the state carries the notices between the replicas.
+    SnapshotTurns& turns() { return turns_; }
+
+    /// Null: no snapshot is to be requested now. Otherwise the Driver requests a snapshot of all
+    /// that is applied. The Replica repeats a snapshot that fails, so a request lasts until it is
+    /// met.
+    const char* maybe_request(const Status& status, const SnapshotFacts& facts, Time now) {
+        if (entries_max_ == 0 || status.snapshot.index < requested_) return nullptr;
+        const char* why = why_due(status, facts);
+        if (!why || (turns_.must_wait(now) && !is_overdue(status, facts))) return nullptr;
+        requested_ = status.last_applied;
+        return why;
+    }
+
+ private:
+    static constexpr std::uint64_t replay_steps_max = 20'000'000;
+    static constexpr std::uint64_t saved_bytes_per_step = 4;
+    static constexpr std::uint64_t growth_while_waiting = 3;
+
+    const char* why_due(const Status& status, const SnapshotFacts& facts) const {
+        const std::uint64_t entries = status.last_applied - status.snapshot.index;
+        if (entries == 0) return nullptr;
+        const std::uint64_t percent = staggered_percent(status);
+        const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;
+        if (entries * 100 / percent_of_count(percent, facts) >= entries_max_)
+            if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
+                return "snapshot_delta is reached";
+        if (log_bytes_max_ > 0 && bytes > log_limit(facts)) return "log_bytes_max is reached";
+        const std::uint64_t steps = facts.replay_steps * 100 / percent;
+        if (steps > std::max(replay_steps_max, cost_of_saving(facts) / saved_bytes_per_step))
+            return "a restart would repeat too much work";
+        return nullptr;
+    }
+
+    /// This bounds the log's memory while the replica waits for its turn. Liveness: the Replica
+    /// counts its log as full only after a request, so waiting never makes a leader refuse
+    /// commands.
+    bool is_overdue(const Status& status, const SnapshotFacts& facts) const {
+        return log_bytes_max_ > 0 &&
+               status.log_bytes_since_snapshot / growth_while_waiting > log_limit(facts);
+    }
+
+    /// In bytes. A checkpoint costs little however large its database is.
+    std::uint64_t cost_of_saving(const SnapshotFacts& facts) const {
+        return is_incremental_ ? 0 : facts.size;
+    }
+
+    /// A large state is not saved again and again: the log must outgrow its last snapshot, too.
+    std::uint64_t log_limit(const SnapshotFacts& facts) const {
+        return std::max(log_bytes_max_, cost_of_saving(facts));
+    }
+
+    /// A snapshot slows its replica down, so replicas begin at different shares of each limit: of
+    /// three replicas, the first at 100%, the second at 84% and the third at 67%.
+    static std::uint64_t staggered_percent(const Status& status) {
+        const std::uint64_t rank = rank_by_id(status);
+        return rank == 0 ? 100 : 100 - 50 * rank / status.progress.size();
+    }
+
+    /// The count of entries is staggered only once. The replicas then stay apart, and each saves
+    /// as often as its operator has asked.
+    static std::uint64_t percent_of_count(std::uint64_t staggered, const SnapshotFacts& facts) {
+        using enum SnapshotFacts::Origin;
+        constexpr std::uint64_t before_the_leader = 90;  // At 100%, both would always save at once.
+        if (facts.origin == saved) return 100;
+        return facts.origin == received ? std::min(staggered, before_the_leader) : staggered;
+    }
+
+    std::uint64_t entries_max_, growth_percent_, log_bytes_max_;
+    bool is_incremental_;
+    SnapshotTurns turns_;
+    Index requested_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
