@@ -8,6 +8,7 @@
 #include "../codec/messages.hpp"
 #include "../util/address.hpp"
 #include "../util/logger.hpp"
+#include "../util/test_hooks.hpp"
 #include "command_id.hpp"
 
 namespace little_raft {
@@ -85,6 +86,9 @@ struct NodeOptions {
     /// How many log indexes and terms the new cluster of `restore` or `alone` skips, so that it
     /// repeats no command number of the old cluster. Empty: estimated from the age of the data.
     std::optional<std::uint64_t> index_gap = {};
+
+    /// Set by NodeTestCluster.
+    node::detail::TestHooks test_hooks = {};
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;

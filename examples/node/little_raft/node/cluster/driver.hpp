@@ -29,6 +29,7 @@ struct DriverOptions {
     std::string program, members_option;       ///< As on the command line, for advice in the log.
     bool leads_at_once = false;                ///< The only voter waits for no election timeout.
     std::vector<std::string> auto_join = {};   ///< See JoinRequester.
+    TestHooks test_hooks = {};
 };
 
 /// Program has:
@@ -186,6 +187,8 @@ class Driver {
     Time poll() {
         constexpr std::chrono::microseconds repeat_within{200};
         const Time began = now();
+        if (polled_at_ == Time{} && options_.test_hooks.campaigns_at_once)
+            replica_.poll(began - options_.raft.election_timeout_range.max);  // Starts the timer.
         for (Time at = began;; at = now()) {
             const Time due = replica_.poll(at);
             polled_at_ = at;
@@ -345,7 +348,7 @@ class Driver {
         transport_,
         storage_,
         {[this] { return machine_.next_id(); }, Program::command_at, options_.program,
-         options_.members_option},
+         options_.members_option, options_.test_hooks.is_new},
         status()};
     RollbackGuard<Transport, Storage> rollback_{transport_, storage_, status(),
                                                 replacement_commands()};

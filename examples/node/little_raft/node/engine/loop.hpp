@@ -369,7 +369,7 @@ class BasicLoop {
                    executor_,
                    {options_.id, raft_options<Env>(options_, service_.database.has_value()),
                     AdminRequests<Env>::attempt_time, options_.program, "--members",
-                    /*leads_at_once=*/false, options_.auto_join}};
+                    /*leads_at_once=*/false, options_.auto_join, options_.test_hooks}};
     Storage& storage_ = driver_.storage();
     Transport& transport_ = driver_.transport();
     Machine& machine_ = driver_.machine();

@@ -80,6 +80,7 @@ inline TransportOptions<> transport_options(const NodeOptions& o, const Start& s
     options.on_event = o.on_event;
     options.also_secret = o.also_secret;
     options.bind_port = bind_port;
+    options.redirect = o.test_hooks.redirect;
     options.handshake_timeout = detail::handshake_timeout_for(o.election_timeout);
     options.cluster_version_max = detail::cluster_version_max(o);
     return options;
