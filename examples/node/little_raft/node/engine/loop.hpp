@@ -76,6 +76,8 @@ class BasicLoop {
         driver_.report_to(monitor, {[this](Report& report) { complete(report); }, begin_read});
     }
     const Logger& logger() const { return log_; }
+    /// For the simulation.
+    const ReplicatedState& replicated_state() const { return machine_.state(); }
 
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
     void end(const std::string& fault) { driver_.end(fault); }

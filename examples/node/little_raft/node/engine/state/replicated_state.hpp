@@ -41,6 +41,10 @@ class ReplicatedState {
     bool allows_huge_structs() const {
         return cluster.version >= version_of_services || is_recovered_;
     }
+    /// In sessions, and of the batch that is being applied.
+    std::size_t kept_answer_bytes() const {
+        return sessions_.answer_bytes() + (batch_ ? bytes_in(batch_->answers) : 0);
+    }
     bool is_inside_entry() const { return batch_.has_value(); }
 
     /// Of the entry that is applied next.

@@ -23,6 +23,12 @@ struct SessionReply {
     bool keeps_large_answers = false;  ///< The session, after this entry.
 };
 
+inline std::size_t bytes_in(const Answers& answers) {
+    std::size_t bytes = 0;
+    for (const Answer& answer : answers) bytes += answer.bytes.size();
+    return bytes;
+}
+
 class SessionTable {
  public:
     ClientId open(const OpenSession& limits) { return table_.open(limits); }
@@ -54,6 +60,14 @@ class SessionTable {
         session.answers.push_back({batch.sequence, std::move(answers)});
         session.answers_max = std::max<std::uint64_t>(session.answers_max, session.answers.size());
         return reply(session, batch, SessionOutcome::applied, &session.answers.back().answer);
+    }
+
+    /// Of the answers that all sessions keep. It copies the table, so only tests call it.
+    std::size_t answer_bytes() const {
+        std::size_t bytes = 0;
+        for (const Session<Answers>& session : table_.save().sessions)
+            for (const auto& kept : session.answers) bytes += bytes_in(kept.answer);
+        return bytes;
     }
 
     /// Appends the table, in the format of Sessions' snapshots.
