@@ -62,6 +62,7 @@ Requires: little_raft_node = @PROJECT_VERSION@, cpp-httplib
 ]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
 install(FILES little_raft_node.hpp little_raft_node_asio.hpp little_raft_node_http.hpp little_raft_node_testing.hpp
+              little_raft_node_test_cluster.hpp
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")

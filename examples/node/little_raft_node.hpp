@@ -32,6 +32,9 @@
 
 namespace little_raft {
 
+template <class M>
+class NodeTestCluster;
+
 /// One replica of the machine M, which has
 /// - a type `Command`, and `apply(const Command&)`, which returns the answer or nothing. Its effect
 ///   and its answer depend on the state and the command alone;
@@ -256,6 +259,7 @@ class Node {
     }
 
  private:
+    friend class NodeTestCluster<M>;
     using Call = node::Call;
 
     struct DecodeAnswer {

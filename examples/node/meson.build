@@ -61,7 +61,13 @@ else
     message('little_raft_node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev).')
 endif
 
-install_headers('little_raft_node.hpp', 'little_raft_node_asio.hpp', 'little_raft_node_http.hpp', 'little_raft_node_testing.hpp')
+install_headers(
+    'little_raft_node.hpp',
+    'little_raft_node_asio.hpp',
+    'little_raft_node_http.hpp',
+    'little_raft_node_test_cluster.hpp',
+    'little_raft_node_testing.hpp',
+)
 install_headers('../sessions.hpp', subdir: 'little_raft_node')
 install_subdir('little_raft', install_dir: get_option('includedir'))
 install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')

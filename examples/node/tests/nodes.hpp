@@ -3,7 +3,7 @@
 
 #include <thread>
 
-#include "little_raft_node.hpp"
+#include "little_raft_node_test_cluster.hpp"
 #include "support.hpp"
 
 namespace node_tests {
@@ -19,6 +19,21 @@ struct Length {
     }
     std::size_t sum = 0;
 };
+
+inline NodeTestClusterSettings cluster_of(
+    std::size_t count, std::function<void(std::size_t, NodeOptions&)> configure = {}) {
+    const auto configure_all = [configure](std::size_t index, NodeOptions& options) {
+        options.timeout = 60s;
+        options.snapshot_every = 10;
+        if (configure) configure(index, options);
+    };
+    return {.replicas = count, .configure = configure_all, .parent_directory = scratch_parent()};
+}
+
+inline void no_snapshots(std::size_t, NodeOptions& options) { options.snapshot_every = 0; }
+
+// The options below are for Nodes that a NodeTestCluster cannot run: those that are under test from
+// their construction on, share an io_context, or have machines of different types.
 
 /// Of a replica among the initial members 1 to `count`.
 inline NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {
@@ -52,6 +67,7 @@ inline NodeOptions joining(const Scratch& scratch, std::uint64_t id) {
     NodeOptions made = options(scratch, id, 0);
     made.join = true;
     made.address = own_address(id);
+    made.test_hooks.is_new = true;
     return made;
 }
 

@@ -9,8 +9,10 @@
 #include <string>
 
 /// In memory, where syncs take no time.
+inline std::string scratch_parent() { return access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp"; }
+
 struct Scratch {
-    std::string path = access("/dev/shm", W_OK) == 0 ? "/dev/shm/node_XXXXXX" : "/tmp/node_XXXXXX";
+    std::string path = scratch_parent() + "/node_XXXXXX";
 
     Scratch() { REQUIRE(mkdtemp(path.data()) != nullptr); }
     Scratch(const Scratch&) = delete;

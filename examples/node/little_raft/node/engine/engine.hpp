@@ -36,6 +36,9 @@ class Engine {
     /// The first step of the destructor: all calls end, and later ones fail at once. False: this is
     /// the loop's thread, so that must wait.
     LITTLE_RAFT_NODE_INLINE bool shut_down();
+    /// As shut_down(), but the replica ends after the present turn, without a handover.
+    /// Precondition: the loop has a thread of its own, and that is not the caller.
+    LITTLE_RAFT_NODE_INLINE void halt();
 
     LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
                                                        const Service& service);

@@ -153,6 +153,12 @@ LITTLE_RAFT_NODE_INLINE bool Engine::shut_down() {
     return true;
 }
 
+LITTLE_RAFT_NODE_INLINE void Engine::halt() {
+    if (!parts_->thread.joinable()) return;
+    asio::post(parts_->io, [&loop = parts_->loop] { loop.end({}); });
+    parts_->thread.join();
+}
+
 LITTLE_RAFT_NODE_INLINE void Engine::ask(Call&& call) { parts_->loop.ask(std::move(call)); }
 LITTLE_RAFT_NODE_INLINE std::string Engine::take_spare_buffer() {
     return parts_->loop.take_spare_buffer();

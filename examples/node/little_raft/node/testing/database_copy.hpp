@@ -12,27 +12,9 @@
 
 #include "machine_copy.hpp"
 #include "scheduler.hpp"
+#include "temporary_directory.hpp"
 
 namespace little_raft::node::detail::simulation {
-
-class TemporaryDirectory {
- public:
-    TemporaryDirectory() : path_(std::filesystem::temp_directory_path() / "little_raft.XXXXXX") {
-        if (!::mkdtemp(path_.data()))
-            throw std::system_error(errno, std::generic_category(), "cannot make " + path_);
-    }
-    TemporaryDirectory(TemporaryDirectory&& other) noexcept
-        : path_(std::exchange(other.path_, {})) {}
-    ~TemporaryDirectory() {
-        std::error_code ignored;
-        std::filesystem::remove_all(path_, ignored);
-    }
-
-    const std::string& path() const { return path_; }
-
- private:
-    std::string path_;
-};
 
 class DatabaseCopy : public MachineCopy {
  public:

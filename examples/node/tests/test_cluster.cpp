@@ -1,0 +1,229 @@
+// NodeTestCluster itself.
+#include <fcntl.h>
+
+#include "journal.hpp"
+
+namespace {
+
+using namespace node_tests;
+
+struct Words {
+    using Command = std::string;
+    void apply(const Command& word) { all.insert(word); }
+    std::set<std::string> all;
+};
+
+bool has_applied(Node<Words>& replica, const std::string& word) {
+    return replica.read_local(&Words::all).get().contains(word);
+}
+
+std::size_t count_in(const std::string& text, const std::string& part) {
+    std::size_t count = 0;
+    for (auto at = text.find(part); at != text.npos; at = text.find(part, at + 1)) ++count;
+    return count;
+}
+
+std::string standard_error_of(const std::function<void()>& action) {
+    const Scratch scratch;
+    const std::string path = scratch.path + "/stderr";
+    const int saved = dup(STDERR_FILENO), file = open(path.c_str(), O_CREAT | O_WRONLY, 0600);
+    dup2(file, STDERR_FILENO);
+    action();
+    dup2(saved, STDERR_FILENO);
+    close(saved);
+    close(file);
+    std::ifstream in(path);
+    return {std::istreambuf_iterator<char>(in), {}};
+}
+
+bool is_port_taken(const std::string& address) {
+    sockaddr_in endpoint = {};
+    endpoint.sin_family = AF_INET;
+    endpoint.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    endpoint.sin_port = htons(node::to_address(address).peer_port);
+    const int probe = socket(AF_INET, SOCK_STREAM, 0);
+    const bool is_taken =
+        bind(probe, reinterpret_cast<sockaddr*>(&endpoint), sizeof(endpoint)) < 0 &&
+        errno == EADDRINUSE;
+    close(probe);
+    return is_taken;
+}
+
+}  // namespace
+
+TEST_CASE("test_cluster_isolates_in_both_directions") {
+    NodeTestCluster<Words> nodes(cluster_of(3));
+    for (const std::size_t behind_leader : {0U, 1U}) {
+        const std::size_t alone = (nodes.leader() + behind_leader) % 3;
+        const std::string inside = "inside " + std::to_string(behind_leader),
+                          outside = inside + "!";
+        nodes.isolate(alone);
+        auto held_back = nodes[alone].submit(inside);
+        const std::size_t leader = nodes.leader();
+        REQUIRE(leader != alone);
+        nodes[leader].submit(outside).get();
+        CHECK(error_of(nodes[alone].read(&Words::all, 100ms)) == NodeError::not_done);
+        CHECK(!has_applied(nodes[alone], outside));
+        CHECK(!nodes[leader].read(&Words::all).get().contains(inside));
+        nodes.heal();
+        held_back.get();
+        CHECK(nodes[alone].read(&Words::all).get().contains(outside));
+    }
+}
+
+TEST_CASE("test_cluster_isolation_outlasts_a_restart") {
+    NodeTestCluster<Words> nodes(cluster_of(3));
+    nodes.isolate(2);
+    nodes.kill(2);
+    nodes[0].submit("missed").get();
+    nodes.restart(2);
+    nodes.heal(1);
+    CHECK(error_of(nodes[2].read(&Words::all, 200ms)) == NodeError::not_done);
+    nodes.heal(2);
+    CHECK(nodes[2].read(&Words::all).get().contains("missed"));
+}
+
+TEST_CASE("test_cluster_returns_no_leader_without_a_majority") {
+    NodeTestCluster<Words> nodes(cluster_of(3));
+    const std::size_t leader = nodes.leader();
+    nodes.isolate((leader + 1) % 3);
+    nodes.kill((leader + 2) % 3);
+    for (const char* part :
+         {"no leader within 50 ms", ", and is isolated", "is stopped", "is killed by the test"})
+        CHECK_THROWS_WITH_AS(nodes.leader(50ms), doctest::Contains(part), std::runtime_error);
+}
+
+TEST_CASE("test_cluster_kills_without_a_handover") {
+    // No election but those of handovers, also on a busy machine.
+    NodeTestCluster<Length> nodes(
+        {.configure = [](std::size_t, NodeOptions& options) { options.election_timeout = 10s; }});
+    const std::size_t stopped = nodes.leader();
+    auto finished = nodes[stopped].submit("abc");
+    nodes.stop(stopped);
+    CHECK(finished.get() == 3);
+    CHECK(count_in(nodes.log(), "handing over") == 1);
+
+    nodes.restart(stopped);
+    const std::size_t killed = nodes.leader();
+    auto waiting = nodes[killed].read_when([](const Length&) { return false; }, &Length::sum);
+    nodes.kill(killed);
+    CHECK(error_of(std::move(waiting)) == NodeError::not_done);
+    CHECK(count_in(nodes.log(), "handing over") == 1);
+}
+
+TEST_CASE("test_cluster_refuses_misuse") {
+    using doctest::Contains;
+    using Nodes = NodeTestCluster<Length>;
+    Nodes nodes(cluster_of(1));
+    CHECK_THROWS_WITH_AS(nodes[1], Contains("no replica at index 1"), std::out_of_range);
+    for (const auto member : {&Nodes::stop, &Nodes::kill, &Nodes::restart, &Nodes::isolate})
+        CHECK_THROWS_AS((nodes.*member)(1), std::out_of_range);
+    CHECK_THROWS_AS(nodes.heal(1), std::out_of_range);
+    CHECK_THROWS_AS(nodes.delay(1, 1ms), std::out_of_range);
+    CHECK_THROWS_AS(nodes.delay(0, -1ms), std::invalid_argument);
+    CHECK_THROWS_WITH_AS(nodes.restart(0), Contains("index 0 is running"), std::logic_error);
+    nodes.kill(0);
+    CHECK(!nodes.is_running(0));
+    CHECK_THROWS_WITH_AS(nodes[0], Contains("index 0 is stopped"), std::logic_error);
+    CHECK_THROWS_WITH(nodes.stop(0), Contains("is stopped"));
+    nodes.options(0).bind = "127.0.0.2";
+    CHECK_THROWS_WITH(nodes.restart(0), Contains("the option `bind`"));
+    CHECK_THROWS_WITH(Nodes(cluster_of(0)), Contains("1 to 100 replicas"));
+
+    NodeTestClusterSettings strangers = cluster_of(2, [](std::size_t index, NodeOptions& options) {
+        options.cluster = std::to_string(index);
+    });
+    strangers.timeout = 50ms;
+    CHECK_THROWS_WITH(Nodes{strangers}, Contains("has not begun\n[0] takes no part"));
+}
+
+TEST_CASE("test_cluster_runs_a_database_and_removes_its_files") {
+    fs::path directory;
+    {
+        NodeTestCluster<Journal> nodes(cluster_of(3), [fails_at = "!"](std::size_t index) mutable {
+            return Journal{.fails_at = index == 2 ? std::exchange(fails_at, "") : ""};
+        });
+        directory = fs::path(nodes.options(0).directory).parent_path();
+        nodes[0].submit("!").get();
+        REQUIRE(eventually([&] { return !nodes.is_running(2); }));
+        CHECK(nodes[2].status().fault.find("database is locked") != std::string::npos);
+        nodes.restart(2);
+        CHECK(nodes[2].submit("?").get() == "!?");
+        CHECK(fs::exists(directory / "3/state/journal"));
+    }
+    CHECK(!fs::exists(directory));
+}
+
+TEST_CASE("test_cluster_runs_a_machine_that_cannot_be_moved") {
+    struct Pinned {
+        using NodeState = NodeStateOffLoop;
+        using Command = int;
+        explicit Pinned(int first) : sum(first) {}
+        int apply(Command more) { return sum += more; }
+        void save(std::ostream& out) const { out << sum; }
+        void load(std::istream& in) { sum = *std::istream_iterator<int>(in); }
+        std::atomic<int> sum;
+    };
+    NodeTestCluster<Pinned> nodes(cluster_of(1), [](std::size_t) { return Pinned(100); });
+    while (nodes[0].status().raft.first_log_index.value <= 1) nodes[0].submit(0).get();
+    nodes[0].submit(1).get();
+    const std::size_t voter = nodes.add(), learner = nodes.add_learner();
+    CHECK(nodes[voter].submit(1).get() == 102);
+    CHECK(nodes[learner].submit(1).get() == 103);
+    const std::vector<Member> members = nodes[learner].status().membership.members;
+    REQUIRE(members.size() == 3);
+    CHECK((!members[voter].learner && members[learner].learner));
+}
+
+TEST_CASE("test_cluster_delays_both_directions") {
+    NodeTestCluster<Length> nodes(cluster_of(1));
+    const std::size_t far = nodes.add_learner();
+    nodes.delay(far, 75ms);
+    const Time began = Clock::now();
+    CHECK(nodes[far].submit(std::string(3'000'000, 'x')).get() == 3'000'000);
+    const Time between = Clock::now();
+    nodes[far].submit("x").get();
+    CHECK((std::min(between - began, Clock::now() - between) >= 150ms));
+}
+
+TEST_CASE("test_clusters_run_side_by_side") {
+    const auto count_to = [](std::size_t sum) {
+        NodeTestCluster<Length> nodes(cluster_of(3));
+        for (std::size_t round = 0; round < sum; ++round) {
+            nodes[round % 3].submit("x").get();
+            nodes.stop(round % 3);
+            CHECK(is_port_taken(nodes.options(round % 3).address));
+            nodes.restart(round % 3);
+        }
+        return nodes[nodes.leader()].read(&Length::sum).get();
+    };
+    std::vector<std::future<std::size_t>> sums;
+    for (std::size_t sum = 0; sum < 4; ++sum)
+        sums.push_back(std::async(std::launch::async, count_to, sum));
+    for (std::size_t sum = 0; sum < 4; ++sum) CHECK(sums[sum].get() == sum);
+}
+
+TEST_CASE("test_cluster_dials_no_other_cluster") {
+    NodeTestCluster<Length> nodes(cluster_of(1)), others(cluster_of(1));
+    const std::string address = others.options(0).address;
+    nodes[0].add({{2}, address});
+    CHECK(eventually([&] { return count_in(nodes.log(), address + ": Connection refused") > 0; }));
+    CHECK(count_in(others.log(), "refused") == 0);
+}
+
+TEST_CASE("test_cluster_prints_its_log_only_after_an_exception") {
+    unsetenv("LITTLE_RAFT_EVENTS");
+    const auto run = [](bool fails) {
+        try {
+            NodeTestCluster<Length> nodes(cluster_of(1));
+            if (fails) throw std::range_error("a failed assertion");
+        } catch (const std::range_error&) {
+        }
+    };
+    const std::string line = "info [0] term 1: replica 1 leads";
+    CHECK(standard_error_of([&] { run(false); }).empty());
+    CHECK(count_in(standard_error_of([&] { run(true); }), line) == 1);
+    setenv("LITTLE_RAFT_EVENTS", "1", 1);
+    CHECK(count_in(standard_error_of([&] { run(false); }), line) == 1);
+    unsetenv("LITTLE_RAFT_EVENTS");
+}
