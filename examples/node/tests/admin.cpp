@@ -1,6 +1,5 @@
 // add, remove and transfer when something is slow.
 #include <atomic>
-#include <deque>
 
 #include "little_raft/node/cluster/membership_change.hpp"
 #include "little_raft/node/transport/transport.hpp"
@@ -11,22 +10,18 @@ namespace {
 using namespace node_tests;
 
 TEST_CASE("admin_transfer_that_has_begun_is_not_refused") {
-    Scratch scratch;
     std::atomic<bool> pauses = false;
     std::promise<void> resume;
-    std::deque<Node<Length>> nodes;
-    for (std::uint64_t id : {1u, 2u, 3u}) {
-        NodeOptions made = options(scratch, id, 3);
+    NodeTestCluster<Length> nodes(cluster_of(3, [&](std::size_t, NodeOptions& made) {
         made.timeout = 4s;
         made.on_event = [&](const node::Event& event) {
             if (event.text.find("the leader hands over") != event.text.npos &&
                 pauses.exchange(false))
                 resume.get_future().wait();
         };
-        nodes.emplace_back(made);
-    }
+    }));
     REQUIRE(eventually([&] { return !error_of(nodes[0].transfer({1})); }));
-    for (auto& each : nodes) each.submit("x", 60s).get();
+    for (std::size_t index = 0; index < 3; ++index) nodes[index].submit("x", 60s).get();
     pauses = true;
     const auto error = error_of(nodes[0].transfer({2}));
     resume.set_value();

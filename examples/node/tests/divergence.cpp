@@ -32,89 +32,78 @@ struct Slow {
     bool is_slow = false;
 };
 
-struct Three {
-    explicit Three(int third_bias) : third(recording(3), {third_bias}) {}
-
-    NodeOptions recording(std::uint64_t id) {
-        NodeOptions made = options(scratch, id, 3);
+/// Counts the errors in the logs, if it is given a counter.
+NodeTestCluster<Biased> three_with(int third_bias, std::atomic<int>* errors = nullptr) {
+    const auto configure = [errors](std::size_t, NodeOptions& made) {
         made.snapshot_every = 0;
-        made.on_event = [this](const node::Event& event) {
-            errors += event.level >= node::Event::error;
+        made.on_event = [errors](const node::Event& event) {
+            if (errors) *errors += event.level >= node::Event::error;
         };
-        return made;
-    }
-
-    Scratch scratch;
-    std::atomic<int> errors = 0;
-    Node<Biased> first{recording(1)}, second{recording(2)}, third;
-};
+    };
+    return {cluster_of(3, configure),
+            [third_bias](std::size_t index) { return Biased{index == 2 ? third_bias : 0}; }};
+}
 
 }  // namespace
 
 TEST_CASE("divergence_of_answers_is_reported") {
     for (const Biased::Command command : {Biased::answer, Biased::fail}) {
-        Three nodes(7);
-        nodes.first.submit(Biased::quiet).get();
-        nodes.third.submit(command).wait();
+        std::atomic<int> errors = 0;
+        auto nodes = three_with(7, &errors);
+        nodes[0].submit(Biased::quiet).get();
+        nodes[2].submit(command).wait();
         const Index last =
-            nodes.third
-                .read_local([&](const Biased&) { return nodes.third.status().raft.commit_index; })
+            nodes[2]
+                .read_local([&](const Biased&) { return nodes[2].status().raft.commit_index; })
                 .get();
-        REQUIRE(eventually([&] { return !nodes.third.status().divergences.empty(); }));
-        const NodeDivergence found = nodes.third.status().divergences.front();
+        REQUIRE(eventually([&] { return !nodes[2].status().divergences.empty(); }));
+        const NodeDivergence found = nodes[2].status().divergences.front();
         CHECK((!found.of_state && found.first_command < found.last_command));
         CHECK(found.last_command / 1'000'000 <= last.value + 1);
-        Node<Biased>& other = found.other.value == 1 ? nodes.first : nodes.second;
+        Node<Biased>& other = nodes[found.other.value - 1];
         REQUIRE(eventually([&] { return !other.status().divergences.empty(); }));
         CHECK(other.status().divergences.front().other == ReplicaId{3});
-        CHECK(nodes.errors >= 2);
+        CHECK(errors >= 2);
     }
 }
 
 TEST_CASE("divergence_of_states_is_found_by_verify") {
-    Three differing(7);
-    differing.first.submit(Biased::quiet).get();
-    const NodeVerification result = differing.second.verify().get();
+    auto differing = three_with(7);
+    differing[0].submit(Biased::quiet).get();
+    const NodeVerification result = differing[1].verify().get();
     CHECK(result.same == std::vector<ReplicaId>{{1}, {2}});
     CHECK(result.different == std::vector<ReplicaId>{{3}});
-    for (Node<Biased>* node : {&differing.second, &differing.third})
+    for (Node<Biased>* node : {&differing[1], &differing[2]})
         CHECK(eventually([&] { return node->status().divergences.size() == 1; }));
-    differing.first.remove({3}).get();
-    CHECK(eventually([&] { return differing.second.status().divergences.empty(); }));
+    differing[0].remove({3}).get();
+    CHECK(eventually([&] { return differing[1].status().divergences.empty(); }));
 }
 
 TEST_CASE("divergence_none_among_equal_replicas") {
-    Three equal(0);
-    for (int i = 0; i < 20; ++i) equal.second.submit(Biased::answer).get();
-    CHECK(equal.third.verify().get().all_agree());
-    equal.first.stop();
-    equal.first.wait();
-    const NodeVerification without_one = equal.third.verify().get();
+    std::atomic<int> errors = 0;
+    auto equal = three_with(0, &errors);
+    for (int i = 0; i < 20; ++i) equal[1].submit(Biased::answer).get();
+    CHECK(equal[2].verify().get().all_agree());
+    equal.stop(0);
+    const NodeVerification without_one = equal[2].verify().get();
     REQUIRE(without_one.not_compared.size() == 1);
     CHECK(without_one.not_compared[0].id == ReplicaId{1});
-    CHECK(equal.errors == 0);
+    CHECK(errors == 0);
 }
 
 TEST_CASE("divergence_verify_after_a_restarted_replica_lost_entries") {
-    Scratch scratch;
-    std::map<std::uint64_t, Node<Length>> nodes;
-    const auto start = [&](std::uint64_t id) {
-        NodeOptions made = options(scratch, id, 3);
-        made.snapshot_every = 0;
-        nodes.try_emplace(id, made);
-    };
-    for (const std::uint64_t id : {1u, 2u, 3u}) start(id);
-    nodes.at(1).verify().get();
-    const std::uint64_t first = nodes.at(1).status().raft.leader.value_or(ReplicaId{1}).value;
-    nodes.at(first).submit("a").get();
-    std::erase_if(nodes, [&](const auto& node) { return node.first != first; });
-    for (int i = 0; i < 20; ++i) nodes.at(first).submit("never committed", 1ms).wait();
-    nodes.clear();
-    for (const std::uint64_t id : {first % 3 + 1, (first + 1) % 3 + 1}) start(id);
-    nodes.begin()->second.read(&Length::sum).get();
-    start(first);
-    CHECK(nodes.at(first).read(&Length::sum).get() == 1);
-    CHECK(nodes.at(first).verify().get().different.empty());
+    NodeTestCluster<Length> nodes(cluster_of(3, no_snapshots));
+    nodes[0].verify().get();
+    const std::size_t first = nodes.leader(), others[] = {(first + 1) % 3, (first + 2) % 3};
+    nodes[first].submit("a").get();
+    for (const std::size_t other : others) nodes.stop(other);
+    for (int i = 0; i < 20; ++i) nodes[first].submit("never committed", 1ms).wait();
+    nodes.stop(first);
+    for (const std::size_t other : others) nodes.restart(other);
+    nodes[others[0]].read(&Length::sum).get();
+    nodes.restart(first);
+    CHECK(nodes[first].read(&Length::sum).get() == 1);
+    CHECK(nodes[first].verify().get().different.empty());
 }
 
 TEST_CASE("divergence_other_types_are_not_compared") {
@@ -156,30 +145,32 @@ TEST_CASE("divergence_digest_ignores_what_may_differ") {
 }
 
 TEST_CASE("divergence_outlasts_a_restart") {
-    Scratch scratch;
-    Node<Biased> leader(sole_voter(scratch));
-    std::optional<Node<Biased>> learner(std::in_place, joining(scratch, 2), Biased{7});
-    leader.add({{2}, own_address(2), true}).get();
-    REQUIRE(eventually([&] { return !learner->verify().get().different.empty(); }));
-    REQUIRE(eventually([&] { return std::filesystem::exists(scratch.path + "/2/divergences"); }));
-    learner.emplace(joining(scratch, 2), Biased{7});
-    REQUIRE(learner->status().divergences.size() == 1);
-    CHECK(learner->status().divergences[0].other == ReplicaId{1});
+    NodeTestCluster<Biased> nodes(cluster_of(1),
+                                  [](std::size_t index) { return Biased{index == 1 ? 7 : 0}; });
+    const std::size_t learner = nodes.add_learner();
+    const std::string file = nodes.options(learner).directory + "/divergences";
+    REQUIRE(eventually([&] { return !nodes[learner].verify().get().different.empty(); }));
+    REQUIRE(eventually([&] { return std::filesystem::exists(file); }));
+    nodes.stop(learner);
+    nodes.restart(learner);
+    REQUIRE(nodes[learner].status().divergences.size() == 1);
+    CHECK(nodes[learner].status().divergences[0].other == ReplicaId{1});
 }
 
 TEST_CASE("verify_is_not_repeated_by_a_replica_that_was_away") {
-    Scratch scratch;
-    NodeOptions first = sole_voter(scratch);
-    first.snapshot_every = 0;
-    Node<Slow> leader(first);
-    for (const char* replica : {"a new replica", "a replica that was down"}) {
-        INFO(replica);
+    NodeTestCluster<Slow> nodes(cluster_of(1, no_snapshots),
+                                [](std::size_t index) { return Slow{index == 1}; });
+    for (const bool is_new : {true, false}) {
+        CAPTURE(is_new);
         digests = 0;
-        for (int i = 0; i < 30; ++i) leader.verify().get();
-        Node<Slow> learner(joining(scratch, 2), {true});
-        leader.add({{2}, own_address(2), true}).get();
-        learner.submit(0).get();
+        for (int i = 0; i < 30; ++i) nodes[0].verify().get();
+        if (is_new)
+            nodes.add_learner();
+        else
+            nodes.restart(1);
+        nodes[1].submit(0).get();
         CHECK(digests < 10);
-        CHECK(eventually([&] { return leader.verify().get().same.size() == 2; }));
+        CHECK(eventually([&] { return nodes[0].verify().get().same.size() == 2; }));
+        nodes.stop(1);
     }
 }

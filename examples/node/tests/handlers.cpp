@@ -59,9 +59,8 @@ TEST_CASE("handlers_get_results") {
 }
 
 TEST_CASE("handlers_keep_the_order_of_all_sizes") {
-    Scratch scratch;
-    Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
-    for (Node<Length>* replica : {&one, &two}) {
+    NodeTestCluster<Length> nodes(cluster_of(2));
+    for (Node<Length>* replica : {&nodes[0], &nodes[1]}) {
         std::size_t sum = replica->submit("x").get();
         std::vector<std::size_t> expected, answers;
         for (int round = 0; round < 3; ++round)

@@ -83,35 +83,35 @@ TEST_CASE("kept_answers_survive_restarts_of_a_database") {
 }
 
 TEST_CASE("kept_answers_come_from_peers") {
-    Scratch scratch;
-    const NodeOptions first = without_snapshots(sole_voter(scratch));
-    NodeOptions second = without_snapshots(joining(scratch, 2));
-    second.election_timeout = 30s;  // It waits so long for the answers.
-    std::optional<Node<Journal>> leader(first), learner(second);
-    leader->add({{2}, own_address(2), true}).get();
-    CHECK(learner->submit("a", {.key = "asked"}).get() == "a");
-    CHECK(learner->submit("b", {.key = "unasked"}).get() == "ab");
+    NodeTestCluster<Journal> nodes(cluster_of(1, [](std::size_t index, NodeOptions& made) {
+        made.snapshot_every = 0;
+        if (index == 1) made.election_timeout = 30s;  // It waits so long for the answers.
+    }));
+    const std::size_t leader = 0, learner = nodes.add_learner();
+    CHECK(nodes[learner].submit("a", {.key = "asked"}).get() == "a");
+    CHECK(nodes[learner].submit("b", {.key = "unasked"}).get() == "ab");
 
-    learner.reset();
-    fs::remove(second.directory + "/answers");
-    learner.emplace(second);
-    auto asked = learner->submit("again", {.key = "asked"}), later = learner->submit("c");
+    nodes.stop(learner);
+    fs::remove(nodes.options(learner).directory + "/answers");
+    nodes.restart(learner);
+    auto asked = nodes[learner].submit("again", {.key = "asked"}),
+         later = nodes[learner].submit("c");
     CHECK(later.get() == "abc");
     CHECK(asked.wait_for(0s) == std::future_status::ready);
     CHECK(asked.get() == "a");
 
     // The learner fills its other gap without a retry, so the leader may lose its answers next.
     REQUIRE(eventually([&] {
-        std::ifstream in(second.directory + "/answers");
+        std::ifstream in(nodes.options(learner).directory + "/answers");
         return std::string(std::istreambuf_iterator<char>(in), {}).find("unasked") !=
                std::string::npos;
     }));
-    leader.reset();
-    learner.reset();
-    fs::remove(first.directory + "/answers");
-    leader.emplace(first);
-    learner.emplace(second);
-    CHECK(retry(*learner, "unasked") == "ab");
+    nodes.stop(leader);
+    nodes.stop(learner);
+    fs::remove(nodes.options(leader).directory + "/answers");
+    nodes.restart(leader);
+    nodes.restart(learner);
+    CHECK(retry(nodes[learner], "unasked") == "ab");
 }
 
 TEST_CASE("kept_answers_outlast_a_snapshot_without_them") {

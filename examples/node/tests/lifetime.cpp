@@ -128,9 +128,8 @@ TEST_CASE("node_leaves_no_descriptor_to_children") {
         return count;
     };
     const int before = inheritable();
-    Scratch scratch;
-    Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
-    one.submit("x").get();
+    NodeTestCluster<Length> nodes(cluster_of(2));
+    nodes[0].submit("x").get();
     CHECK(inheritable() == before);
 }
 
@@ -185,9 +184,10 @@ TEST_CASE("node_keeps_no_answers_over_a_stop") {
         std::string apply(const Command& text) { return text; }
     };
     Scratch scratch;
-    Node<Echo> one(options(scratch, 1, 3)), two(options(scratch, 2, 3));
-    Node<Echo>(options(scratch, 3, 3)).submit(std::string(100'000, 'x')).get();
-    one.backup(scratch.path + "/backup").get();
+    NodeTestCluster<Echo> nodes(cluster_of(3));
+    nodes[2].submit(std::string(100'000, 'x')).get();
+    nodes.stop(2);
+    nodes[0].backup(scratch.path + "/backup").get();
     CHECK(fs::file_size(scratch.path + "/backup") < 1000);
 }
 

@@ -61,13 +61,12 @@ struct Slow {
 }  // namespace
 
 TEST_CASE("node_threads") {
-    Scratch scratch;
-    Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
+    NodeTestCluster<Length> nodes(cluster_of(2));
     std::vector<std::future<std::size_t>> answers[4];
     std::vector<std::thread> threads(4);
     for (std::size_t t = 0; t < 4; ++t)
         threads[t] = std::thread([&, t] {
-            for (int i = 0; i < 2500; ++i) answers[t].push_back((t < 2 ? one : two).submit("x"));
+            for (int i = 0; i < 2500; ++i) answers[t].push_back(nodes[t / 2].submit("x"));
         });
     for (std::thread& thread : threads) thread.join();
     for (auto& of_thread : answers) {
@@ -77,17 +76,17 @@ TEST_CASE("node_threads") {
             REQUIRE(std::exchange(last, answer) < answer);
         }
     }
-    CHECK(two.read(&Length::sum).get() == 10'000);
-    for (auto* replica : {&one, &two}) {
+    CHECK(nodes[1].read(&Length::sum).get() == 10'000);
+    for (auto* replica : {&nodes[0], &nodes[1]}) {
         CHECK(error_of(replica->submit("")) == NodeError::threw);
         CHECK(error_of(replica->submit(std::string(17 << 20, 'x'))) == NodeError::refused);
         replica->submit(std::string(3'000'000, 'x'), Duration::max()).get();
     }
-    CHECK_THROWS_AS(one.read([](const Length&) { throw std::out_of_range(""); }).get(),
+    CHECK_THROWS_AS(nodes[0].read([](const Length&) { throw std::out_of_range(""); }).get(),
                     std::out_of_range);
-    CHECK_THROWS_AS(one.read([&](const Length&) { one.wait(); }).get(), std::logic_error);
-    one.submit("x", [](auto) { throw std::runtime_error("in a callback"); });
-    CHECK(one.submit("x").get() == 6'010'002);
+    CHECK_THROWS_AS(nodes[0].read([&](const Length&) { nodes[0].wait(); }).get(), std::logic_error);
+    nodes[0].submit("x", [](auto) { throw std::runtime_error("in a callback"); });
+    CHECK(nodes[0].submit("x").get() == 6'010'002);
 }
 
 TEST_CASE("node_deadlines") {

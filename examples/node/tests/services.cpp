@@ -24,26 +24,19 @@ struct Alarm {
     std::vector<std::pair<std::uint64_t, bool>> rang;
 };
 
-template <class M>
-struct Pair {
-    Pair() { leader.add({{2}, own_address(2), true}).get(); }
-
-    Scratch scratch;
-    Node<M> leader{sole_voter(scratch)}, learner{joining(scratch, 2)};
-};
-
 }  // namespace
 
 TEST_CASE("services_timer_fires_once_at_one_command") {
-    Pair<Alarm> pair;
+    NodeTestCluster<Alarm> nodes(cluster_of(1));
+    Node<Alarm>& learner = nodes[nodes.add_learner()];
     const auto has_rung = [](const Alarm& alarm) { return !alarm.rang.empty(); };
-    const std::uint64_t first = pair.leader.submit(1h).get();
-    const std::uint64_t second = pair.learner.submit(30ms).get();
-    const auto rang = pair.learner.read_when(has_rung, &Alarm::rang).get();
+    const std::uint64_t first = nodes[0].submit(1h).get();
+    const std::uint64_t second = learner.submit(30ms).get();
+    const auto rang = learner.read_when(has_rung, &Alarm::rang).get();
     REQUIRE(rang.size() == 1);
     CHECK((first < second && second < rang[0].first && rang[0].second));
-    pair.leader.submit(1h).get();
-    CHECK(pair.leader.read(&Alarm::rang).get() == rang);
+    nodes[0].submit(1h).get();
+    CHECK(nodes[0].read(&Alarm::rang).get() == rang);
 }
 
 TEST_CASE("services_timer_stops_a_program_without_timers") {
@@ -86,27 +79,25 @@ TEST_CASE("services_watches") {
 }
 
 TEST_CASE("services_local_read_needs_no_majority") {
-    Pair<Length> pair;
-    pair.learner.submit("abc").get();
-    pair.leader.stop();
-    pair.leader.wait();
-    CHECK(error_of(pair.learner.read(&Length::sum, 30ms)) == NodeError::not_done);
-    CHECK(pair.learner.read_local(&Length::sum).get() == 3);
+    NodeTestCluster<Length> nodes(cluster_of(1));
+    Node<Length>& learner = nodes[nodes.add_learner()];
+    learner.submit("abc").get();
+    nodes.stop(0);
+    CHECK(error_of(learner.read(&Length::sum, 30ms)) == NodeError::not_done);
+    CHECK(learner.read_local(&Length::sum).get() == 3);
 }
 
 TEST_CASE("services_key_gets_the_first_answer") {
-    Scratch scratch;
-    {
-        Node<Length> node(sole_voter(scratch));
-        CHECK(node.submit("ab", {.key = "first"}).get() == 2);
-        CHECK(error_of(node.submit("", {.key = "empty"})) == NodeError::threw);
-        CHECK(error_of(node.submit("a", {.key = std::string(256, 'k')})) == NodeError::refused);
-        while (node.status().raft.first_log_index.value < 10) node.submit("", {}).wait();
-        CHECK(node.submit(std::string(5000, 'x'), {.key = "large"}).get() == 5002);
-    }
-    Node<Length> leader(sole_voter(scratch)), learner(joining(scratch, 2));
-    leader.add({{2}, own_address(2), true}).get();
-    for (Node<Length>* node : {&leader, &learner}) {
+    NodeTestCluster<Length> nodes(cluster_of(1));
+    CHECK(nodes[0].submit("ab", {.key = "first"}).get() == 2);
+    CHECK(error_of(nodes[0].submit("", {.key = "empty"})) == NodeError::threw);
+    CHECK(error_of(nodes[0].submit("a", {.key = std::string(256, 'k')})) == NodeError::refused);
+    while (nodes[0].status().raft.first_log_index.value < 10) nodes[0].submit("", {}).wait();
+    CHECK(nodes[0].submit(std::string(5000, 'x'), {.key = "large"}).get() == 5002);
+    nodes.stop(0);
+    nodes.restart(0);
+    nodes.add_learner();
+    for (Node<Length>* node : {&nodes[0], &nodes[1]}) {
         CHECK(node->submit("ab", {.key = "first"}).get() == 2);
         CHECK(node->submit("x", {.key = "large"}).get() == 5002);
         CHECK(error_of(node->submit("x", {.key = "empty"})) == NodeError::threw);
@@ -144,7 +135,6 @@ TEST_CASE("services_wait_for_the_cluster_version") {
 }
 
 TEST_CASE("services_leader_work_follows_the_leader") {
-    Scratch scratch;
     std::mutex mutex;
     std::map<Term, std::pair<NodeLeadership, bool>> runs;  // Each with whether it has ended.
     std::atomic<int> failures = 0;
@@ -155,27 +145,27 @@ TEST_CASE("services_leader_work_follows_the_leader") {
         return runs.size() >= begun &&
                static_cast<std::size_t>(count) == runs.size() - (begun - ended);
     };
-    {
-        Node<Length> one(options(scratch, 1, 2)), two(options(scratch, 2, 2));
-        for (Node<Length>* node : {&one, &two})
-            node->while_leading(
-                [&, node](const std::stop_token& stop, const NodeLeadership& leadership) {
-                    if (failures++ == 0) throw std::runtime_error("once");
-                    node->submit("a", {.in_term = leadership}).wait();
-                    std::unique_lock lock(mutex);
-                    runs[leadership.term] = {leadership, false};
-                    std::condition_variable_any().wait(lock, stop, [] { return false; });
-                    runs[leadership.term].second = true;
-                });
-        REQUIRE(eventually([&] { return runs_seen(1, 0); }));
-        const NodeLeadership first{one.status().raft.term, one.status().identity};
-        CHECK(!error_of(two.submit("b", {.in_term = first})));
-        CHECK(error_of(two.submit("b", {.in_term = {{first.term, "another"}}})) ==
-              NodeError::refused);
-        one.transfer({3 - one.status().raft.leader.value().value}).get();
-        REQUIRE(eventually([&] { return runs_seen(2, 1); }));
-        CHECK(error_of(two.submit("b", {.in_term = first})) == NodeError::refused);
-    }
+    NodeTestCluster<Length> nodes(cluster_of(2));
+    for (Node<Length>* node : {&nodes[0], &nodes[1]})
+        node->while_leading(
+            [&, node](const std::stop_token& stop, const NodeLeadership& leadership) {
+                if (failures++ == 0) throw std::runtime_error("once");
+                node->submit("a", {.in_term = leadership}).wait();
+                std::unique_lock lock(mutex);
+                runs[leadership.term] = {leadership, false};
+                std::condition_variable_any().wait(lock, stop, [] { return false; });
+                runs[leadership.term].second = true;
+            });
+    REQUIRE(eventually([&] { return runs_seen(1, 0); }));
+    const NodeLeadership first{nodes[0].status().raft.term, nodes[0].status().identity};
+    CHECK(!error_of(nodes[1].submit("b", {.in_term = first})));
+    CHECK(error_of(nodes[1].submit("b", {.in_term = {{first.term, "another"}}})) ==
+          NodeError::refused);
+    nodes[0].transfer({3 - nodes[0].status().raft.leader.value().value}).get();
+    REQUIRE(eventually([&] { return runs_seen(2, 1); }));
+    CHECK(error_of(nodes[1].submit("b", {.in_term = first})) == NodeError::refused);
+    nodes.stop(1);
+    nodes.stop(0);
     CHECK(runs_seen(2, 2));
 }
 
