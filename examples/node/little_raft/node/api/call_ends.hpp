@@ -31,7 +31,7 @@ enum class EmptyBraces {};
 void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
     auto log = [&] {
         const auto alive = options.lock();
-        return Logger{alive ? alive->on_event : nullptr};
+        return Logger{alive ? naming_cluster(alive->on_event, alive->cluster) : nullptr};
     };
     try {
         callback();

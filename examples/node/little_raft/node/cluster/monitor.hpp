@@ -15,9 +15,10 @@ class Monitor {
  public:
     explicit Monitor(std::string cluster) : cluster_(std::move(cluster)) {}
 
-    /// The same hook, but this remembers what it is told. This outlives the result's last call.
+    /// The same hook, but its events name the cluster, and this remembers them. This outlives the
+    /// result's last call.
     EventHook recording(EventHook hook) {
-        return [this, hook = std::move(hook)](const Event& event) {
+        return [this, hook = naming_cluster(std::move(hook), cluster_)](const Event& event) {
             if (event.level != Event::debug) record(event);
             if (hook) hook(event);
         };

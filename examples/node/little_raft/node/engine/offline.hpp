@@ -139,7 +139,8 @@ struct OfflineResult {
 template <Environment Env = SystemEnvironment>
 OfflineResult run_offline(const NodeOptions& given, const Service& service) {
     using Disk = typename Env::Disk;
-    const NodeOptions o = checked(given);
+    NodeOptions o = checked(given);
+    o.on_event = naming_cluster(std::move(o.on_event), o.cluster);
     require(o.recovers(),
             "one of --init, --inspect, --replay, --restore, --alone and --move is needed");
     if (o.init) return {initialize<Disk>(o)};

@@ -15,11 +15,20 @@ namespace little_raft::node {
 
 struct Event {
     enum Level { debug, info, warning, error, critical } level;
-    std::string_view text;  ///< One line for people, valid during the call.
+    std::string_view text;          ///< One line for people, valid during the call.
+    std::string_view cluster = {};  ///< NodeOptions::cluster, valid during the call.
 };
 using EventHook = std::function<void(const Event&)>;
 
 namespace detail {
+
+/// The same hook, but each event that it gets names the cluster.
+inline EventHook naming_cluster(EventHook hook, std::string cluster) {
+    if (!hook) return hook;
+    return [hook = std::move(hook), cluster = std::move(cluster)](const Event& event) {
+        hook({event.level, event.text, cluster});
+    };
+}
 
 inline std::string event_line(const Event& event) {
     static constexpr const char* levels[] = {"debug", "info", "warning", "error", "critical"};
