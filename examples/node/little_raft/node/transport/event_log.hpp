@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_EVENT_LOG_HPP
 #define LITTLE_RAFT_NODE_EVENT_LOG_HPP
 
+#include <algorithm>
 #include <map>
 #include <tuple>
 
@@ -11,13 +12,15 @@
 namespace little_raft::node {
 
 /// Logs the same event, for the same reason and replica, once in five seconds at most. Its next
-/// line says how many were left out.
+/// line says how many were left out. A dropped message or refused vote that any election can cause
+/// has the level debug, unless it persists.
 class RaftEventLog {
  public:
     explicit RaftEventLog(Logger log) : log_(std::move(log)) {}
 
     void add(const RaftEvent& event, Time now) {
         Seen& seen = seen_[{event.name, event.reason, event.peer}];
+        seen.streak.add(now);
         if (now < seen.quiet_until) {
             ++seen.left_out;
             return;
@@ -29,17 +32,56 @@ class RaftEventLog {
         line.append(": ").append(event.reason);
         if (seen.left_out > 0)
             line += " (" + std::to_string(seen.left_out) + " more since the last line)";
-        bool is_trouble = event.name == "poll_late" || event.name == "follower_silent" ||
-                          event.name.starts_with("clock_");
-        log_.tell(is_trouble ? Event::warning : Event::info, line);
-        seen = {now + std::chrono::seconds(5), 0};
+        log_.tell(level_of(event, seen.streak), line);
+        seen.quiet_until = now + std::chrono::seconds(5);
+        seen.left_out = 0;
     }
 
  private:
+    /// An event persists if it came in five different seconds, without a pause of ten seconds. A
+    /// burst counts once, because a single change of leader can make many messages stale.
+    class Streak {
+     public:
+        void add(Time now) {
+            if (now >= counted_at_ + std::chrono::seconds(10)) seconds_ = 0;
+            if (seconds_ > 0 && now < counted_at_ + std::chrono::seconds(1)) return;
+            counted_at_ = now;
+            ++seconds_;
+        }
+        bool persists() const { return seconds_ >= 5; }
+
+     private:
+        Time counted_at_;
+        std::uint64_t seconds_ = 0;
+    };
+
     struct Seen {
         Time quiet_until;
-        std::uint64_t left_out;
+        std::uint64_t left_out = 0;
+        Streak streak;
     };
+
+    static bool is_routine(const RaftEvent& event) {
+        static constexpr std::string_view reasons[] = {"its term is over",
+                                                       "that election is over",
+                                                       "it was not asked for",
+                                                       "it refuses its vote",
+                                                       "it is no member",
+                                                       "it is not known to lead",
+                                                       "it is not the next chunk of the snapshot",
+                                                       "a leader lives",
+                                                       "another candidate has the vote"};
+        return (event.name == "message_dropped" || event.name == "vote_refused") &&
+               std::find(std::begin(reasons), std::end(reasons), event.reason) != std::end(reasons);
+    }
+
+    static Event::Level level_of(const RaftEvent& event, const Streak& streak) {
+        if (is_routine(event) && !streak.persists()) return Event::debug;
+        const bool is_trouble = event.name == "poll_late" || event.name == "follower_silent" ||
+                                event.name.starts_with("clock_");
+        return is_trouble ? Event::warning : Event::info;
+    }
+
     Logger log_;
     std::map<std::tuple<std::string_view, std::string_view, std::optional<ReplicaId>>, Seen> seen_;
 };
