@@ -13,13 +13,14 @@
 #define LITTLE_RAFT_NODE_HTTP_HPP
 
 #include "little_raft/node/operations/http_responder.hpp"
+#include "little_raft/node/operations/metrics_check.hpp"
 #include "little_raft_node.hpp"
 
 namespace little_raft {
 
 /// The same options, with which a Node serves HTTP at `http` unless that is empty.
 inline NodeOptions with_node_http(NodeOptions options) {
-    options.on_http = node::detail::http_handler("little_raft_");
+    options.on_http = node::detail::http_handler(node::detail::node_metrics_prefix);
     return options;
 }
 

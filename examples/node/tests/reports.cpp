@@ -1,9 +1,13 @@
 // What operators are told: timings, readiness, and the texts of both.
 #include <doctest/doctest.h>
 
+#include <future>
+
 #include "little_raft/node/cluster/monitor.hpp"
 #include "little_raft/node/operations/metrics.hpp"
 #include "little_raft/node/operations/status.hpp"
+#include "little_raft/node/operations/user_metrics.hpp"
+#include "little_raft/node/transport/event_log.hpp"
 
 namespace report_tests {
 
@@ -116,6 +120,101 @@ TEST_CASE("report_events") {
     const std::string json = parts::status_json(report).text();
     CHECK(json.find("private") == json.npos);
     CHECK(json.ends_with(R"("text":"\u0022\u005cx0a\u005cxff"}]})"));
+}
+
+/// The levels of the lines for an event that comes `count` times, `gap` apart.
+std::vector<node::Event::Level> levels_of(const RaftEvent& event, int count, Duration gap) {
+    std::vector<node::Event::Level> levels;
+    node::RaftEventLog log({[&](const node::Event& line) { levels.push_back(line.level); }});
+    for (int i = 0; i < count; ++i) log.add(event, Time{} + i * gap);
+    return levels;
+}
+
+TEST_CASE("routine_drops_are_shown_only_if_they_persist") {
+    constexpr auto debug = node::Event::debug, info = node::Event::info;
+    const RaftEvent late{"message_dropped", "that election is over", ReplicaId{2}, {}};
+    CHECK(levels_of(late, 1000, 1ms) == std::vector{debug});
+    CHECK(levels_of(late, 8, 10s) == std::vector(8, debug));
+    CHECK(levels_of(late, 101, 100ms) == std::vector{debug, info, info});
+    CHECK(levels_of(late, 5, 9s) == std::vector{debug, debug, debug, debug, info});
+    CHECK(levels_of({"vote_refused", "a leader lives", {}, {}}, 6, 1s) == std::vector{debug, info});
+    CHECK(levels_of({"message_dropped", "another replica leads", {}, {}}, 1, 0s) ==
+          std::vector{info});
+}
+
+TEST_CASE("user_metrics_are_normalized") {
+    using parts::MetricsCheck;
+    CHECK(MetricsCheck::normalized("").empty());
+    CHECK(MetricsCheck::normalized("  a 1 \r\n\n \nb 2") == "a 1\nb 2\n");
+    const std::string valid = R"(# A comment.
+# HELP a:b Two\nlines, a \\ and a ".
+# TYPE a:b histogram
+a:b_bucket{le="+Inf",path="\"} ü\n"} 1e3
+a:b_bucket { le = "1" , } -0.5 1700000000000
+a:b_sum{} NaN
+_c +Inf
+)";
+    CHECK(MetricsCheck::normalized(valid) == valid);
+}
+
+TEST_CASE("invalid_user_metrics_are_refused") {
+    for (const char* line : {"b",
+                             "b one",
+                             "b 1e",
+                             "b 1-2",
+                             "b 1e999",
+                             "b 0x1",
+                             "b 1 2.5",
+                             "b 1 2 3",
+                             "1b 1",
+                             "b-c 1",
+                             "{x=\"1\"} 1",
+                             "b{x=1} 1",
+                             "b{x=\"1} 1",
+                             "b{x=\"1\" 1",
+                             "b{",
+                             "b{x=\"\\",
+                             "b{x=\"\\t\"} 1",
+                             "b{x:y=\"1\"} 1",
+                             "b{__name__=\"c\"} 1",
+                             "b{x=\"1\",x=\"2\"} 1",
+                             "a{y=\"2\",x=\"1\"} 2",
+                             "little_raft_term 1",
+                             "# TYPE little_raft_term gauge",
+                             "# TYPE a gauge",
+                             "# TYPE b meter",
+                             "# HELP a Again.",
+                             "# HELP b \\t",
+                             "# HELP"}) {
+        CAPTURE(line);
+        const std::string text = std::string("# HELP a A.\na{x=\"1\",y=\"2\"} 1\n") + line;
+        CHECK_THROWS_WITH(parts::MetricsCheck::normalized(text), doctest::Contains("line 3: "));
+    }
+    for (const std::string& text :
+         {std::string("# \xff"), std::string("# \0", 3), std::string((1 << 20) + 1, '#')})
+        CHECK_THROWS_AS(parts::MetricsCheck::normalized(text), std::invalid_argument);
+}
+
+TEST_CASE("user_metrics_share_a_slow_call") {
+    std::vector<std::string> errors;
+    std::promise<void> release;
+    parts::UserMetrics metrics([&](const std::string& error) { errors.push_back(error); });
+    const Time t;
+    CHECK(!metrics.begin(t));
+    metrics.set([released = release.get_future().share()] {
+        released.wait();
+        return "a 1";
+    });
+    const auto call = metrics.begin(t);
+    CHECK(metrics.begin(t + 5s) == call);
+    CHECK(!metrics.poll(*call, t + 999ms));
+    for (const Duration later : {1s, 60s, 61s}) CHECK(!metrics.poll(*call, t + later)->is_up);
+    CHECK(errors.size() == 2);
+    release.set_value();
+    while (!metrics.poll(*call, t)) std::this_thread::yield();
+    CHECK(metrics.poll(*call, t)->text == "a 1\n");
+    metrics.set({});
+    CHECK(!metrics.begin(t));
 }
 
 }  // namespace report_tests

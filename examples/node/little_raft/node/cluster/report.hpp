@@ -38,6 +38,12 @@ struct Sample {
     std::optional<double> sync = {}, commit = {}, apply = {};
 };
 
+/// What the hook of Node::export_metrics has given.
+struct UserMetricsReport {
+    bool is_up = false;
+    std::string text = {};  ///< In Prometheus' format.
+};
+
 struct Report {
     Time taken = {};
     Status raft = {};
@@ -67,6 +73,9 @@ struct Report {
     Duration blocked_for = {};   ///< If the loop does not respond: the age of all the above.
     std::deque<Sample> history = {};
     std::deque<RecentEvent> events = {};
+
+    // From the HTTP port, if the program has a hook.
+    std::optional<UserMetricsReport> user_metrics = {};
 
     bool leads() const { return raft.leader == raft.id; }
     const MemberReport* find_member(ReplicaId id) const {

@@ -56,13 +56,15 @@ inline bool has_admin_socket(const NodeOptions& options) {
 
 /// `ask` passes a call to the loop, from any thread.
 inline OperatorPortOptions operator_port_options(const NodeOptions& options,
-                                                 std::function<void(Call&&)> ask) {
-    return {has_admin_socket(options) ? options.directory : "",
-            [options, ask = std::move(ask)](const AdminCommand& command) {
-                return begin_call(command, options, ask);
-            },
-            options.http.empty() ? std::nullopt : std::optional(to_http_address(options.http)),
-            options.on_http};
+                                                 const std::function<void(Call&&)>& ask) {
+    return {
+        has_admin_socket(options) ? options.directory : "",
+        [options, ask](const AdminCommand& command) { return begin_call(command, options, ask); },
+        options.http.empty() ? std::nullopt : std::optional(to_http_address(options.http)),
+        options.on_http,
+        [ask](std::string error) {
+            ask({Call::log_error, std::move(error)});
+        }};
 }
 
 }  // namespace little_raft::node::detail

@@ -129,7 +129,10 @@ inline std::string metrics_text(const Report& report, std::string prefix) {
         out.gauge("certificate_expiry_timestamp_seconds",
                   "When this replica's certificate or its authority expires.",
                   *report.certificate_expiry);
-    return out.take() + report.own_metrics;
+    if (!report.user_metrics) return out.take() + report.own_metrics;
+    out.gauge("user_metrics_up", "Whether the program's hook returned valid metrics in time.",
+              report.user_metrics->is_up);
+    return out.take() + report.own_metrics + report.user_metrics->text;
 }
 
 }  // namespace little_raft::node::detail

@@ -12,6 +12,7 @@
 #include "../cluster/monitor.hpp"
 #include "admin_session.hpp"
 #include "request_port.hpp"
+#include "user_metrics.hpp"
 
 namespace little_raft::node::detail {
 
@@ -21,6 +22,7 @@ struct OperatorPortOptions {
     std::optional<Address> http;
     /// From the bytes of a request to those of its response.
     std::function<std::string(std::string_view, const Report&)> on_http;
+    UserMetrics::LogError log_error = {};  ///< Needed if a hook for metrics is set.
 };
 
 class OperatorPorts {
@@ -54,18 +56,34 @@ class OperatorPorts {
         if (socket_file_) socket_file_->remove();
     }
 
+    /// See Node::export_metrics.
+    void set_metrics_hook(UserMetrics::Hook hook) {
+        if (options_.http) user_metrics_.set(std::move(hook));
+    }
+    void close_metrics_hook(bool may_wait) { user_metrics_.close(may_wait); }
+
  private:
     static constexpr std::chrono::milliseconds pause{5};
 
     void open_http_port(const Logger& log) {
         auto on_request = [this](std::string_view bytes) {
-            return [this, request = std::string(bytes)](std::string& response) {
+            const auto collection =
+                asks_for_metrics(bytes) ? user_metrics_.begin(Clock::now()) : nullptr;
+            return [this, collection, request = std::string(bytes)](std::string& response) {
+                std::optional<UserMetricsReport> metrics;
+                if (collection) metrics = user_metrics_.poll(*collection, Clock::now());
+                if (collection && !metrics) return false;
+                report().user_metrics = std::move(metrics);
                 response = options_.on_http(request, report());
                 return true;
             };
         };
         ports_.emplace_back(listen_for_http(*options_.http), "\r\n\r\n", on_request);
         log.info("the status page is at http://{}/", options_.http->text());
+    }
+
+    static bool asks_for_metrics(std::string_view request) {
+        return request.starts_with("GET /metrics ") || request.starts_with("GET /metrics?");
     }
 
     void open_admin_socket() {
@@ -77,7 +95,7 @@ class OperatorPorts {
                             admin_protocol::request_end, on_request);
     }
 
-    const Report& report() { return report_ ? *report_ : report_.emplace(monitor_.report()); }
+    Report& report() { return report_ ? *report_ : report_.emplace(monitor_.report()); }
 
     void serve() {
         for (bool is_last = false; !is_last;) {
@@ -107,6 +125,7 @@ class OperatorPorts {
 
     Monitor& monitor_;
     OperatorPortOptions options_;
+    UserMetrics user_metrics_{options_.log_error};
     std::optional<AdminSocketFile> socket_file_;
     std::list<RequestPort> ports_;
     std::optional<Report> report_;  // Of this round.
