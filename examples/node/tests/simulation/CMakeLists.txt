@@ -1,19 +1,22 @@
-# Each test case of checks.cpp and databases.cpp is a CTest test node_simulation.NAME.
+# Each test case of node_checks is a CTest test node_simulation.NAME.
 target_link_libraries(little_raft_node_testing PRIVATE little_raft_test_settings)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     target_compile_options(little_raft_node_testing PRIVATE "$<$<CONFIG:Quick>:-O1>")
 endif()
 
-add_executable(node_checks checks.cpp databases.cpp)
+add_executable(node_checks checks.cpp databases.cpp overload.cpp)
 target_link_libraries(node_checks PRIVATE little_raft::node_testing little_raft_test_main)
 if(rapidcheck_FOUND)
     target_compile_definitions(node_checks PRIVATE LITTLE_RAFT_RAPIDCHECK)
     target_link_libraries(node_checks PRIVATE rapidcheck)
 endif()
-little_raft_find_cases(cases checks.cpp databases.cpp)
+little_raft_find_cases(cases checks.cpp databases.cpp overload.cpp)
 foreach(name IN LISTS cases)
     little_raft_add_test(node_simulation.${name} node_simulation node_checks node_checks --test-case=${name})
 endforeach()
 
 add_executable(node_soak EXCLUDE_FROM_ALL soak.cpp)
 target_link_libraries(node_soak PRIVATE little_raft::node_testing little_raft_test_settings)
+
+add_executable(node_load EXCLUDE_FROM_ALL load.cpp)
+target_link_libraries(node_load PRIVATE little_raft::node_testing little_raft_test_settings)

@@ -27,6 +27,18 @@ class Clients {
     /// Some answers are followed at once by a read on any replica.
     void submit(Computer& at, ObservedCommand command, Duration timeout, const OnEnd& on_end = {},
                 const Conditions& conditions = {}) {
+        auto read_afterwards = [this, on_end](const NodeError* error) {
+            if (on_end) on_end(!error);
+            if (!error && world_.random.one_in(4))
+                read(computers_[world_.random.index(computers_.size())], 2s);
+        };
+        submit_only(at, std::move(command), timeout, read_afterwards, conditions);
+    }
+
+    /// `on_end` gets null after an answer.
+    void submit_only(Computer& at, ObservedCommand command, Duration timeout,
+                     const std::function<void(const NodeError*)>& on_end,
+                     const Conditions& conditions) {
         if (!takes_calls(at)) return;
         command.number = world_.ledger.on_submit(at.run()->number, conditions);
         Call submit{Call::submit, to_bytes(command)};
@@ -34,12 +46,12 @@ class Clients {
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
         call(at, std::move(submit), timeout,
              [=, this, number = command.number](const NodeError* error, std::string_view answer) {
-                 if (on_end) on_end(!error);
-                 if (error) return world_.ledger.on_error(number, *error);
-                 world_.ledger.on_answer(number, decoded<std::size_t>(answer, "the answer"));
-                 ++answers;
-                 if (world_.random.one_in(4))
-                     read(computers_[world_.random.index(computers_.size())], 2s);
+                 if (error)
+                     world_.ledger.on_error(number, *error);
+                 else
+                     world_.ledger.on_answer(number, ObservedMachine::position_in(answer));
+                 answers += !error;
+                 on_end(error);
              });
     }
 
@@ -182,7 +194,7 @@ class Clients {
         Duration stalled_before;
         std::size_t bytes;
     };
-    /// The loop looks at deadlines every 20 ms, and all replicas share the time of costly commands.
+    /// The loop looks at deadlines every 20 ms, unless it is busy.
     static constexpr Duration grace = 400ms;
 
     /// A wiped replica may found a second cluster, of which it warns.

@@ -33,13 +33,13 @@ struct Run {
 class Computer {
  public:
     static constexpr const char* directory = "/data";
-    static constexpr Duration election_timeout = 500ms;
     static constexpr std::uint64_t seed_count = 5;  ///< Of --auto-join: the first computers.
 
     /// `members` is empty for one that joins.
     Computer(World& world, ReplicaId its_id, std::vector<Member> members)
         : id(its_id), world_(world), members_(std::move(members)) {
         if (world.setup.clocks_differ) wall_offset_ = draw_duration(world.random, 4s) - 2s;
+        volume.bytes_per_second = world.setup.bandwidths.disk;
     }
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
@@ -52,6 +52,7 @@ class Computer {
     bool has_crashed = false;
     bool runs_old_program = false, has_run_new_program = false;
     bool repeats_first_command_line = true;
+    Duration next_save_takes = {};
 
     static std::string address_of(ReplicaId replica) { return host_of(replica.value) + ":7000"; }
     bool is_initial_member() const { return !members_.empty(); }
@@ -67,6 +68,14 @@ class Computer {
     }
     /// The last that a replica here has published.
     NodeStatus status() const { return run() ? run_->loop->status() : last_status_; }
+
+    std::uint64_t unapplied_entries() const {
+        const Status raft = status().raft;
+        return run() ? raft.last_log_index.value - raft.last_applied.value : 0;
+    }
+    std::size_t kept_answer_bytes() const {
+        return run() ? run_->loop->replicated_state().kept_answer_bytes() : 0;
+    }
 
     /// The Raft messages of its last process: votes, acknowledgements and all others.
     std::uint64_t messages_sent() const {
@@ -96,7 +105,9 @@ class Computer {
             for (std::uint64_t seed = 1; seed <= seed_count; ++seed)
                 options.auto_join.push_back(address_of({seed}));
         }
-        options.election_timeout = election_timeout;
+        options.heartbeat = world_.setup.heartbeat;
+        options.election_timeout = world_.setup.election_timeout;
+        options.log_bytes_max = world_.setup.log_bytes_max;
         options.snapshot_every = world_.setup.snapshot_every;
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
         if (world_.setup.uses_leases) options.lease_drift = 10ms;
@@ -133,6 +144,7 @@ class Computer {
         shortages_at_start_ = volume.shortages;
         has_run_new_program |= !runs_old_program;
         run_ = std::make_unique<Run>(world_, make_process(), program());
+        run_->machine.save_time = [this] { return std::exchange(next_save_takes, {}); };
         const InProcess in_process(run_->process.get());
         try {
             run_->loop.emplace(run_->context, checked(options(repeats_first_command_line)),

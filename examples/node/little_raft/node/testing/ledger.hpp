@@ -49,8 +49,16 @@ class Ledger {
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
 
+    /// The most commands that were applied between the submission of a command and its own turn.
+    /// So much work was ahead of it. The next call looks only at commands submitted after this
+    /// call.
+    std::size_t take_peak_backlog() {
+        backlog_counts_from_ = commands_.size();
+        return std::exchange(peak_backlog_, 0);
+    }
+
     std::uint64_t on_submit(std::uint64_t process, Conditions conditions) {
-        commands_.push_back({process, std::move(conditions)});
+        commands_.push_back({process, std::move(conditions), order_.size()});
         return commands_.size() - 1;
     }
 
@@ -149,6 +157,7 @@ class Ledger {
     struct Command {
         std::uint64_t process;
         Conditions conditions;
+        std::size_t applied_before;  // When it was submitted.
         std::optional<std::size_t> position = {};
         bool is_denied = false;  // As not_done or refused.
     };
@@ -212,6 +221,8 @@ class Ledger {
             std::exchange(next, number + 1) <= number, "commands apply in the order of submission",
             [&] { return fmt::format("command {} was applied after a later one", number); });
         command.position = order_.size();
+        if (number >= backlog_counts_from_ && order_.size() > command.applied_before)
+            peak_backlog_ = std::max(peak_backlog_, order_.size() - command.applied_before);
         require_not_denied(number);
     }
 
@@ -263,6 +274,7 @@ class Ledger {
     std::vector<Command> commands_;
     std::vector<Applied> order_;
     std::size_t seen_ = 0, keyed_ = 0;
+    std::size_t peak_backlog_ = 0, backlog_counts_from_ = 0;
     std::uint64_t last_number_ = 0;
     std::map<std::string, Key> keys_;
     std::vector<NodeLeadership> leaderships_;

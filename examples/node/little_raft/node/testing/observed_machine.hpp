@@ -19,8 +19,18 @@ class ObservedMachine {
 
     /// These change its digests, and nothing that the ledger sees.
     bool answers_diverge = false, state_diverges = false;
+    /// Called in each save that holds the state. It returns how long that takes.
+    std::function<Duration()> save_time = [] { return Duration{}; };
 
-    /// An answer is the position of its command. This outlives the result.
+    static std::size_t position_in(std::string_view answer) {
+        Reader in(answer);
+        std::size_t position = 0;
+        codec::take(in, position, 0);
+        if (in.failed()) throw_unreadable("the answer");
+        return position;
+    }
+
+    /// An answer begins with the position of its command. This outlives the result.
     Service service() {
         Service service;
         service.shape = state_.users().service.shape;
@@ -95,7 +105,7 @@ class ObservedMachine {
     void add_apply(Service& service) {
         auto apply = [this](std::string_view bytes, const NodeApplyContext& context = {}) {
             auto command = decoded<ObservedCommand>(bytes, "a command");
-            world_.scheduler.spend(command.cost);
+            world_.scheduler.work(command.cost);
             return take(ObservedInput::of(std::move(command), context));
         };
         service.apply = apply;
@@ -125,7 +135,9 @@ class ObservedMachine {
             store_position(input);
         }
         const std::uint64_t digest = mix(users.digest + program_, position + answers_diverge);
-        return {.bytes = to_bytes(position), .digest = static_cast<std::uint32_t>(digest)};
+        std::string answer = to_bytes(position);
+        if (input.command) answer.append(input.command->answer_bytes, '\0');
+        return {.bytes = std::move(answer), .digest = static_cast<std::uint32_t>(digest)};
     }
 
     /// The node has finished with the command before this position.
@@ -141,9 +153,15 @@ class ObservedMachine {
             position_ = input.context().position();
     }
 
+    void on_save() {
+        ++world_.reached["a save"];
+        SimulatedHost::take_time(save_time());
+    }
+
     void add_bytes(Service& service) {
         service.save = [this]() -> SavedState {
             const Loan loan(*this);
+            on_save();
             return [saved = state_.save()] {
                 SimulatedHost::let_others_run(3);
                 return to_bytes(saved());
@@ -159,6 +177,7 @@ class ObservedMachine {
     void add_streams(Service& service) {
         service.write_state = [this](StreamWriter& out) {
             const Loan loan(*this);
+            on_save();
             codec::put(out, state_.save()(), 0);
         };
         service.read_state = [this](StreamReader& in) {
@@ -176,6 +195,7 @@ class ObservedMachine {
         service.database = {[this](const std::string& directory) { open(directory); },
                             [this](const std::string& directory) {
                                 const Loan loan(*this);
+                                on_save();
                                 database_.checkpoint(directory);
                             },
                             [this] {

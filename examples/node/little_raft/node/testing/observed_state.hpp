@@ -15,6 +15,7 @@ struct ObservedCommand {
     Duration cost = {};  ///< Of applying it.
     std::string padding = {};
     std::optional<Duration> timer = {};  ///< It moves the timer to so long after its own time.
+    std::size_t answer_bytes = 0;        ///< Of padding in its answer.
 };
 
 /// A command or a timer with its context, as a database stores it.

@@ -5,7 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "scheduler.hpp"
+#include "../api/options.hpp"
+#include "load.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -142,6 +143,10 @@ struct Setup {
     bool uses_time = false;             ///< The machines take a context, and have timers.
     bool clocks_differ = false;         ///< The wall clocks, which also step.
     bool timers_store_position = true;  ///< In a database.
+    Duration heartbeat = NodeOptions().heartbeat;
+    Duration election_timeout = NodeOptions().election_timeout;
+    std::uint64_t log_bytes_max = NodeOptions().log_bytes_max;
+    Bandwidths bandwidths = {};
 };
 
 struct Schedule {

@@ -28,6 +28,11 @@ inline Duration draw_duration(Random& random, Duration below) {
     return Duration(random.below(static_cast<std::uint64_t>(below.count())));
 }
 
+/// Precondition: the bandwidth is above 0.
+inline Duration transfer_time(std::uint64_t bytes, std::uint64_t bytes_per_second) {
+    return std::chrono::nanoseconds(bytes * 1'000'000'000 / bytes_per_second);
+}
+
 /// A run begins in 2030.
 inline std::chrono::system_clock::time_point wall_time_at(Time time) {
     return std::chrono::sys_days(std::chrono::days(21'915)) +
@@ -56,6 +61,7 @@ struct Process : std::enable_shared_from_this<Process> {
     Duration clock_offset = draw_duration(random, 1000h);
     Duration wall_offset = {};
     Time paused_until = {};
+    Time busy_until = {};  ///< Its loop; see Scheduler::work.
     /// False from the moment of its death, which may be within an event. It has no effect then.
     bool is_alive = true;
     bool has_lost_power = false;         ///< Its connections were not closed.
@@ -77,29 +83,37 @@ class InProcess {
 
 class Scheduler {
  public:
-    Time now() const { return now_; }
-    /// Code takes time, too.
+    /// As the code that runs sees it.
+    Time now() const { return now_ + running_.ahead; }
+    /// Code takes time, too. This passes for all processes, so it must be short.
     void spend(Duration time) { now_ += time; }
+    /// The loop that runs is busy for so long. The rest of its event happens that much later, and
+    /// its other events wait. Its jobs and the other processes go on meanwhile.
+    void work(Duration time) {
+        if (!running_.is_loop) return spend(time);
+        running_.ahead += time;
+    }
 
     /// Without a process, it is an event of the world.
     void after(Duration delay, Action action, Process* process = nullptr) {
-        if (process && !process->is_alive) return;
-        if (process) ++process->events;
-        events_.emplace(now_ + std::max(delay, Duration{}),
-                        Event{process ? process->shared_from_this() : nullptr, std::move(action)});
+        add(delay, std::move(action), process, /*is_loop=*/process != nullptr);
+    }
+    /// An event of another thread than the loop's.
+    void after_in_background(Duration delay, Action action, Process& process) {
+        add(delay, std::move(action), &process, /*is_loop=*/false);
     }
 
     /// False: no event is due up to `end`, which is the time now.
     bool run_one(Time end) {
-        if (events_.empty() || events_.begin()->first > end) {
+        if (events_.empty() || events_.begin()->first.time > end) {
             now_ = std::max(now_, end);
             return false;
         }
         auto next = events_.extract(events_.begin());
-        now_ = std::max(now_, next.key());
+        now_ = std::max(now_, next.key().time);
         const std::shared_ptr<Process> process = next.mapped().process;
-        if (process && process->is_alive && process->paused_until > now_) {
-            next.key() = process->paused_until;
+        if (const auto later = find_later_place(next.key(), next.mapped())) {
+            next.key() = *later;
             events_.insert(std::move(next));
             return true;
         }
@@ -107,7 +121,7 @@ class Scheduler {
         const Action action = std::move(next.mapped().action);
         if (process) --process->events;
         note(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
-        if (!process || process->is_alive) action();
+        if (!process || process->is_alive) run(action, next.mapped());
         if (thrown_inside_) std::rethrow_exception(std::exchange(thrown_inside_, nullptr));
         return true;
     }
@@ -136,10 +150,51 @@ class Scheduler {
     struct Event {
         std::shared_ptr<Process> process;
         Action action;
+        bool is_loop;
+    };
+    struct Place {
+        Time time;
+        std::uint64_t number;  // Events of one time stay in order.
+
+        bool operator<(const Place& other) const {
+            return time != other.time ? time < other.time : number < other.number;
+        }
+    };
+    struct Running {
+        bool is_loop = false;
+        Duration ahead = {};  // Of the world, by its work.
     };
 
+    void add(Duration delay, Action action, Process* process, bool is_loop) {
+        if (process && !process->is_alive) return;
+        if (process) ++process->events;
+        events_.emplace(
+            Place{now() + std::max(delay, Duration{}), ++places_},
+            Event{process ? process->shared_from_this() : nullptr, std::move(action), is_loop});
+    }
+
+    /// An event that waits for a busy loop keeps its number, so the loop's next turn does not
+    /// overtake it.
+    std::optional<Place> find_later_place(const Place& place, const Event& event) {
+        const Process* process = event.process.get();
+        if (!process || !process->is_alive) return std::nullopt;
+        if (process->paused_until > now_) return Place{process->paused_until, ++places_};
+        if (event.is_loop && process->busy_until > place.time)
+            return Place{process->busy_until, place.number};
+        return std::nullopt;
+    }
+
+    void run(const Action& action, const Event& event) {
+        const Running outer = std::exchange(running_, {event.is_loop});
+        action();
+        if (running_.ahead > Duration{}) event.process->busy_until = now();
+        running_ = outer;
+    }
+
     Time now_ = {};
-    std::multimap<Time, Event> events_;  // Those of one time stay in order.
+    Running running_;
+    std::map<Place, Event> events_;
+    std::uint64_t places_ = 0;
     std::uint64_t trace_ = 0;
     std::exception_ptr thrown_inside_;
 };

@@ -7,48 +7,72 @@
 
 #include <span>
 
+#include "fiber.hpp"
 #include "volume.hpp"
 
 namespace little_raft::node::detail::simulation {
 
 /// A job runs as one event, after the time that the disk takes. The process can still die within
-/// it, before any of its operations.
+/// it, before any of its operations. If the disk has a bandwidth, a job also waits within each sync
+/// of the log.
 class SimulatedWorker {
  public:
+    /// Without `may_wait`, the bytes of its jobs only delay the syncs of other workers.
+    explicit SimulatedWorker(bool may_wait = true) { queue_->may_wait = may_wait; }
+    SimulatedWorker(const SimulatedWorker&) = delete;
+    ~SimulatedWorker() {
+        while (queue_->waiting_job) queue_->go_on();
+    }
+
     void post(Action job) {
         queue_->jobs.push_back(std::move(job));
         schedule(queue_, *Process::current);
     }
     void drain() {
-        while (!queue_->jobs.empty()) queue_->run_first();
+        while (queue_->has_work()) queue_->go_on();
     }
     void stop() { drain(); }
 
  private:
     struct Queue {
         std::deque<Action> jobs;
-        bool is_scheduled = false;
+        std::unique_ptr<Fiber> waiting_job;
+        Duration wait = {};  // Of that job.
+        bool is_scheduled = false, may_wait = true;
 
-        void run_first() {
-            const Action job = std::move(jobs.front());
-            jobs.pop_front();
-            job();
+        bool has_work() const { return waiting_job || !jobs.empty(); }
+
+        void go_on() {
+            std::unique_ptr<Fiber> fiber = std::move(waiting_job);
+            if (!fiber) {
+                Action job = std::move(jobs.front());
+                jobs.pop_front();
+                if (!may_wait || Process::current->volume.bytes_per_second == 0) return job();
+                fiber = std::make_unique<Fiber>(std::move(job));
+            }
+            if (const std::optional<Duration> waits = fiber->resume()) {
+                wait = *waits;
+                waiting_job = std::move(fiber);
+            }
+        }
+
+        Duration draw_delay(Process& process) const {
+            const Volume::Faults& faults = process.volume.faults;
+            if (faults.hangs_until > process.scheduler.now()) return 100ms;
+            if (waiting_job) return wait;
+            return faults.least_latency + draw_duration(process.random, faults.latency);
         }
     };
 
     static void schedule(const std::shared_ptr<Queue>& queue, Process& process) {
-        if (queue->jobs.empty() || std::exchange(queue->is_scheduled, true)) return;
+        if (!queue->has_work() || std::exchange(queue->is_scheduled, true)) return;
         const Volume::Faults& faults = process.volume.faults;
-        const Duration delay = faults.hangs_until > process.scheduler.now()
-                                   ? Duration(100ms)
-                                   : draw_duration(process.random, faults.latency);
         auto run = [queue, &process, &faults] {
-            if (!queue->jobs.empty() && faults.hangs_until <= process.scheduler.now())
-                queue->run_first();
+            if (queue->has_work() && faults.hangs_until <= process.scheduler.now()) queue->go_on();
             queue->is_scheduled = false;
             schedule(queue, process);
         };
-        process.scheduler.after(delay, run, &process);
+        process.scheduler.after_in_background(queue->draw_delay(process), run, process);
     }
 
     std::shared_ptr<Queue> queue_ = std::make_shared<Queue>();
@@ -63,7 +87,7 @@ struct SimulatedHost : SimulatedClock {
         auto task =
             std::make_shared<std::packaged_task<std::invoke_result_t<Job>()>>(std::move(job));
         std::shared_ptr<void>& worker = Process::current->async_worker;
-        if (!worker) worker = std::make_shared<SimulatedWorker>();
+        if (!worker) worker = std::make_shared<SimulatedWorker>(/*may_wait=*/false);
         static_cast<SimulatedWorker*>(worker.get())->post([task] {
             Process::current->is_in_job = true;
             (*task)();
@@ -78,8 +102,15 @@ struct SimulatedHost : SimulatedClock {
         Process& process = *Process::current;
         if (!process.is_in_job || !process.random.one_in(once_in)) return;
         const Duration longest = process.random.one_in(50) ? Duration(1500ms) : 20ms;
+        take_time(draw_duration(process.random, longest));
+    }
+
+    /// For the loop, or for a place where such a job holds no lock.
+    static void take_time(Duration time) {
+        Process& process = *Process::current;
+        if (!process.is_in_job) return process.scheduler.work(time);
         process.is_in_job = false;
-        process.scheduler.run_inside(draw_duration(process.random, longest));
+        process.scheduler.run_inside(time);
         process.is_in_job = true;
     }
 };
@@ -124,6 +155,7 @@ class SimulatedFile {
             bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
         Process::current->scheduler.note(fitting);
         inode_->change({offset_, std::string(fitting)});
+        volume_.use_bandwidth(fitting.size(), Process::current->scheduler.now());
         offset_ += fitting.size();
         if (fitting.size() == bytes.size()) return;
         ++volume_.errors_injected;
@@ -139,7 +171,10 @@ class SimulatedFile {
         if (Process::current->is_alive) inode_->unsynced.clear();
         throw DiskError::of_code("cannot sync " + path_, EIO);
     }
-    void sync_data() { sync(); }
+    void sync_data() {
+        Fiber::wait(volume_.busy_until - Process::current->scheduler.now());
+        sync();
+    }
     void write_back(std::uint64_t, std::uint64_t) { SimulatedHost::let_others_run(40); }
     void drop_from_cache(std::uint64_t, std::uint64_t) const {}
     void free_if_deleted() const {}

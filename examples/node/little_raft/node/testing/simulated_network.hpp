@@ -145,9 +145,10 @@ class SimulatedStream {
     }
     bool write(std::string_view bytes, const OnEnd& handler) {
         const bool is_broken = port_->has_ended;
-        if (!is_broken && port_->process->is_alive) wires().send(port_, std::string(bytes));
-        if (!is_broken && !port_->process->random.one_in(4)) return true;
-        post([handler, is_broken] { handler(is_broken ? broken() : std::error_code()); });
+        const bool sends = !is_broken && port_->process->is_alive;
+        const Duration wait = sends ? wires().send(port_, std::string(bytes)) : Duration{};
+        if (!is_broken && wait == Duration{} && !port_->process->random.one_in(4)) return true;
+        post([handler, is_broken] { handler(is_broken ? broken() : std::error_code()); }, wait);
         return false;
     }
     void close() { wires().close(port_); }

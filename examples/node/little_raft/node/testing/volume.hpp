@@ -85,10 +85,13 @@ class Volume {
         bool is_database_locked = false;  ///< For its next call.
         std::uint64_t opens_without_descriptor = 0;
         Time hangs_until = {};
-        Duration latency = 1ms;  ///< Of a job, at most.
+        Duration least_latency = {};  ///< Of a job.
+        Duration latency = 1ms;       ///< On top of that, at most.
     };
 
     Faults faults;
+    std::uint64_t bytes_per_second = 0;  ///< See Bandwidths::disk.
+    Time busy_until = {};                ///< With the bytes that were written so far.
     /// A replica has no other reason to stop.
     std::uint64_t errors_injected = 0;
     /// Of descriptors or room. A further reason not to start.
@@ -136,6 +139,11 @@ class Volume {
         const bool fails = count_down(faults.operations_until_error);
         errors_injected += fails;
         return !fails;
+    }
+
+    void use_bandwidth(std::size_t bytes, Time now) {
+        if (bytes_per_second > 0)
+            busy_until = std::max(busy_until, now) + transfer_time(bytes, bytes_per_second);
     }
 
     std::shared_ptr<Inode> create(const std::string& path, bool is_directory = false) {

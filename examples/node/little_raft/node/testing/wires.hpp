@@ -42,7 +42,11 @@ class Wires {
  public:
     Wires(Scheduler& scheduler, std::uint64_t seed) : scheduler_(scheduler), random_(seed) {}
 
-    Duration latency = 1ms;  ///< At most.
+    Duration least_latency = 20us;
+    Duration latency = 1ms;  ///< On top of that, at most.
+    /// By computer: a further delay of all that it sends or receives.
+    std::map<std::size_t, Duration> distances;
+    std::uint64_t bytes_per_second = 0;  ///< See Bandwidths::link.
     /// From one computer to another. A pair is there once for each fault.
     std::multiset<std::pair<std::size_t, std::size_t>> blocked;
     std::map<std::size_t, std::weak_ptr<Backlog>> listeners;
@@ -65,18 +69,29 @@ class Wires {
         return true;
     }
 
-    void send(const std::shared_ptr<Port>& from, std::string bytes) {
-        if (from->is_silent) return;
+    /// Returns how long it takes until the socket's buffer has taken all the bytes.
+    Duration send(const std::shared_ptr<Port>& from, std::string bytes) {
+        if (from->is_silent) return {};
         scheduler_.note(bytes);
-        from->in_transit.emplace_back(scheduler_.now() + delay(), std::move(bytes));
-        if (from->in_transit.size() == 1) deliver_later(from);
+        const Time now = scheduler_.now();
+        if (bytes_per_second == 0 || bytes.empty()) {
+            put_in_transit(from, now, std::move(bytes));
+            return {};
+        }
+        Time& free_at = links_free_at_[{from->process->computer, from->other_computer}];
+        for (std::size_t at = 0; at < bytes.size(); at += packet_bytes) {
+            std::string packet = bytes.substr(at, packet_bytes);
+            free_at = std::max(free_at, now) + transfer_time(packet.size(), bytes_per_second);
+            put_in_transit(from, free_at, std::move(packet));
+        }
+        return std::max(free_at - now - transfer_time(buffer_bytes, bytes_per_second), Duration{});
     }
 
     void close(const std::shared_ptr<Port>& port) {
         if (std::exchange(port->is_closed, true)) return;
         port->end();
         port->on_news = nullptr;
-        if (!port->process->has_lost_power) return send(port, {});
+        if (!port->process->has_lost_power) return void(send(port, {}));
         port->in_transit.clear();
         end_later(port->other, keep_alive_timeout);
     }
@@ -92,11 +107,21 @@ class Wires {
         }
     }
 
-    Duration delay() { return 20us + draw_duration(random_, latency); }
+    Duration delay() { return least_latency + draw_duration(random_, latency); }
 
  private:
     /// As the real connections set them.
     static constexpr Duration user_timeout = 3s, keep_alive_timeout = 6s;
+    static constexpr std::size_t packet_bytes = 16 << 10, buffer_bytes = 64 << 10;
+
+    void put_in_transit(const std::shared_ptr<Port>& from, Time leaves, std::string bytes) {
+        Time arrives = leaves + delay();
+        for (const auto& [computer, distance] : distances)
+            if (computer == from->process->computer || computer == from->other_computer)
+                arrives += distance;
+        from->in_transit.emplace_back(arrives, std::move(bytes));
+        if (from->in_transit.size() == 1) deliver_later(from);
+    }
 
     std::vector<std::shared_ptr<Port>> pick(std::size_t computer) {
         std::vector<std::vector<std::shared_ptr<Port>>> pairs;
@@ -143,6 +168,7 @@ class Wires {
     Scheduler& scheduler_;
     Random random_;
     std::vector<std::weak_ptr<Port>> dialled_;
+    std::map<std::pair<std::size_t, std::size_t>, Time> links_free_at_;
 };
 
 }  // namespace little_raft::node::detail::simulation

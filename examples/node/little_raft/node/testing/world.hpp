@@ -15,6 +15,7 @@ struct World {
           random(mix(schedule.seed, 1)),
           is_verbose(narrates) {
         setup.uses_time |= subject.make_machine().service.needs_time();
+        wires.bytes_per_second = setup.bandwidths.link;
     }
 
     ObservedCommand draw_command() { return {0, subject.make_command(random.next())}; }

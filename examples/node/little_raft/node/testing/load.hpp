@@ -1,0 +1,53 @@
+// A load of open-loop clients, and what limits the cluster that gets it.
+#ifndef LITTLE_RAFT_NODE_LOAD_HPP
+#define LITTLE_RAFT_NODE_LOAD_HPP
+
+#include <limits>
+
+#include "scheduler.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+inline double to_seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
+
+/// A bandwidth of 0 has no limit.
+struct Bandwidths {
+    std::uint64_t disk = 0;  ///< Bytes per second, of each computer.
+    std::uint64_t link = 0;  ///< Bytes per second, from each computer to each other computer.
+};
+
+/// Calls that come at a steady rate, whether or not earlier calls have ended.
+struct Load {
+    /// A watch waits for the next command, so it needs another load beside it.
+    enum Kind { commands, keyed_commands, reads, watches } kind = commands;
+    std::uint64_t calls = 0;
+    Duration lasts = {};  ///< 0: all calls come at once.
+    /// The calls go to these in turn. They count as Step::who does when the load begins. Empty:
+    /// all.
+    std::vector<std::size_t> replicas = {};
+    Duration cost = {};  ///< On the loop: of each apply, or of the function that reads.
+    std::size_t command_bytes = 0, answer_bytes = 0;  ///< Besides the few that each has anyway.
+    Duration timeout = 2s;
+
+    bool has_commands() const { return kind <= keyed_commands; }
+    double per_second() const { return static_cast<double>(calls) / to_seconds(lasts); }
+    void set_rate(double calls_per_second, Duration time) {
+        lasts = time;
+        calls = static_cast<std::uint64_t>(calls_per_second * to_seconds(time));
+    }
+
+    /// How many such calls a cluster could answer in a second. For reads: each replica could.
+    double capacity(const Bandwidths& bandwidths) const {
+        constexpr std::size_t overhead_bytes = 20;
+        double most = cost > Duration{} ? 1 / to_seconds(cost) : std::numeric_limits<double>::max();
+        for (const std::uint64_t bandwidth : {bandwidths.disk, bandwidths.link})
+            if (bandwidth > 0 && has_commands())
+                most = std::min(most, static_cast<double>(bandwidth) /
+                                          static_cast<double>(command_bytes + overhead_bytes));
+        return most;
+    }
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_LOAD_HPP

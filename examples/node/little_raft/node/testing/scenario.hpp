@@ -1,0 +1,60 @@
+// Gives a simulated cluster a chosen load, and measures how it copes. scenario_impl.hpp defines it.
+#ifndef LITTLE_RAFT_NODE_SCENARIO_HPP
+#define LITTLE_RAFT_NODE_SCENARIO_HPP
+
+#include "search.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// Three replicas with the node's default options, whose machines save off the loop.
+inline Setup default_setup() {
+    const NodeOptions defaults;
+    Setup setup{3, false, false, false, defaults.snapshot_every, defaults.waiting_bytes_max, {}};
+    setup.keeping = Keeping::streams_off_loop;
+    return setup;
+}
+
+struct Scenario {
+    std::vector<Load> loads;  ///< They begin together, in a cluster that has a leader.
+    Setup setup = default_setup();
+    Duration link_latency = {}, disk_latency = {};  ///< Besides up to 1 ms at random.
+    Duration first_save_takes = {};                 ///< On each replica.
+    std::uint64_t seed = 1;
+};
+
+struct LoadFigures {
+    std::uint64_t calls = 0, answered = 0, not_done = 0, unknown = 0;
+    double capacity = 0;                           ///< See Load::capacity.
+    double answered_per_second = 0;                ///< While the load lasted.
+    Duration median = {}, p99 = {}, slowest = {};  ///< Of the answered calls.
+    Duration median_refusal = {};                  ///< Of the calls that were not done.
+    std::map<ReplicaId, std::uint64_t> answered_by_replica = {};
+    std::vector<std::uint64_t> answered_by_second = {};
+    std::vector<Duration> slowest_by_second = {};
+
+    double share_of_capacity() const { return answered_per_second / capacity; }
+    double share_unknown() const {
+        return static_cast<double>(unknown) / static_cast<double>(calls);
+    }
+};
+
+struct Figures {
+    std::string broken_law = {};  ///< With its detail. The run has ended there.
+    std::vector<LoadFigures> loads = {};
+    ReplicaId first_leader = {};
+    std::uint64_t elections = 0;
+    std::uint64_t saves = 0;
+    std::size_t peak_backlog = 0;  ///< See Ledger::take_peak_backlog.
+    /// These two are of the replica that had the most.
+    std::uint64_t peak_unapplied_entries = 0;
+    std::size_t peak_kept_answer_bytes = 0;
+    /// On the slowest replica, 3 s after the loads. Duration::max(): no answer within a minute.
+    Duration command_afterwards = {}, read_afterwards = {};
+};
+
+LITTLE_RAFT_NODE_TESTING_INLINE Figures run_scenario(const Scenario& scenario);
+LITTLE_RAFT_NODE_TESTING_INLINE std::string to_text(const Figures& figures);
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_SCENARIO_HPP

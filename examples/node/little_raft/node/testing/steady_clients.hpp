@@ -1,0 +1,92 @@
+// The clients of one Load, and how each of their calls has ended.
+#ifndef LITTLE_RAFT_NODE_STEADY_CLIENTS_HPP
+#define LITTLE_RAFT_NODE_STEADY_CLIENTS_HPP
+
+#include "simulated_cluster.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class SteadyClients {
+ public:
+    struct Record {
+        /// A call stays open if its process dies. A read that fails counts as not done.
+        enum Outcome { open, answered, not_done, unknown } outcome;
+        ReplicaId replica;
+        Time began, ended;
+    };
+
+    /// The load begins now. This lives until the cluster runs no more events.
+    SteadyClients(SimulatedCluster& cluster, Load its_load)
+        : load(std::move(its_load)), began(cluster.world.scheduler.now()), cluster_(cluster) {
+        for (const std::size_t who : load.replicas) computers_.push_back(&cluster.find(who));
+        if (computers_.empty()) computers_ = cluster.active();
+        call_those_due();
+    }
+    SteadyClients(const SteadyClients&) = delete;
+
+    const Load load;
+    const Time began;
+
+    /// In the order in which they began. A replica that is down gets no call.
+    const std::vector<Record>& records() const { return records_; }
+
+ private:
+    static constexpr Duration shortest_gap = 1ms;
+
+    Time time_of(std::uint64_t call) const {
+        return began + load.lasts * static_cast<Duration::rep>(call) /
+                           static_cast<Duration::rep>(load.calls);
+    }
+
+    void call_those_due() {
+        const Time now = world_.scheduler.now();
+        for (; next_ < load.calls && time_of(next_) <= now; ++next_)
+            if (Computer& at = *computers_[testing::as_size(next_ % computers_.size())]; at.run())
+                call(at);
+        if (next_ < load.calls)
+            world_.scheduler.after(std::max(time_of(next_) - now, shortest_gap),
+                                   [this] { call_those_due(); });
+    }
+
+    void call(Computer& at) {
+        const std::size_t place = records_.size();
+        records_.push_back({Record::open, at.id, world_.scheduler.now(), never});
+        if (load.has_commands()) return submit(at, place);
+        auto on_end = [this, place](bool is_answered) {
+            if (is_answered) world_.scheduler.work(load.cost);
+            end(place, is_answered ? Record::answered : Record::not_done);
+        };
+        if (load.kind == Load::reads) return cluster_.clients.read(at, load.timeout, on_end);
+        cluster_.clients.watch(at, world_.ledger.applied() + 1, load.timeout, on_end);
+    }
+
+    void submit(Computer& at, std::size_t place) {
+        ObservedCommand command = world_.draw_command();
+        command.cost = load.cost;
+        command.padding.resize(load.command_bytes);
+        command.answer_bytes = load.answer_bytes;
+        Conditions conditions;
+        if (load.kind == Load::keyed_commands)
+            conditions.key = std::to_string(world_.random.next());
+        auto on_end = [this, place](const NodeError* error) {
+            if (!error) return end(place, Record::answered);
+            end(place, error->may_have_happened() ? Record::unknown : Record::not_done);
+        };
+        cluster_.clients.submit_only(at, std::move(command), load.timeout, on_end, conditions);
+    }
+
+    void end(std::size_t place, Record::Outcome outcome) {
+        records_[place].outcome = outcome;
+        records_[place].ended = world_.scheduler.now();
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    std::vector<Computer*> computers_;
+    std::uint64_t next_ = 0;
+    std::vector<Record> records_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_STEADY_CLIENTS_HPP
