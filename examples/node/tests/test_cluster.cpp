@@ -216,11 +216,12 @@ TEST_CASE("test_cluster_prints_its_log_only_after_an_exception") {
     const auto run = [](bool fails) {
         try {
             NodeTestCluster<Length> nodes(cluster_of(1));
+            nodes.isolate(0);
             if (fails) throw std::range_error("a failed assertion");
         } catch (const std::range_error&) {
         }
     };
-    const std::string line = "info [0] term 1: replica 1 leads";
+    const std::string line = "[0] is isolated by the test";
     CHECK(standard_error_of([&] { run(false); }).empty());
     CHECK(count_in(standard_error_of([&] { run(true); }), line) == 1);
     setenv("LITTLE_RAFT_EVENTS", "1", 1);
