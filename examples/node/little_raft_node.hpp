@@ -205,6 +205,13 @@ class Node {
     }
 #endif
 
+    /// Adds the text that `hook` returns, in Prometheus' format, to /metrics of the HTTP port. The
+    /// hook runs in a thread of its own, and may wait for this node; the destructor waits for the
+    /// hook. A later call replaces the hook. Without an HTTP port this does nothing.
+    void export_metrics(std::function<std::string()> hook) {
+        engine_.export_metrics(std::move(hook));
+    }
+
     /// Compares the states of all members at one entry of the log. Each stops applying while it
     /// goes through its state.
     void verify(Callback<NodeVerification> done) { verify_to(std::move(done)); }

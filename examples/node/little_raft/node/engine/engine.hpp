@@ -32,6 +32,7 @@ class Engine {
     /// An empty string for the next command, which may have room already.
     LITTLE_RAFT_NODE_INLINE std::string take_spare_buffer();
     LITTLE_RAFT_NODE_INLINE NodeStatus status() const;
+    LITTLE_RAFT_NODE_INLINE void export_metrics(std::function<std::string()> hook);
     LITTLE_RAFT_NODE_INLINE int wait();
     /// The first step of the destructor: all calls end, and later ones fail at once. False: this is
     /// the loop's thread, so that must wait.

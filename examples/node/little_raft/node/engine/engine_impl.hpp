@@ -133,7 +133,10 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
 }
 
 LITTLE_RAFT_NODE_INLINE Engine::~Engine() {
-    if (!shut_down()) {
+    const bool has_ended = shut_down();
+    // The hook may use this engine, and may wait for a call that only the loop can end.
+    if (parts_->ports) parts_->ports->close_metrics_hook(/*may_wait=*/has_ended);
+    if (!has_ended) {
         Parts::destroy_after_handler(std::move(parts_));
     } else if (const auto executor = parts_->executor) {
         const auto no_handlers = executor->exclude_handlers();
@@ -164,6 +167,10 @@ LITTLE_RAFT_NODE_INLINE std::string Engine::take_spare_buffer() {
     return parts_->loop.take_spare_buffer();
 }
 LITTLE_RAFT_NODE_INLINE NodeStatus Engine::status() const { return parts_->loop.status(); }
+
+LITTLE_RAFT_NODE_INLINE void Engine::export_metrics(std::function<std::string()> hook) {
+    if (parts_->ports) parts_->ports->set_metrics_hook(std::move(hook));
+}
 
 LITTLE_RAFT_NODE_INLINE int Engine::wait() {
     if (parts_->io.get_executor().running_in_this_thread())
