@@ -72,6 +72,45 @@ def test_http_metrics(c):
         assert slow[f'{name}_seconds_bucket{{le="0.5"}}'] < slow[f"{name}_seconds_count"]
 
 
+def user_metrics(c, how, is_up):
+    """Sets the hook of replica 1, and returns a scrape after its effect. A loaded machine can make any hook late."""
+    assert c[1].ask("metrics " + how) == "ok"
+    return wait_until(lambda: [m for m in [metrics(c, 1)] if m["user_metrics_up"] == is_up], "the hook is called")[0]
+
+
+def test_user_metrics(c):
+    start(c, 1, c.members([1])).insist("length")
+    assert "user_metrics_up" not in metrics(c, 1)
+    assert user_metrics(c, "throws", is_up=0)["term"] >= 1
+    c[1].says("the program's metrics are left out, because its hook")
+    assert "private" not in get(c, 1, "/status")[1]
+    assert "fine" not in user_metrics(c, "invalid", is_up=0)
+    for count in 1, 2:
+        assert c[1].ask("append word") == str(count)
+        assert user_metrics(c, "words", is_up=1)["words_stored"] == count
+    c[1].stop()
+
+
+def test_user_metrics_hang(c):
+    start(c, 1, c.members([1])).insist("length")
+    hold = pathlib.Path("hold")
+    hold.touch()
+    assert user_metrics(c, "held", is_up=0)["term"] >= 1
+    c[1].says("its hook has not returned after 1 s")
+    assert get(c, 1, "/live")[0] == 200 and c[1].ask("append word") == "1"
+    wait_until_ready("data1")
+    hold.unlink()
+    assert user_metrics(c, "held", is_up=1)["released"] == 1
+
+    hold.touch()
+    wait_until(lambda: metrics(c, 1)["user_metrics_up"] == 0, "the hook hangs again")
+    stopper = beside(c[1].stop)
+    c[1].says("this replica has stopped")
+    hold.unlink()
+    stopper.join()
+    assert c[1].exit_status() == 0 and "the hook outlasts the replica" in c[1].log
+
+
 def test_http_probes(c):
     start(c, 1).says("the status page is at")
     assert get(c, 1, "/live") == (200, "ok\n")

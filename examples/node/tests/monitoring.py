@@ -10,7 +10,7 @@ from admin_socket import admin, insist
 from browser import Browser
 from harness import TIMEOUT, wait_until
 from history import Workload
-from http_port import HTTP_PORT, get, metrics, start, start_all
+from http_port import HTTP_PORT, get, metrics, start, start_all, user_metrics
 from processes import main
 from rotation import issue, make_authority
 
@@ -21,6 +21,7 @@ MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
 
 def test_promtool(c):
     start_all(c)
+    assert "words_stored" in user_metrics(c, "words", is_up=1)  # The guide's example.
     with Workload(c):
         for i in c:
             subprocess.run(["promtool", "check", "metrics"], input=get(c, i, "/metrics")[1].encode(), check=True, timeout=TIMEOUT)

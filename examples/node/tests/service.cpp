@@ -5,6 +5,9 @@
 //                       and differs between replicas for process-id
 //     TAG block         waits for the node on its loop
 //     TAG flags         the values of this program's own options
+//     TAG metrics HOW   sets a hook for metrics: words, throws, invalid, or held, which waits while
+//                       there is a file named hold
+//     TAG throw         makes a callback throw
 //     TAG exit          returns from main while the node runs
 //     TAG length, TAG list, TAG and any line for administer()
 #include <dlfcn.h>
@@ -44,6 +47,62 @@ void reply(const std::string& tag, const std::string& text) {
     std::fflush(stdout);
 }
 
+void export_word_count(little_raft::Node<Words>& node) {
+    node.export_metrics([&node] {
+        auto count = node.read_local([](const Words& state) { return state.words.size(); });
+        return fmt::format(
+            "# HELP words_stored Words in the list.\n"
+            "# TYPE words_stored gauge\n"
+            "words_stored {}\n",
+            count.get());
+    });
+}
+
+void export_metrics(little_raft::Node<Words>& node, const std::string& how) {
+    if (how == "words") return export_word_count(node);
+    node.export_metrics([&node, how] {
+        if (how == "throws") throw std::runtime_error("private");
+        if (how == "invalid") return std::string("fine 1\nlittle_raft_term 7\n");
+        while (std::filesystem::exists("hold"))
+            std::this_thread::sleep_for(std::chrono::milliseconds(5));
+        if (node.status().stopped) fmt::print(stderr, "the hook outlasts the replica\n");
+        return std::string("released 1");
+    });
+}
+
+void print_with_cluster(const little_raft::node::Event& event) {
+    const char* level = event.level == little_raft::node::Event::debug ? "debug" : "shown";
+    fmt::print(stderr, "[{}] {} {}\n", event.cluster, level, event.text);
+}
+
+void carry_out(little_raft::Node<Words>& node, const std::string& tag, const std::string& line) {
+    auto answer = [tag](std::future<std::string> result) {
+        try {
+            reply(tag, result.get());
+        } catch (const little_raft::NodeError& error) {
+            reply(tag, fmt::format("error {}: {}", error.may_have_happened() ? "maybe" : "no",
+                                   error.what()));
+        }
+    };
+    if (line.starts_with("append ")) {
+        node.submit(line.substr(7), answer);
+    } else if (line == "length" || line == "list") {
+        node.read(line == "list" ? &Words::list : &Words::length, answer);
+    } else if (line == "block") {
+        node.read([&node](const Words&) { return node.submit("never").get(); }, answer);
+    } else if (line == "throw") {
+        node.read_local(&Words::length, [answer](std::future<std::string> result) {
+            answer(std::move(result));
+            throw std::runtime_error("as asked");
+        });
+    } else if (line.starts_with("metrics ")) {
+        export_metrics(node, line.substr(8));
+        reply(tag, "ok");
+    } else {
+        reply(tag, little_raft::administer(node, line));
+    }
+}
+
 sockaddr_in source{};
 std::optional<little_raft::Node<Words>> global_node;
 
@@ -75,41 +134,28 @@ int main(int argc, char** argv) {
     }
     std::string greeting = "hello", unused;
     std::uint16_t port = 80;
-    bool is_loud = false;
+    bool is_loud = false, prints_all_events = false;
     auto options = little_raft::node_options(
         argc, argv, {},
         {.flags = {{"--greeting TEXT", &greeting, "what clients are told"},
                    {"--port N", &port, "where they connect"},
                    {"--accept-changed-types TEXT", &unused, "hides an option of the node"},
+                   {"--all-events", &prints_all_events},
                    {"--loud", &is_loud}},
          .environment_prefix = "WORDS_"});
 #ifdef SERVICE_WITH_HTTP
     options = little_raft::with_node_http(options);
 #endif
+    if (prints_all_events) options.on_event = print_with_cluster;
     if (inet_pton(AF_INET, options.bind.c_str(), &source.sin_addr) == 1)
         source.sin_family = AF_INET;
     little_raft::Node<Words>& node = global_node.emplace(options);
     for (std::string tag, line; std::cin >> tag >> std::ws && std::getline(std::cin, line);) {
-        auto answer = [tag](std::future<std::string> result) {
-            try {
-                reply(tag, result.get());
-            } catch (const little_raft::NodeError& error) {
-                reply(tag, fmt::format("error {}: {}", error.may_have_happened() ? "maybe" : "no",
-                                       error.what()));
-            }
-        };
-        if (line.starts_with("append "))
-            node.submit(line.substr(7), answer);
-        else if (line == "length" || line == "list")
-            node.read(line == "list" ? &Words::list : &Words::length, answer);
-        else if (line == "block")
-            node.read([&node](const Words&) { return node.submit("never").get(); }, answer);
-        else if (line == "flags")
+        if (line == "exit") return 0;
+        if (line == "flags")
             reply(tag, fmt::format("{} {} {}", greeting, port, is_loud));
-        else if (line == "exit")
-            return 0;
         else
-            reply(tag, little_raft::administer(node, line));
+            carry_out(node, tag, line);
     }
     return node.wait();
 }
