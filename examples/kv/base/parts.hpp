@@ -6,6 +6,7 @@
 
 #include "address.hpp"
 #include "entry.hpp"
+#include "little_raft/node/cluster/loop_signals.hpp"
 #include "little_raft/node/cluster/snapshot_job.hpp"
 #include "little_raft/node/cluster/streamed_snapshot.hpp"
 #include "little_raft/node/storage/storage.hpp"
@@ -14,11 +15,13 @@
 namespace kv {
 
 using asio::ip::tcp;
-using node::DiskError, node::detail::StreamedSnapshot;
+using node::DiskError, node::detail::LoopSignals, node::detail::StreamedSnapshot;
 using Disk = node::detail::PosixDisk;
 using Storage = node::DiskStorage<Command>;
 using SnapshotJob = node::detail::SnapshotJob<Disk>;
 using Transport = node::Transport<Command, StreamedSnapshot, Membership, Address>;
+using ClusterView = Transport::View;
+using PeerConnections = Transport::Connections;
 using TransportOptions = node::TransportOptions<Address>;
 
 inline void log_event(const node::Event& event) {

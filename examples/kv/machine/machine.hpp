@@ -35,9 +35,9 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     using TakesBack = std::function<bool(const Read&)>;
 
     /// `process`: drawn at random when the process starts.
-    Machine(Storage& storage, std::uint64_t process, Ended write_ended, Ended read_ended,
-            TakesBack takes_read_back)
-        : SnapshotAdapter(storage, {log_event}, Loader::read_outline),
+    Machine(Storage& storage, const LoopSignals& loop, std::uint64_t process, Ended write_ended,
+            Ended read_ended, TakesBack takes_read_back)
+        : SnapshotAdapter(storage, loop, {log_event}, Loader::read_outline),
           storage_(storage),
           process_(process),
           write_ended_(std::move(write_ended)),
@@ -78,7 +78,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         try {
             return loader_.advance() || copies;
         } catch (const std::exception& error) {
-            storage_.fail(std::string("the leader's snapshot cannot be loaded: ") + error.what());
+            loop().fail(std::string("the leader's snapshot cannot be loaded: ") + error.what());
             return true;
         }
     }
@@ -92,7 +92,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
 
     /// The draft's head names the last applied entry. Precondition: it is not loading.
     void begin_backup(Saver& saver, std::shared_ptr<Saver::Draft> draft) {
-        saver.begin(store_.begin_copy(), std::move(draft), &Saver::Draft::replace_target, wake_);
+        saver.begin(store_.begin_copy(), std::move(draft), &Saver::Draft::replace_target,
+                    loop().wake);
     }
 
     /// The entry gets the highest version that this replica's log has had.
@@ -131,7 +132,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         if (std::exchange(proposes_version_, true)) return;
         auto body = std::make_shared<const std::string>(pack_command(0, {}));
         writes_.push_back({{process_, version_ticket}, std::move(body), version});
-        wake_();
+        loop().wake();
     }
 
     bool has_pending_writes() const { return !writes_.empty(); }
@@ -214,7 +215,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     /// At the start, in this thread. The snapshot may be null.
     void load_stored(const Storage::OpenSnapshot& snapshot) {
         if (!snapshot) return;
-        if (!load_file(store_, snapshot)) return storage_.fail(no_state_in_snapshot);
+        if (!load_file(store_, snapshot)) return loop().fail(no_state_in_snapshot);
         save_origin();
     }
 
@@ -228,7 +229,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     // ----- What the adapter calls ----------------------------------------------------------------
 
     void begin_save(std::shared_ptr<Saver::Draft> draft, Saver::Install install) {
-        saver_.begin(store_.begin_copy(), std::move(draft), std::move(install), wake_);
+        saver_.begin(store_.begin_copy(), std::move(draft), std::move(install), loop().wake);
     }
 
     std::optional<std::uint64_t> take_saved_size() {
@@ -297,7 +298,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     /// What the directory records of the cluster.
     void save_origin() {
         if (cluster_version() > latest_version)
-            return storage_.fail(needs_later_program("the snapshot", cluster_version()));
+            return loop().fail(needs_later_program("the snapshot", cluster_version()));
         storage_.raise_cluster_version(cluster_version());
         const std::string& identity = store_.identity();
         if (!identity.empty()) storage_.save_identity(identity);
@@ -319,9 +320,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     TakesBack takes_read_back_;
     Store store_;
     Batches batches_{store_};
-    std::function<void()> wake_ = [this] { storage_.wake_loop(); };
     Saver saver_{"saves a snapshot"};
-    Loader loader_{store_, wake_};
+    Loader loader_{store_, loop().wake};
     std::vector<Command> writes_;
     std::vector<Read> reads_;
     Words words_;        // Of the command that runs, kept for its memory.

@@ -12,8 +12,8 @@ namespace kv {
 struct Changes {
     using Ended = std::function<void(std::string_view error)>;  ///< Empty: it is done.
 
-    node::MemberChanges<Transport, Machine>& members;
-    node::Handover<Transport>& transfer;
+    node::detail::MembershipChange<ClusterView, Machine>& members;
+    node::detail::LeaderTransfer<ClusterView>& transfer;
 
     /// Whether a RAFT command is one of these.
     static bool is_asked(const Words& words) {

@@ -11,7 +11,8 @@ namespace kv {
 struct ServerContext {
     const ServerOptions& options;
     ReplicaId id;
-    Transport& transport;
+    ClusterView& view;
+    PeerConnections& peers;
     Machine& machine;
     Storage& storage;
     const little_raft::Status& status;
@@ -19,7 +20,7 @@ struct ServerContext {
     ServerFigures figures = {};
     bool needs_poll = false;  ///< The replica has new work, so the loop must not sleep.
 
-    bool is_leader() const { return transport.leader() == id; }
+    bool is_leader() const { return view.leader() == id; }
 };
 
 }  // namespace kv

@@ -67,9 +67,9 @@ class Info {
             {"cluster_identity", node::to_hex(server_.storage.identity())},
             {"cluster_version", to_text(server_.storage.cluster_version())},
             {"script_steps", to_text(server_.machine.batch_work().steps())},
-            {"disk", std::string(disks[server_.transport.introduction().disk])},
+            {"disk", std::string(disks[server_.peers.introduction().disk])},
             {"elections_started", to_text(status.counters.elections_started)},
-            {"members_change", server_.transport.membership().outgoing.empty() ? "no" : "yes"},
+            {"members_change", server_.view.membership().outgoing.empty() ? "no" : "yes"},
             {"messages_dropped", to_text(status.counters.dropped)},
             {"messages_malformed", to_text(status.counters.malformed)},
             {"snapshots_sent", to_text(status.counters.snapshots_sent)},
@@ -77,15 +77,15 @@ class Info {
             {"received", by_kind(status.counters.received)},
         };
         for (const auto& peer : status.progress) {
-            auto member = server_.transport.members().find(peer.id);
-            if (member == server_.transport.members().end()) continue;
-            bool connected = peer.id == server_.id || server_.transport.is_connected(peer.id);
+            auto member = server_.view.members().find(peer.id);
+            if (member == server_.view.members().end()) continue;
+            bool connected = peer.id == server_.id || server_.view.is_connected(peer.id);
             std::string text = "address=" + member->second.text() +
                                ",connected=" + (connected ? "yes" : "no") +
                                ",votes=" + (peer.votes ? "yes" : "no");
             if (peer.votes_outgoing) text += ",outgoing=yes";
             if (server_.is_leader()) text += ",match_index=" + to_text(peer.match_index.value);
-            if (peer.lost || server_.transport.has_lost_disk(peer.id)) text += ",lost_disk=yes";
+            if (peer.lost || server_.peers.has_lost_disk(peer.id)) text += ",lost_disk=yes";
             fields.push_back({"member_" + to_text(peer.id.value), text});
         }
         return fields;
@@ -130,7 +130,7 @@ class Info {
     }
 
     Fields stats_fields() {
-        const node::TransportCounters& peers = server_.transport.counters();
+        const node::TransportCounters& peers = server_.peers.counters();
         return {{"total_connections_received", to_text(server_.figures.clients_seen)},
                 {"writes_done", to_text(server_.figures.writes_ended[0])},
                 {"writes_redirected", to_text(server_.figures.writes_ended[1])},
@@ -157,10 +157,10 @@ class Info {
     Fields replication_fields() {
         const auto& status = server_.status;
         Fields fields = {{"role", server_.is_leader() ? "master" : "slave"}};
-        auto leader = server_.transport.members().end();
-        if (status.leader) leader = server_.transport.members().find(*status.leader);
+        auto leader = server_.view.members().end();
+        if (status.leader) leader = server_.view.members().find(*status.leader);
         if (!server_.is_leader()) {
-            bool known = leader != server_.transport.members().end();
+            bool known = leader != server_.view.members().end();
             fields.push_back({"master_host", known ? leader->second.host : ""});
             fields.push_back({"master_port", to_text(known ? leader->second.port : 0)});
             fields.push_back({"master_link_status", known ? "up" : "down"});
@@ -168,14 +168,14 @@ class Info {
         }
         Fields followers;
         for (const auto& peer : status.progress) {
-            auto member = server_.transport.members().find(peer.id);
+            auto member = server_.view.members().find(peer.id);
             if (!server_.is_leader() || peer.id == server_.id ||
-                member == server_.transport.members().end())
+                member == server_.view.members().end())
                 continue;
             followers.push_back(
                 {"slave" + to_text(followers.size()),
                  "ip=" + member->second.host + ",port=" + to_text(member->second.port) +
-                     ",state=" + (server_.transport.is_connected(peer.id) ? "online" : "offline") +
+                     ",state=" + (server_.view.is_connected(peer.id) ? "online" : "offline") +
                      ",offset=" + to_text(peer.match_index.value) + ",lag=0"});
         }
         fields.push_back({"connected_slaves", to_text(followers.size())});

@@ -25,15 +25,15 @@ class LeaderWait {
     bool can_send() const {
         if (!server_.status.leader || server_.machine.is_loading()) return false;
         return server_.status.leader == server_.status.id ||
-               server_.transport.is_connected(*server_.status.leader);
+               server_.view.is_connected(*server_.status.leader);
     }
 
     /// Also if no leader will serve this replica again.
     bool is_over() const { return has_timed_out_ || is_out_of_cluster(); }
 
     bool is_out_of_cluster() const {
-        return server_.transport.introduction().disk == node::Introduction::lost ||
-               (!server_.transport.leader() && server_.transport.was_removed());
+        return server_.peers.introduction().disk == node::Introduction::lost ||
+               (!server_.view.leader() && server_.view.was_removed());
     }
 
  private:

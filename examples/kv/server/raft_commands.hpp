@@ -27,7 +27,7 @@ class RaftCommands {
             connections_.mark_dirty(client);
         };
         const std::string refusal =
-            backup_.begin(server_.status, server_.transport.membership(), server_.machine, ended);
+            backup_.begin(server_.status, server_.view.membership(), server_.machine, ended);
         if (!refusal.empty()) ended(refusal);
     }
 

@@ -71,7 +71,7 @@ class Reads {
         ++(how == Outcome::done ? server_.figures.reads_done : server_.figures.reads_abandoned);
         if (how == Outcome::done) return responder_.answer(*waiter, reply);
         const std::string_view error =
-            server_.transport.was_removed()
+            server_.view.was_removed()
                 ? "CLUSTERDOWN this replica was removed; nothing was read, ask another"
                 : "CLUSTERDOWN no leader is known; nothing was read, try again";
         responder_.refuse(*waiter, error_reply(error));

@@ -30,7 +30,7 @@ class Server {
           storage_options_(std::move(storage)),
           transport_options_(std::move(transport)) {
         if (options_.port == 0) options_.port = address().port;
-        machine_.send_queued_messages = [this] { transport_.flush(); };
+        machine_.send_queued_messages = [this] { peers_.flush(); };
         connect_forwarding();
         if (!LuaHeap::fits_easily())
             spdlog::warn(
@@ -38,7 +38,7 @@ class Server {
                 "them, and may stop at one that another leader takes");
     }
 
-    const Address& address() const { return transport_.address(); }
+    const Address& address() const { return peers_.address(); }
 
     /// Serves until it is told to stop, or has to. Returns the process' exit status: 0 if it was
     /// told, 1 if a fault ended it.
@@ -50,15 +50,14 @@ class Server {
                                          machine_.read({nullptr, monitor_ticket, {}});
                                      }});
         std::optional<node::detail::OperatorPorts> ports(std::in_place, monitor_, port_options(),
-                                                         transport_.logger());
+                                                         peers_.logger());
         stop_at_signals();
         while (!driver_.has_ended()) {
             io_.run_one();
             take_what_is_ready();
             // Others that wait for this processor may be about to send something, and what is here
             // before the poll shares its sync. Where nobody waits, this returns at once.
-            if (machine_.has_pending_writes() || forwarder_.has_unsent() ||
-                transport_.has_received()) {
+            if (machine_.has_pending_writes() || forwarder_.has_unsent() || peers_.has_received()) {
                 std::this_thread::yield();
                 take_what_is_ready();
             }
@@ -113,7 +112,7 @@ class Server {
     // ===== Forwarding ============================================================================
 
     void connect_forwarding() {
-        transport_.on_note = [this](ReplicaId from, std::string_view note) {
+        peers_.on_note = [this](ReplicaId from, std::string_view note) {
             on_note(from, std::string(note));
         };
         machine_.on_forwarded_end = [this](CommandId id, Outcome how, std::string_view reply) {
@@ -127,7 +126,7 @@ class Server {
     }
 
     void send_note(ReplicaId to, std::string note) {
-        to == id_ ? on_note(id_, std::move(note)) : transport_.send_note(to, std::move(note));
+        to == id_ ? on_note(id_, std::move(note)) : peers_.send_note(to, std::move(note));
     }
 
     void on_note(ReplicaId from, std::string note) {
@@ -190,8 +189,10 @@ class Server {
         return transport_options_;
     }
 
-    Machine make_machine(Storage& storage) {
-        return {storage, node::random_number(),
+    Machine make_machine(Storage& storage, const LoopSignals& loop) {
+        return {storage,
+                loop,
+                node::random_number(),
                 [this](auto ticket, auto how, auto reply) { writes_.end(ticket, how, reply); },
                 [this](auto ticket, auto how, auto reply) { reads_.end(ticket, how, reply); },
                 [this](const auto& read) {
@@ -275,20 +276,15 @@ class Server {
                     .leads_at_once = true,
                     .auto_join = options_.auto_join}};
     Storage& storage_ = driver_.storage();
-    Transport& transport_ = driver_.transport();
+    PeerConnections& peers_ = driver_.connections();
     Machine& machine_ = driver_.machine();
     asio::signal_set signals_{io_, SIGTERM, SIGINT};
 
     int exit_status_ = 0;
 
     bool kept_reads_due_ = false;  // Their client has read or left, or the leader has changed.
-    ServerContext context_{options_,
-                           id_,
-                           transport_,
-                           machine_,
-                           storage_,
-                           driver_.status(),
-                           [this] { return driver_.now(); }};
+    ServerContext context_{options_, id_,      driver_.view(),   peers_,
+                           machine_, storage_, driver_.status(), [this] { return driver_.now(); }};
     Connections connections_{io_, options_, context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);

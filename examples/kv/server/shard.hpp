@@ -47,8 +47,8 @@ class Shard {
 
     /// The master first. Empty if none has been known since this replica started.
     std::vector<Node> nodes() const {
-        const auto& members = server_.transport.members();
-        auto master = server_.transport.last_leader();
+        const auto& members = server_.view.members();
+        auto master = server_.view.last_leader();
         if (!master || !members.contains(*master)) return {};
         std::vector<Node> nodes{{*master, members.at(*master)}};
         for (const auto& [id, address] : members)
@@ -56,9 +56,7 @@ class Shard {
         return nodes;
     }
 
-    bool is_up(ReplicaId id) const {
-        return id == server_.id || server_.transport.is_connected(id);
-    }
+    bool is_up(ReplicaId id) const { return id == server_.id || server_.view.is_connected(id); }
 
     /// Redis' nodes have names of 40 characters.
     static std::string name_of(ReplicaId id) {
@@ -139,14 +137,14 @@ class Shard {
     }
 
     std::string info_text() const {
-        bool works = server_.transport.leader().has_value();
+        bool works = server_.view.leader().has_value();
         std::string slots = std::to_string(slot_count),
                     term = std::to_string(server_.status.term.value);
         return std::string("cluster_state:") + (works ? "ok" : "fail") +
                "\r\ncluster_slots_assigned:" + slots +
                "\r\ncluster_slots_ok:" + (works ? slots : "0") +
                "\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:" + (works ? "0" : slots) +
-               "\r\ncluster_known_nodes:" + std::to_string(server_.transport.members().size()) +
+               "\r\ncluster_known_nodes:" + std::to_string(server_.view.members().size()) +
                "\r\ncluster_size:1\r\ncluster_current_epoch:" + term +
                "\r\ncluster_my_epoch:" + term + "\r\n";
     }

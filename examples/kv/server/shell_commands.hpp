@@ -55,10 +55,10 @@ class ShellCommands {
     };
 
     std::string ask_the_leader() const {
-        const auto leader = server_.transport.members().find(*server_.status.leader);
+        const auto leader = server_.view.members().find(*server_.status.leader);
         return fmt::format(
             "run this on replica {}, which leads{}", server_.status.leader->value,
-            leader == server_.transport.members().end() ? "" : " at " + leader->second.text());
+            leader == server_.view.members().end() ? "" : " at " + leader->second.text());
     }
 
     /// From a reply to a RAFT command.
@@ -96,7 +96,7 @@ class ShellCommands {
         if (!refusal.empty()) return ended({node::Outcome::refused, refusal});
         backup_ended_ = std::move(ended);
         const node::detail::SnapshotHead<Membership> head{
-            {server_.status.term, server_.status.last_applied}, server_.transport.membership()};
+            {server_.status.term, server_.status.last_applied}, server_.view.membership()};
         auto draft = std::make_shared<Saver::Draft>(file, head);
         draft->create_exclusively();
         server_.machine.begin_backup(saver_, std::move(draft));

@@ -18,15 +18,15 @@ inline constexpr std::string_view unknown_reply =
 
 /// To a client whose write was not carried out and will not be: where to send it.
 inline std::string not_leader_reply(const ServerContext& server, std::size_t key_slot) {
-    const Transport& transport = server.transport;
-    auto leader = transport.leader();
-    auto member = leader ? transport.members().find(*leader) : transport.members().end();
+    const ClusterView& view = server.view;
+    auto leader = view.leader();
+    auto member = leader ? view.members().find(*leader) : view.members().end();
     if (leader == server.id)
         return error_reply("TRYAGAIN the leader changed; nothing was written, try again");
-    if (!leader && transport.was_removed())
+    if (!leader && view.was_removed())
         return error_reply(
             "CLUSTERDOWN this replica was removed; nothing was written, ask another");
-    if (member == transport.members().end())
+    if (member == view.members().end())
         return error_reply("CLUSTERDOWN no leader is known; nothing was written, try again");
     return error_reply("MOVED " + std::to_string(key_slot) + " " + member->second.client_text());
 }
@@ -143,11 +143,12 @@ class Writes {
 
     bool has_to_wait(const Client* client, const WriteNeeds& needs) const {
         // The identity is on its way through the log.
-        if (needs.is_new && may_have_old_members() && server_.transport.all_know_identities())
+        if (needs.is_new && may_have_old_members() && server_.peers.all_know_identities())
             return true;
         // So is a later cluster version, by whose rules this write is to run.
         const std::uint64_t version = server_.storage.cluster_version();
-        if (needs.is_new && node::detail::cluster_version_to_propose(version, server_.transport))
+        if (needs.is_new &&
+            node::detail::cluster_version_to_propose(version, server_.view, server_.peers))
             return true;
         return is_crowded(writes_, client, needs);
     }

@@ -9,12 +9,12 @@ using namespace little_raft;
 using namespace std::chrono_literals;
 
 struct Watched {
-    void fail(const std::string& why) { fault = why; }
     bool hands_over(Duration at = {}) { return health.watch_snapshots(failures, Time(at), log); }
 
     node::detail::SnapshotFailures failures;
     node::detail::Health health;
     std::string fault;
+    node::detail::LoopSignals loop{{}, [this](const std::string& why) { fault = why; }};
     int warnings = 0;
     node::Logger log{[this](const node::Event&) { ++warnings; }};
 };
@@ -24,13 +24,14 @@ struct Watched {
 TEST_CASE("health_failed_snapshots") {
     Watched replica;
     for (int failure = 1; failure <= 5; ++failure) {
-        replica.failures.add(node::DiskError::of_code("snapshot", ENOSPC), replica, replica.log);
+        replica.failures.add(node::DiskError::of_code("snapshot", ENOSPC), replica.loop,
+                             replica.log);
         CHECK(replica.hands_over() == (failure >= 3));
         CHECK_FALSE(replica.hands_over());
     }
     CHECK(replica.warnings == 5);
     CHECK(replica.fault.empty());
-    replica.failures.add(node::DiskError::of_code("snapshot", EIO), replica, replica.log);
+    replica.failures.add(node::DiskError::of_code("snapshot", EIO), replica.loop, replica.log);
     CHECK(replica.fault == "snapshot: Input/output error");
 }
 

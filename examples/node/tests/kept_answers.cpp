@@ -37,14 +37,12 @@ struct Table : KeyTable {
 
 /// Replica 1, which is connected to replica 2.
 struct Asker {
-    struct Transport {
+    struct View {
         std::map<ReplicaId, int> members() const { return {{{1}, 0}, {{2}, 0}}; }
         bool is_connected(ReplicaId) const { return true; }
-        const Transport& counters() const { return *this; }
-        std::uint64_t connects = 1;
     };
 
-    bool advance(Duration time = {}) { return exchange.advance(now += time, Transport()); }
+    bool advance(Duration time = {}) { return exchange.advance(now += time, View(), /*connects=*/1); }
     void hear_from(Table& peer) {
         for (const AnswerRequest& request : std::exchange(sent, {}))
             exchange.on({2}, AnswerExchange(peer, {2}, 1s, {}).reply_to(request));

@@ -7,13 +7,14 @@
 
 namespace little_raft::node::detail {
 
-template <class Transport, class Machine>
+template <class View, class Machine>
 struct Administration {
     /// All that it refers to outlives this.
-    Administration(Transport& transport, Machine& machine, const Status& status,
-                   std::chrono::milliseconds change_timeout, Duration election_timeout)
-        : members(status.id, transport, machine, status, change_timeout),
-          transfer(status.id, transport, status, election_timeout) {}
+    Administration(View& view, Machine& machine, const Status& status,
+                   std::chrono::milliseconds change_timeout, Duration election_timeout,
+                   const Logger& log)
+        : members(status.id, view, machine, status, change_timeout, log),
+          transfer(status.id, view, status, election_timeout) {}
 
     /// Called after each poll. True: the replica needs another one.
     bool advance(Time now) {
@@ -22,8 +23,8 @@ struct Administration {
         return for_members || for_transfer;
     }
 
-    MemberChanges<Transport, Machine> members;
-    Handover<Transport> transfer;
+    MembershipChange<View, Machine> members;
+    LeaderTransfer<View> transfer;
 };
 
 }  // namespace little_raft::node::detail

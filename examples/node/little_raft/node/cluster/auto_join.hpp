@@ -106,7 +106,8 @@ class JoinResponder {
  public:
     /// All that it refers to outlives this.
     JoinResponder(Transport& transport, const Machine& machine, const Status& status,
-                  MemberChanges<Transport, Machine>& changes, Duration election_timeout_max)
+                  MembershipChange<typename Transport::View, Machine>& changes,
+                  Duration election_timeout_max)
         : transport_(transport),
           machine_(machine),
           status_(status),
@@ -171,7 +172,7 @@ class JoinResponder {
     Transport& transport_;
     const Machine& machine_;
     const Status& status_;
-    MemberChanges<Transport, Machine>& changes_;
+    MembershipChange<typename Transport::View, Machine>& changes_;
     Duration silence_min_;
     Term term_;
     std::map<ReplicaId, Time> first_requests_;  // From the address of each of these members.

@@ -52,11 +52,9 @@ inline void warn_of_second_cluster(const Logger& log, std::size_t members,
         members_option, members == 1 ? "this replica is" : "all those replicas are");
 }
 
-}  // namespace detail
-
 /// Transport and Storage are those beside this file; the tests have others.
-template <class Transport, class Storage, class Host = detail::SystemHost>
-class FirstStart {
+template <class Transport, class Storage, class Host = SystemHost>
+class Bootstrap {
  public:
     using Peer = typename Transport::Peer;
 
@@ -72,8 +70,8 @@ class FirstStart {
 
     /// `bootstrap`: the members that begin the cluster, this one among them; none for one that
     /// joins. All others outlive this.
-    FirstStart(ReplicaId id, const std::vector<Member>& bootstrap, Transport& transport,
-               Storage& storage, Program program, const Status& status)
+    Bootstrap(ReplicaId id, const std::vector<Member>& bootstrap, Transport& transport,
+              Storage& storage, Program program, const Status& status)
         : id_(id),
           bootstrap_(bootstrap),
           transport_(transport),
@@ -106,7 +104,7 @@ class FirstStart {
 
  private:
     using Disk = Introduction::Disk;
-    using Mark = detail::BootstrapMark;
+    using Mark = BootstrapMark;
 
     /// Whoever has a log dials its members at least once a second.
     static constexpr std::chrono::milliseconds listening_time =
@@ -198,14 +196,14 @@ class FirstStart {
     const Mark& own_mark() const { return mark_ ? *mark_ : new_mark_; }
 
     std::optional<Mark> read_mark() const {
-        if constexpr (detail::KeepsBootstrapMark<Storage>)
+        if constexpr (KeepsBootstrapMark<Storage>)
             return storage_.bootstrap_mark();
         else
             return storage_.is_marked() ? std::optional(Mark{}) : std::nullopt;
     }
     void save_mark(const std::optional<Mark>& mark) {
         if (std::exchange(saved_mark_, mark) == mark) return;
-        if constexpr (detail::KeepsBootstrapMark<Storage>)
+        if constexpr (KeepsBootstrapMark<Storage>)
             storage_.save_mark(mark.has_value(), mark.value_or(Mark{}));
         else
             storage_.save_mark(mark.has_value());
@@ -339,9 +337,21 @@ class FirstStart {
     bool asked_twice_ = false;
     std::optional<Mark> mark_ = read_mark();  // On disk.
     std::optional<Mark> saved_mark_ = mark_;  // On disk, or on its way there.
-    Mark new_mark_{detail::KeepsBootstrapMark<Storage> ? Host::random_number() | 1 : 0};
+    Mark new_mark_{KeepsBootstrapMark<Storage> ? Host::random_number() | 1 : 0};
     std::string logged_;
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+template <class Transport, class Storage, class Host = detail::SystemHost>
+struct FirstStart : detail::Bootstrap<Transport, Storage, Host> {
+    using detail::Bootstrap<Transport, Storage, Host>::Bootstrap;
+};
+template <class Transport, class Storage>
+FirstStart(ReplicaId, const std::vector<Member>&, Transport&, Storage&,
+           typename FirstStart<Transport, Storage>::Program, const Status&)
+    -> FirstStart<Transport, Storage>;
 
 }  // namespace little_raft::node
 

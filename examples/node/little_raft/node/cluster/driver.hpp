@@ -33,19 +33,20 @@ struct DriverOptions {
 };
 
 /// Program has:
-/// - open_storage(wake), transport_options(start), make_machine(storage): called once, in order.
+/// - open_storage(wake), transport_options(start), make_machine(storage, signals): called once, in
+/// order.
 /// - post_turn(): called in any thread. Has turn() called soon, on the loop.
 /// - before_poll(now): gives the machine what is asked of it.
 /// - after_poll(now): returns when it needs the next turn.
 /// - on_leader(): another leader is known, or none.
 /// - is_idle(): whether no request is under way.
 /// - on_end(fault): the replica has stopped. Ends all requests.
-/// - static command_at(peer): see FirstStart::Program.
+/// - static command_at(peer): see Bootstrap::Program.
 ///
-/// Machine derives from SnapshotAdapter. Besides what Replica and MemberChanges call, it has
-/// next_id() and propose_identity(identity), which returns false if one is under way. It reports
-/// its faults to the storage. A machine that knows several cluster versions also has
-/// cluster_version() and propose_cluster_version(version).
+/// Machine derives from SnapshotAdapter. Besides what Replica and MembershipChange call, it has
+/// next_id() and propose_identity(identity), which returns false if one is under way. A machine
+/// that knows several cluster versions also has cluster_version() and
+/// propose_cluster_version(version).
 template <class Program, class Machine, class Address = node::Address,
           Environment Env = SystemEnvironment>
 class Driver {
@@ -56,6 +57,8 @@ class Driver {
     using Storage = DiskStorage<Transition, Membership, typename Env::Disk>;
     using Transport =
         node::Transport<Transition, typename Machine::SnapshotData, Membership, Address, Network>;
+    using View = typename Transport::View;
+    using Connections = typename Transport::Connections;
 
     /// Opens the directory, or throws what prevents that. The executor belongs to `io`, and runs
     /// one handler at a time.
@@ -66,19 +69,20 @@ class Driver {
           timer_(executor),
           storage_(program.open_storage([this] { wake(); })),
           transport_(io, program.transport_options(start_of(storage_)), executor),
-          machine_(program.make_machine(storage_)) {
+          machine_(program.make_machine(
+              storage_, LoopSignals{[this] { wake(); }, std::bind_front(&Driver::fail, this)})) {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         join_requester_.check_own_address(storage_.has_log());
         machine_.started();
-        transport_.require_cluster_version(storage_.cluster_version());
-        transport_.set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
+        connections().require_cluster_version(storage_.cluster_version());
+        view().set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         // Followers have the longer way, so they get new entries before this disk does.
         storage_.before_sync = [this] {
-            if (transport_.has_urgent()) transport_.flush();
+            if (connections().has_urgent()) connections().flush();
         };
-        transport_.on_news = [this] { wake(); };
-        transport_.on_leader = [this] { on_leader(); };
-        transport_.take_join_requests([this](ReplicaId id, const Address& address) {
+        connections().on_news = [this] { wake(); };
+        view().on_leader = [this] { on_leader(); };
+        connections().take_join_requests([this](ReplicaId id, const Address& address) {
             wake();
             return join_responder_.on_request(id, address, now());
         });
@@ -87,9 +91,11 @@ class Driver {
     Driver(const Driver&) = delete;
 
     Storage& storage() { return storage_; }
-    Transport& transport() { return transport_; }
+    View& view() { return transport_; }
+    const View& view() const { return transport_; }
+    Connections& connections() { return transport_; }
     Machine& machine() { return machine_; }
-    Administration<Transport, Machine>& administration() { return administration_; }
+    Administration<View, Machine>& administration() { return administration_; }
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     const Status& status() const { return replica_.status(); }
 
@@ -101,7 +107,7 @@ class Driver {
 
     /// Listens, or throws what prevents that.
     void start() {
-        transport_.listen();
+        connections().listen();
         program_.post_turn();
     }
 
@@ -132,7 +138,7 @@ class Driver {
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
-        rollback_.has_rolled_back() ? transport_.ask_to_join({}) : join_requester_.advance();
+        rollback_.has_rolled_back() ? connections().ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
@@ -152,7 +158,7 @@ class Driver {
     void end(const std::string& fault) {
         if (!std::exchange(alive_, nullptr)) return;
         timer_.cancel();
-        transport_.stop();
+        connections().stop();
         if (monitor_) publish_report(!fault.empty());
         program_.on_end(fault);
     }
@@ -161,9 +167,9 @@ class Driver {
     /// the whole log already. The replica takes in no further message.
     void hand_over_and_end() {
         if (!has_ended() && takes_part() && hand_over()) {
-            transport_.receive_messages();
+            connections().receive_messages();
             replica_.poll(now());
-            transport_.flush();
+            connections().flush();
         }
         end({});
     }
@@ -177,8 +183,16 @@ class Driver {
 
     bool leads() const { return status().leader == options_.id; }
 
-    /// Empty: all is well.
+    /// Safety: the storage stops at once, because the poll that is under way could still cut the
+    /// log for a snapshot that has failed. The replica stops at the end of the turn.
+    void fail(const std::string& why) {
+        if (fault_.empty() && storage_.error().empty()) fault_ = why;
+        storage_.stop_writing();
+    }
+
+    /// The first fault of the machine, the storage or the replica. Empty: all is well.
     std::string fault() {
+        if (!fault_.empty()) return fault_;
         std::string error = storage_.error();
         return error.empty() ? std::string(status().fault.value_or("")) : error;
     }
@@ -211,14 +225,14 @@ class Driver {
     void flush(Duration turn_took) {
         constexpr std::chrono::milliseconds brief{2};
         holds_back_ = !holds_back_ && turn_took < brief && !is_stopping() &&
-                      !transport_.has_urgent() &&
+                      !connections().has_urgent() &&
                       (woken_ || (!leads() && storage_.ends_sync_within(brief)));
-        if (!holds_back_) transport_.flush();
+        if (!holds_back_) connections().flush();
     }
 
     /// While this replica takes no part, it promises nothing.
     Time stand_aside() {
-        transport_.receive_messages();
+        connections().receive_messages();
         // A founder that waits for the others again must keep term 0, which shows that it has no
         // log.
         if (rollback_.has_rolled_back() && (status().leader || status().role != Role::follower))
@@ -229,7 +243,7 @@ class Driver {
     /// For a replica that has taken part until now. Its clock stands, so that it starts no
     /// election.
     void leave_role() {
-        transport_.end_term(status().term);
+        connections().end_term(status().term);
         replica_.poll(polled_at_);
     }
 
@@ -244,7 +258,7 @@ class Driver {
     /// Safety: with leases, the last process may have promised another leader to wait.
     bool may_lead_at_once() const {
         return options_.leads_at_once && status().role == Role::follower && !status().leader &&
-               transport_.votes_alone() && options_.raft.lease_reads == Duration::max();
+               view().votes_alone() && options_.raft.lease_reads == Duration::max();
     }
 
     void wake_at(Time due) {
@@ -274,10 +288,11 @@ class Driver {
     }
 
     void advance_cluster_version() {
-        transport_.require_cluster_version(storage_.cluster_version());
+        connections().require_cluster_version(storage_.cluster_version());
         if constexpr (requires { machine_.cluster_version(); }) {
             if (!leads()) return;
-            if (auto version = cluster_version_to_propose(machine_.cluster_version(), transport_))
+            if (auto version =
+                    cluster_version_to_propose(machine_.cluster_version(), view(), connections()))
                 machine_.propose_cluster_version(*version);
         }
     }
@@ -285,11 +300,11 @@ class Driver {
     /// True: this replica leads, and there is a successor. That is asked to take over if it has
     /// heard a message that was sent after `since`.
     bool hand_over(Time since = {}) {
-        const auto successor = leads() ? administration_.transfer.best_heir(now()) : std::nullopt;
+        const auto successor = leads() ? administration_.transfer.best_target(now()) : std::nullopt;
         if (!successor) return false;
         if (little_raft::detail::find_peer(status().progress, *successor)->last_contact < since)
             return true;
-        transport_.transfer_to(*successor);
+        view().transfer_to(*successor);
         if (std::exchange(handed_over_in_, status().term) != status().term) {
             log_.info("handing over to replica {}", successor->value);
             wake();
@@ -300,7 +315,7 @@ class Driver {
     /// True: it is time to end.
     bool go_on_stopping() {
         const bool is_late = now() >= *stop_asked_ + 2 * options_.raft.election_timeout_range.max;
-        if (is_late || !transport_.has_majority() || rollback_.has_rolled_back()) return true;
+        if (is_late || !view().has_majority() || rollback_.has_rolled_back()) return true;
         if (leads()) hands_over_ = hand_over(*stop_asked_);
         // The successor may still need this replica's vote.
         return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
@@ -332,17 +347,18 @@ class Driver {
     typename Network::Timer timer_;
     Duration skipped_ = {};
     Time polled_at_ = {};
+    std::string fault_;  // Of the machine.
 
     Storage storage_;
     const std::vector<Member> initial_members_ =
         storage_.start().members.value_or(std::vector<Member>());
     Transport transport_;
-    Logger log_ = transport_.logger();
+    Logger log_ = connections().logger();
     Machine machine_;
     Replica<Transport, Machine, Storage> replica_{
         options_.id, initial_members_, transport_,
         machine_,    storage_,         SnapshotSchedule::only_on_request(options_.raft)};
-    FirstStart<Transport, Storage, Env> bootstrap_{
+    Bootstrap<Transport, Storage, Env> bootstrap_{
         options_.id,
         initial_members_,
         transport_,
@@ -352,9 +368,12 @@ class Driver {
         status()};
     RollbackGuard<Transport, Storage> rollback_{transport_, storage_, status(),
                                                 replacement_commands()};
-    Administration<Transport, Machine> administration_{transport_, machine_, status(),
-                                                       options_.change_timeout,
-                                                       options_.raft.election_timeout_range.min};
+    Administration<View, Machine> administration_{transport_,
+                                                  machine_,
+                                                  status(),
+                                                  options_.change_timeout,
+                                                  options_.raft.election_timeout_range.min,
+                                                  log_};
     JoinRequester<Transport, Address> join_requester_{options_.id, options_.auto_join, transport_};
     JoinResponder<Transport, Machine> join_responder_{transport_, machine_, status(),
                                                       administration_.members,

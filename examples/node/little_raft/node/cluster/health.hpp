@@ -5,16 +5,17 @@
 #include "../storage/disk_error.hpp"
 #include "../util/logger.hpp"
 #include "little_raft.hpp"
+#include "loop_signals.hpp"
 
 namespace little_raft::node::detail {
 
 /// A machine's record of its own snapshots. The Replica tries again after each failure.
 class SnapshotFailures {
  public:
-    /// What cannot pass stops the storage, and with it the replica.
-    void add(const std::exception& failure, auto& storage, const Logger& log) {
+    /// A failure that cannot pass stops the replica.
+    void add(const std::exception& failure, const LoopSignals& loop, const Logger& log) {
         began_.reset();
-        if (!may_pass(failure)) return storage.fail(failure.what());
+        if (!may_pass(failure)) return loop.fail(failure.what());
         log.warn("a snapshot failed, so the log grows until another succeeds: {}", failure.what());
         is_new_ = true;
         ++in_a_row_;

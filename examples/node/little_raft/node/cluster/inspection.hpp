@@ -64,8 +64,7 @@ class Inspection {
             if (event.level >= Event::warning)
                 notes_ += fmt::format("at the next start: {}\n", event.text);
         }};
-        LogFiles<T, Membership, Disk> log(directory, notes, segment_bytes_default,
-                                          LogAccess::read_only);
+        Wal<T, Membership, Disk> log(directory, notes, segment_bytes_default, LogAccess::read_only);
         if (has_origin_ && origin_.log_marker != log.marker())
             throw DiskError::of_damage("the log in " + directory + " is that of another replica");
         if (!has_read_snapshot_) return;

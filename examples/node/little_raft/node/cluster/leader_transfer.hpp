@@ -9,19 +9,22 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// A leader that hands over takes no writes until the other leads or an election timeout is over.
 /// So it begins only once the other has answered something that was sent after the request, and has
 /// all that was in the log by then. Writes go on meanwhile.
-template <class Transport>
-class Handover {
+template <class View>
+class LeaderTransfer {
  public:
-    /// Transport and status outlive this. Who does not answer for `patience` is taken for dead.
-    Handover(ReplicaId id, Transport& transport, const Status& status, Duration patience)
-        : id_(id), transport_(transport), status_(status), patience_(patience) {}
+    /// The ClusterView and the status outlive this. Who does not answer for `patience` is taken for
+    /// dead.
+    LeaderTransfer(ReplicaId id, View& view, const Status& status, Duration patience)
+        : id_(id), view_(view), status_(status), patience_(patience) {}
 
     /// Called on a leader. It is done when the other replica is asked to lead.
     void begin(ReplicaId to, Time now, OnOutcome ended) {
-        const Member* member = transport_.find_member(to);
+        const Member* member = view_.find_member(to);
         if (!member) return ended({Outcome::refused, "no member has that id"});
         if (to == id_) return ended({Outcome::refused, "that replica leads already"});
         if (member->learner) return ended({Outcome::refused, "that replica is a learner"});
@@ -36,13 +39,13 @@ class Handover {
         const Progress* peer = find(asked_->to);
         if (peer && peer->lost)
             return end({Outcome::refused, "that replica has lost its disk; replace it"}), false;
-        if (!peer || !transport_.is_connected(asked_->to))
+        if (!peer || !view_.is_connected(asked_->to))
             return end({Outcome::refused,
                         "that replica is not connected; this one goes on leading"}),
                    false;
         bool answers = peer->last_contact > asked_->since;
         if (answers && peer->match_index >= asked_->reached) {
-            transport_.transfer_to(asked_->to);
+            view_.transfer_to(asked_->to);
             return end({}), true;
         }
         bool late = now >= asked_->since + patience_;
@@ -60,14 +63,13 @@ class Handover {
     }
 
     /// Who is to lead when this replica stops: one that answers, with the longest log.
-    std::optional<ReplicaId> best_heir(Time now) const {
+    std::optional<ReplicaId> best_target(Time now) const {
         const Progress* best = nullptr;
         auto rank = [&](const Progress& peer) {
             return std::tuple(!is_silent(peer, now), peer.match_index, peer.last_contact);
         };
         for (const auto& peer : status_.progress) {
-            bool able =
-                peer.id != id_ && peer.votes && !peer.lost && transport_.is_connected(peer.id);
+            bool able = peer.id != id_ && peer.votes && !peer.lost && view_.is_connected(peer.id);
             if (able && (!best || rank(peer) > rank(*best))) best = &peer;
         }
         return best ? std::optional(best->id) : std::nullopt;
@@ -99,11 +101,22 @@ class Handover {
     }
 
     ReplicaId id_;
-    Transport& transport_;
+    View& view_;
     const Status& status_;
     Duration patience_;
     std::optional<Asked> asked_;
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+template <class Transport>
+struct Handover : detail::LeaderTransfer<Transport> {
+    using detail::LeaderTransfer<Transport>::LeaderTransfer;
+    std::optional<ReplicaId> best_heir(Time now) const { return this->best_target(now); }
+};
+template <class Transport>
+Handover(ReplicaId, Transport&, const Status&, Duration) -> Handover<Transport>;
 
 }  // namespace little_raft::node
 

@@ -8,29 +8,36 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// One change of the members at a time, begun on the leader. An addition goes in two steps, so that
 /// a replica that has everything to learn holds up nobody: it becomes a learner, and a voter when
 /// it has caught up. Each step is a change of its own to the library; whoever asked is told when
 /// the last one is over. A removal may go between the two steps.
-template <class Transport, class Machine>
-class MemberChanges {
+template <class View, class Machine>
+class MembershipChange {
  public:
-    /// Transport, machine and status outlive this. The machine remembers every id that
+    /// The ClusterView, machine and status outlive this. The machine remembers every id that
     /// note_members(membership) has shown it, and tells by was_member(id).
-    MemberChanges(ReplicaId id, Transport& transport, Machine& machine, const Status& status,
-                  std::chrono::milliseconds patience)
-        : id_(id), transport_(transport), machine_(machine), status_(status), patience_(patience) {
-        was_member_ = transport_.find_member(id_) != nullptr;
+    MembershipChange(ReplicaId id, View& view, Machine& machine, const Status& status,
+                     std::chrono::milliseconds patience, Logger log)
+        : id_(id),
+          view_(view),
+          log_(std::move(log)),
+          machine_(machine),
+          status_(status),
+          patience_(patience) {
+        was_member_ = view_.find_member(id_) != nullptr;
         log_members();
-        transport_.on_change_possible = [this] { return hand_over(); };
-        transport_.on_membership = [this](const Membership& membership, MembershipState state) {
+        view_.on_change_possible = [this] { return hand_over(); };
+        view_.on_membership = [this](const Membership& membership, MembershipState state) {
             on_membership(membership, state);
         };
     }
 
     /// Both are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
-        auto step = transport_.find_member(id) ? Change::catching_up : Change::as_learner;
+        auto step = view_.find_member(id) ? Change::catching_up : Change::as_learner;
         begin({step, id, address.text(), learner, now + patience_, std::move(ended)},
               refuse_addition(id, address, learner));
     }
@@ -46,7 +53,7 @@ class MemberChanges {
         if (!change_) return false;
         if (status_.leader == id_) change_->obstacle = find_obstacle(now);
         if (change_->step == Change::catching_up) {
-            const Member* member = transport_.find_member(change_->id);
+            const Member* member = view_.find_member(change_->id);
             if (status_.leader == id_ && !member) {
                 end({Outcome::try_again, "the replica was removed before it had caught up"});
                 return false;
@@ -125,7 +132,7 @@ class MemberChanges {
     }
 
     void begin(Change change, std::string_view refusal) {
-        if (change_ || !transport_.membership().outgoing.empty())
+        if (change_ || !view_.membership().outgoing.empty())
             return change.ended({Outcome::try_again,
                                  "another change of the members is under way; nothing changed",
                                  change_ ? change_->obstacle : ""});
@@ -134,19 +141,19 @@ class MemberChanges {
     }
 
     std::string_view refuse_addition(ReplicaId id, const auto& address, bool learner) const {
-        const Member* member = transport_.find_member(id);
+        const Member* member = view_.find_member(id);
         if (member && (learner || !member->learner)) return "it is a member already";
         if (member && member->address != address.text())
             return "it is a learner already, at another address";
-        for (const auto& [other, its] : transport_.members())
+        for (const auto& [other, its] : view_.members())
             if (other != id && its.overlaps(address)) return "another member has that address";
-        bool full = !member && transport_.membership().members.size() >= members_max;
+        bool full = !member && view_.membership().members.size() >= members_max;
         return full ? "there are as many members as there can be" : "";
     }
 
     std::string_view refuse_removal(ReplicaId id) const {
-        if (!transport_.find_member(id)) return "no member has that id";
-        for (const auto& other : transport_.membership().members)
+        if (!view_.find_member(id)) return "no member has that id";
+        for (const auto& other : view_.membership().members)
             if (other.id != id && !other.learner) return "";
         return "the cluster would be left without a voter";
     }
@@ -174,7 +181,7 @@ class MemberChanges {
             return std::nullopt;
         }
         change_->asked = true;
-        Membership wanted{transport_.membership().members};
+        Membership wanted{view_.membership().members};
         std::erase_if(wanted.members, [&](const auto& m) { return m.id == change_->id; });
         if (change_->step != Change::removal)
             wanted.members.push_back(
@@ -228,12 +235,12 @@ class MemberChanges {
     }
 
     void log_members() {
-        const Membership& membership = transport_.membership();
+        const Membership& membership = view_.membership();
         std::string text = membership.members.empty() ? " none known" : "";
         for (const auto& [id, address, learner] : membership.members)
             text += " " + std::to_string(id.value) + (learner ? " (learner)" : "");
         if (!membership.outgoing.empty()) text += ", not settled yet";
-        bool is_member = transport_.find_member(id_) != nullptr;
+        bool is_member = view_.find_member(id_) != nullptr;
         was_member_ = was_member_ || is_member;
         if (std::exchange(logged_, text) == text) return;
         log_.info("members:{}{}", text,
@@ -242,15 +249,15 @@ class MemberChanges {
 
     /// A membership is settled. One that was in force before this replica was added may be, too.
     void notice_removal() {
-        if (!was_member_ || transport_.members().contains(id_)) return;
+        if (!was_member_ || view_.members().contains(id_)) return;
         was_member_ = false;
         log_.warn(
             "this replica was removed from the cluster: stop it; its id must not be used again");
     }
 
     ReplicaId id_;
-    Transport& transport_;
-    Logger log_ = transport_.logger();
+    View& view_;
+    Logger log_;
     Machine& machine_;
     const Status& status_;
     std::chrono::milliseconds patience_;
@@ -259,6 +266,17 @@ class MemberChanges {
     bool earlier_waits_ = false;       // The library still has a change that has timed out here.
     bool was_member_ = false;
     std::string logged_;  // The members that were logged last.
+};
+
+}  // namespace detail
+
+/// The name of earlier versions.
+template <class Transport, class Machine>
+struct MemberChanges : detail::MembershipChange<Transport, Machine> {
+    MemberChanges(ReplicaId id, Transport& transport, Machine& machine, const Status& status,
+                  std::chrono::milliseconds patience)
+        : detail::MembershipChange<Transport, Machine>(id, transport, machine, status, patience,
+                                                       transport.logger()) {}
 };
 
 }  // namespace little_raft::node

@@ -74,7 +74,7 @@ class RollbackGuard {
         // Safety: the disk may have gone back to a time before the replica knew the identity.
         const std::string& founded = transport_.introduction().mark.identity;
         if (!founded.empty()) return founded == said.identity;
-        // A replica without a term may be new, and FirstStart decides for it. A replica with a
+        // A replica without a term may be new, and Bootstrap decides for it. A replica with a
         // later term and no log may be receiving its first snapshot, in a recovered cluster.
         return status_.last_log_index > Index{} ||
                (status_.term > Term{} && status_.term <= said.you_acknowledged->term);

@@ -89,12 +89,15 @@ class SnapshotAdapter {
 
  protected:
     /// The storage outlives this.
-    SnapshotAdapter(Storage& storage, const Logger& log, typename Receiver::ReadFront read_front)
+    SnapshotAdapter(Storage& storage, const LoopSignals& loop, const Logger& log,
+                    typename Receiver::ReadFront read_front)
         : storage_(storage),
+          loop_(loop),
           log_(log),
-          sender_(storage, log),
-          receiver_(storage, log, std::move(read_front)) {}
+          sender_(storage, loop, log),
+          receiver_(storage, loop, log, std::move(read_front)) {}
 
+    const LoopSignals& loop() const { return loop_; }
     void attempt(const auto& work) { work(); }
 
     /// A save that still comes further does not count as hung.
@@ -118,12 +121,13 @@ class SnapshotAdapter {
             try {
                 work();
             } catch (const std::exception& wrong) {
-                failures_.add(wrong, storage_, log_);
+                failures_.add(wrong, loop_, log_);
             }
         });
     }
 
     Storage& storage_;
+    LoopSignals loop_;
     Logger log_;
     SnapshotFailures failures_;
     SnapshotFacts facts_;

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SNAPSHOT_RECEIVER_HPP
 
 #include "../storage/storage.hpp"
+#include "loop_signals.hpp"
 #include "streamed_snapshot.hpp"
 
 namespace little_raft::node::detail {
@@ -22,8 +23,11 @@ class SnapshotReceiver {
     };
 
     /// The storage outlives this.
-    SnapshotReceiver(Storage& storage, Logger log, ReadFront read_front = {})
-        : storage_(storage), log_(std::move(log)), read_front_(std::move(read_front)) {}
+    SnapshotReceiver(Storage& storage, LoopSignals loop, Logger log, ReadFront read_front = {})
+        : storage_(storage),
+          loop_(std::move(loop)),
+          log_(std::move(log)),
+          read_front_(std::move(read_front)) {}
 
     /// The machine's append_raft_chunk.
     bool append_chunk(StreamedSnapshot& received,
@@ -113,7 +117,7 @@ class SnapshotReceiver {
     }
 
     void on_failure(const std::exception& failure) {
-        if (!may_pass(failure)) return storage_.fail(failure.what());
+        if (!may_pass(failure)) return loop_.fail(failure.what());
         log_.warn("the leader's snapshot cannot be stored, and is asked for again in {} s: {}",
                   backoff_ / std::chrono::seconds(1), failure.what());
         retry_at_ = Disk::now() + backoff_;
@@ -121,6 +125,7 @@ class SnapshotReceiver {
     }
 
     Storage& storage_;
+    LoopSignals loop_;
     Logger log_;
     ReadFront read_front_;
     std::weak_ptr<void> last_;

@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "../storage/storage.hpp"
+#include "loop_signals.hpp"
 #include "streamed_snapshot.hpp"
 
 namespace little_raft::node::detail {
@@ -16,7 +17,8 @@ class SnapshotSender {
 
  public:
     /// The storage outlives this.
-    SnapshotSender(Storage& storage, Logger log) : storage_(storage), log_(std::move(log)) {}
+    SnapshotSender(Storage& storage, LoopSignals loop, Logger log)
+        : storage_(storage), loop_(std::move(loop)), log_(std::move(log)) {}
 
     /// Safety: a damaged one is never sent again, because a follower may have its wrong bytes.
     std::optional<Snapshot<StreamedSnapshot, Membership>> get_snapshot() {
@@ -94,12 +96,13 @@ class SnapshotSender {
                 transfer->reader.read_checked(block->offset, block->bytes);
                 block->is_ready = true;
             });
-            storage_.wake_loop();
+            loop_.wake();
         });
         outgoing.blocks.push_back(block);
     }
 
     Storage& storage_;
+    LoopSignals loop_;
     Logger log_;
     std::uint64_t block_bytes_ = Disk::tuning().block_bytes;
     std::string logged_;

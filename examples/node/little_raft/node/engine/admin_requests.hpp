@@ -9,67 +9,46 @@
 #include "../cluster/administration.hpp"
 #include "../cluster/snapshot_turns.hpp"
 #include "../transport/transport.hpp"
-#include "calls/answer_exchange.hpp"
-#include "checks/peer_reports.hpp"
-#include "machine.hpp"
+#include "engine_context.hpp"
 
 namespace little_raft::node {
 
 namespace detail {
 
-struct AdminRequest {
-    std::uint64_t number;
-    Call::Kind kind;
-    Member member;
-};
-struct AdminReply {
-    std::uint64_t number;
-    Outcome outcome;
-};
-/// What nodes tell each other besides Raft's messages. Kinds of later versions are ignored.
-using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
-                                 SaveNotice, MissedEntries, AnswerRequest, AnswerReply>;
-template <Environment Env>
-using TransportOfNode =
-    Transport<Proposal, StreamedSnapshot, Membership, Address, typename Env::Network>;
-
 template <Environment Env>
 class AdminRequests {
     using Machine = BasicMachine<Env>;
-    using Transport = TransportOfNode<Env>;
+    using View = ClusterView<Address>;
 
  public:
-    using Administration = detail::Administration<Transport, Machine>;
+    using Administration = detail::Administration<View, Machine>;
     /// A leader works on a request for so long unless it is repeated, so that it blocks no later
     /// one.
     static constexpr std::chrono::milliseconds attempt_time{2000};
 
-    /// All that it refers to outlives this. Without a driver's Administration it has its own.
-    AdminRequests(Transport& transport, Machine& machine, const Status& status,
-                  Duration election_timeout, Administration* of_driver = nullptr)
-        : transport_(transport),
+    /// All that it refers to outlives this.
+    AdminRequests(View& view, Machine& machine, const Status& status, Duration election_timeout,
+                  Administration& administration, SendToPeer send)
+        : view_(view),
           machine_(machine),
           status_(status),
           election_timeout_(election_timeout),
-          leader_(of_driver ? *of_driver
-                            : own_administration_.emplace(transport, machine, status, attempt_time,
-                                                          election_timeout)) {
-        transport_.on_membership = [this, tell = transport_.on_membership](
-                                       const Membership& membership, MembershipState state) {
+          leader_(administration),
+          send_(std::move(send)) {
+        view_.on_membership = [this, tell = view_.on_membership](const Membership& membership,
+                                                                 MembershipState state) {
             tell(membership, state);
             if (state == MembershipState::applied) applied_ = to_bytes(membership);
         };
     }
 
     bool is_idle() const { return own_.empty(); }
-    std::optional<ReplicaId> best_heir(Time now) const { return leader_.transfer.best_heir(now); }
 
     void add(Call call) { own_.push_back({std::move(call)}); }
 
     /// Called after each poll. True: there is news for the replica.
     bool advance(Time now) {
         advance_own(now);
-        if (own_administration_) news_ |= own_administration_->advance(now);
         return std::exchange(news_, false);
     }
 
@@ -88,14 +67,14 @@ class AdminRequests {
         if (status_.leader != status_.id) return;
         auto reply = [this, from, number = request.number](const Outcome& outcome) {
             if (from == status_.id) return on({number, outcome});
-            transport_.send_note(from, to_bytes(PeerMessage(AdminReply{number, outcome})));
+            send_(from, AdminReply{number, outcome});
         };
         const auto& [id, address, learner] = request.member;
         news_ = true;
         if (request.kind == Call::transfer)
             return id == status_.id ? reply({}) : leader_.transfer.begin(id, now, reply);
         if (!is_settled()) return reply({Outcome::try_again});
-        const Member* member = transport_.find_member(id);
+        const Member* member = view_.find_member(id);
         if (request.kind == Call::remove)
             return is_removed(id) ? reply({}) : leader_.members.remove(id, now, reply);
         auto parsed = Address::parse(address);
@@ -134,15 +113,14 @@ class AdminRequests {
 
     /// The membership in force is applied, and no change is under way.
     bool is_settled() const {
-        return transport_.membership().outgoing.empty() &&
-               applied_ == to_bytes(transport_.membership());
+        return view_.membership().outgoing.empty() && applied_ == to_bytes(view_.membership());
     }
     bool is_removed(ReplicaId id) const {
-        return is_settled() && machine_.was_member(id) && !transport_.find_member(id);
+        return is_settled() && machine_.was_member(id) && !view_.find_member(id);
     }
 
     bool is_learner(ReplicaId id) const {
-        const Member* member = transport_.find_member(id);
+        const Member* member = view_.find_member(id);
         return member && member->learner;
     }
     std::string progress_of(const Own& own) const {
@@ -178,7 +156,7 @@ class AdminRequests {
         const ReplicaId id = own.call.member.id;
         for (auto earlier = own_.begin(); &*earlier != &own; ++earlier)
             if (!earlier->call.has_ended() && earlier->call.member.id == id) return true;
-        const auto& members = transport_.membership().members;
+        const auto& members = view_.membership().members;
         return own.call.kind == Call::remove &&
                std::all_of(members.begin(), members.end(), [id](const Member& member) {
                    return member.learner || member.id == id;
@@ -196,7 +174,7 @@ class AdminRequests {
                 call.kind == Call::add && own.sent && is_learner(call.member.id);
             return;
         }
-        if (own.waited_for_learner && !transport_.find_member(call.member.id))
+        if (own.waited_for_learner && !view_.find_member(call.member.id))
             return call.fail(NodeError::unknown,
                              "outcome unknown: the learner was removed meanwhile");
         // A target that an earlier attempt has reached may start its election at any time.
@@ -206,7 +184,7 @@ class AdminRequests {
 
     void maybe_send(Own& own, Time now) {
         const bool leads = status_.leader == status_.id;
-        if (!status_.leader || (!leads && !transport_.is_connected(*status_.leader))) return;
+        if (!status_.leader || (!leads && !view_.is_connected(*status_.leader))) return;
         // A leader may take an election timeout to refuse a transfer.
         const bool awaits_reply = !own.reply && own.term == status_.term;
         const Duration pause = awaits_reply ? 2 * election_timeout_ : repeat_after;
@@ -220,15 +198,15 @@ class AdminRequests {
         if (leads)
             on(status_.id, request, now);
         else
-            transport_.send_note(*status_.leader, to_bytes(PeerMessage(request)));
+            send_(*status_.leader, request);
     }
 
-    Transport& transport_;
+    View& view_;
     Machine& machine_;
     const Status& status_;
     Duration election_timeout_;
-    std::optional<Administration> own_administration_;
     Administration& leader_;
+    SendToPeer send_;
     std::deque<Own> own_;
     std::string applied_;  // The membership that was applied last, as bytes.
     bool news_ = false;
@@ -240,8 +218,28 @@ class AdminRequests {
 using Wish = detail::AdminRequest;
 using WishReply = detail::AdminReply;
 using Note = detail::PeerMessage;
-using Wishes = detail::AdminRequests<detail::SystemEnvironment>;
-using NodeTransport = detail::TransportOfNode<detail::SystemEnvironment>;
+using NodeTransport = Transport<Proposal, detail::StreamedSnapshot>;
+
+/// AdminRequests for a program without a Driver.
+class Wishes : detail::Administration<NodeTransport::View, Machine>,
+               public detail::AdminRequests<detail::SystemEnvironment> {
+    using Own = detail::Administration<NodeTransport::View, node::Machine>;
+
+ public:
+    Wishes(NodeTransport& transport, node::Machine& machine, const Status& status,
+           Duration election_timeout)
+        : Own(transport, machine, status, attempt_time, election_timeout, transport.logger()),
+          AdminRequests(transport, machine, status, election_timeout, *this,
+                        [&transport](ReplicaId to, const Note& note) {
+                            transport.send_note(to, to_bytes(note));
+                        }) {}
+
+    std::optional<ReplicaId> best_heir(Time now) const { return transfer.best_target(now); }
+    bool advance(Time now) {
+        const bool for_requests = AdminRequests::advance(now);
+        return Own::advance(now) || for_requests;
+    }
+};
 
 }  // namespace little_raft::node
 

@@ -4,9 +4,9 @@
 
 #include "../cluster/driver.hpp"
 #include "admin_requests.hpp"
+#include "calls/calls.hpp"
 #include "calls/inbox.hpp"
-#include "checks/divergence_file.hpp"
-#include "checks/verifications.hpp"
+#include "checks/checks.hpp"
 #include "leadership.hpp"
 #include "setup.hpp"
 #include "snapshots/backups.hpp"
@@ -33,13 +33,14 @@ class BasicLoop {
           service_(std::move(service)) {
         // Version 0.2.0 has not recorded the cluster version of a backup when it restored it.
         storage_.require_version(storage_.cluster_version(), options_.cluster_version_max);
-        commands_.close_first({storage_.session()});
-        if (has_database_) commands_.look_up_gone_answers(answer_exchange_);
-        transport_.on_note = [this](ReplicaId from, std::string_view note) { on_note(from, note); };
+        proposer_.close_first({storage_.session()});
+        connections_.on_note = [this](ReplicaId from, std::string_view note) {
+            on_peer_message(from, note);
+        };
         driver_.start();
         types_->record();
         log_.info("replica {} of cluster '{}' is at {}, with its data in {}", options_.id.value,
-                  options_.cluster, transport_.address().text(), options_.directory);
+                  options_.cluster, connections_.address().text(), options_.directory);
         if (!options_.members.empty())
             warn_of_second_cluster(log_, options_.members.size(), "--members");
         publish();
@@ -92,19 +93,13 @@ class BasicLoop {
     using Machine = BasicMachine<Env>;
     using Driver = detail::Driver<BasicLoop, Machine, Address, Env>;
     using Storage = typename Driver::Storage;
-    using Transport = typename Driver::Transport;
+    using Connections = typename Driver::Connections;
     friend Driver;
 
     /// Deadlines and repetitions are looked at this often.
     static constexpr std::chrono::milliseconds tick{20};
     static constexpr const char* stops = "not done: this replica stops";
     static constexpr const char* too_many_calls = "not done: too many calls wait";
-
-    /// Of the inbox, and of the reads that wait. It leaves room for all that Commands takes.
-    std::size_t call_bytes_max() const {
-        return std::min(options_.waiting_bytes_max, SIZE_MAX - command_bytes_max) +
-               command_bytes_max;
-    }
 
     // ----- What the driver calls -----------------------------------------------------------------
 
@@ -116,11 +111,11 @@ class BasicLoop {
         options.queue_max = Env::tuning().queue_bytes_max;
         return options;
     }
-    Machine make_machine(Storage& storage) {
+    Machine make_machine(Storage& storage, const LoopSignals& signals) {
         types_.emplace(storage, options_, service_.shape);
-        return {std::move(service_), storage, commands_, log_};
+        return {std::move(service_), storage, proposer_, log_, signals};
     }
-    static std::string command_at(const typename Transport::Peer& peer) {
+    static std::string command_at(const typename Connections::Peer& peer) {
         return fmt::format("on replica {}:", peer.id.value);
     }
 
@@ -146,15 +141,14 @@ class BasicLoop {
         const Time for_watches = machine_.serve_at_rest(status_.last_applied);
         const bool for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
-        storage_.save_session(commands_.session_to_close().value);
+        storage_.save_session(proposer_.session_to_close().value);
         if (now >= expire_at_) {
-            compare_with_others(now);
+            checks_.advance(now);
             refuse_gated(now);
             expire(now, why_late());
             expire_at_ = now + tick;
         }
-        if (has_database_ && answer_exchange_.advance(now, transport_))
-            commands_.on_answers_looked_up();
+        calls_.look_up_answers(now);
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
         return for_admin || for_clients || for_timers ? now : std::min(for_watches, now + tick);
@@ -166,8 +160,8 @@ class BasicLoop {
     }
 
     bool is_idle() const {
-        return commands_.is_idle() && !commands_.has_kept_answers() && !machine_.has_reads() &&
-               admin_requests_.is_idle() && backups_.is_idle() && divergence_file_.is_idle();
+        return calls_.is_idle() && admin_requests_.is_idle() && backups_.is_idle() &&
+               checks_.is_idle();
     }
 
     void on_end(const std::string& fault) {
@@ -190,8 +184,7 @@ class BasicLoop {
 
     void take(PendingCommand& command, std::string_view bytes) {
         if (driver_.is_stopping()) return fail(command.ended, NodeError::not_done, stops);
-        ++commands_taken_;
-        commands_.add(std::move(command), bytes);
+        calls_.add_command(command, bytes);
     }
 
     void take(Call&& call) {
@@ -199,12 +192,10 @@ class BasicLoop {
         if (call.is_shed) return call.fail(NodeError::not_done, too_many_calls);
         switch (call.kind) {
             case Call::submit:
-                return commands_.add(std::move(call));
+                return proposer_.add(std::move(call));
             case Call::read:
             case Call::read_local:
-                if (machine_.read_count() * call.size() > call_bytes_max())
-                    return call.fail(NodeError::not_done, "not done: too many reads wait");
-                return machine_.add_read(std::move(call));
+                return calls_.add_read(std::move(call));
             case Call::add:
             case Call::remove:
             case Call::transfer:
@@ -212,7 +203,7 @@ class BasicLoop {
             case Call::backup:
                 return backups_.add(std::move(call));
             case Call::verify:
-                return verifications_.add(std::move(call));
+                return checks_.verifications().add(std::move(call));
             case Call::log_error:
                 return log_.tell(Event::error, call.bytes);
             case Call::stop:
@@ -221,69 +212,35 @@ class BasicLoop {
     }
 
     /// True: there is news for this replica.
-    bool ask_leader(Time now) {
-        if (!status_.leader || storage_.identity().empty()) return false;
-        const ReplicaId leader = *status_.leader;
-        bool news = machine_.ask_for_reads();
-        if (leader != status_.id && !transport_.is_connected(leader)) return news;
-        const std::pair way(status_.term, transport_.counters().connects);
-        if (std::exchange(way_, way) != way) commands_.propose_at_once();
-        while (auto proposal = commands_.next(now)) {
-            propose(std::move(*proposal));
-            news |= leader == status_.id;
-        }
-        return news;
-    }
+    bool ask_leader(Time now) { return !storage_.identity().empty() && calls_.ask_leader(now); }
 
-    /// Precondition: a leader is known.
-    void propose(Proposal proposal) {
-        if (status_.leader == status_.id) return take_proposal(status_.id, std::move(proposal));
-        send(*status_.leader, std::move(proposal));
-    }
-    /// One of verify() must not take the place of its sender's batches.
-    void take_proposal(ReplicaId from, Proposal proposal) {
-        const bool verifies = proposal.holds<VerifyState>();
-        machine_.propose(verifies ? ReplicaId{} : from, std::move(proposal));
-    }
     void send(ReplicaId to, const PeerMessage& message) {
-        transport_.send_note(to, to_bytes(message));
+        connections_.send_note(to, to_bytes(message));
     }
 
     void announce_save(Time now) {
         const SavePhase phase = machine_.save_phase();
         const auto notice = turns_.maybe_announce(phase, now);
-        commands_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);
+        proposer_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);
         if (!notice) return;
-        for (const auto& [id, address] : transport_.members())
-            if (id != options_.id) transport_.send_note(id, to_bytes(PeerMessage(*notice)));
+        for (const auto& [id, address] : view_.members())
+            if (id != options_.id) send(id, *notice);
     }
 
-    void on_note(ReplicaId from, std::string_view bytes) {
-        auto note = from_bytes<PeerMessage>(bytes);
-        if (!note) return;
-        if (const auto* reply = std::get_if<AdminReply>(&*note)) admin_requests_.on(*reply);
+    void on_peer_message(ReplicaId from, std::string_view bytes) {
+        auto message = from_bytes<PeerMessage>(bytes);
+        if (!message) return;
+        if (const auto* reply = std::get_if<AdminReply>(&*message)) admin_requests_.on(*reply);
         // A new replica does not know the members yet.
-        if (const auto* missed = std::get_if<MissedEntries>(&*note)) verifications_.on(*missed);
-        if (!transport_.members().contains(from)) return;
-        if (const auto* request = std::get_if<AdminRequest>(&*note))
+        if (const auto* missed = std::get_if<MissedEntries>(&*message))
+            checks_.verifications().on(*missed);
+        if (!view_.members().contains(from)) return;
+        if (const auto* request = std::get_if<AdminRequest>(&*message))
             admin_requests_.on(from, *request, Env::now());
-        if (const auto* notice = std::get_if<SaveNotice>(&*note))
+        if (const auto* notice = std::get_if<SaveNotice>(&*message))
             turns_.on(from, *notice, status_, driver_.now());
-        if (auto* proposal = std::get_if<Proposal>(&*note))
-            take_proposal(from, std::move(*proposal));
-        if (const auto* report = std::get_if<AnswerReport>(&*note)) answers_.on(from, *report);
-        if (const auto* report = std::get_if<StateReport>(&*note)) verifications_.on(from, *report);
-        if (const auto* request = std::get_if<AnswerRequest>(&*note))
-            send(from, answer_exchange_.reply_to(*request));
-        if (auto* reply = std::get_if<AnswerReply>(&*note))
-            answer_exchange_.on(from, std::move(*reply));
-    }
-
-    void compare_with_others(Time now) {
-        answers_.advance(now, transport_);
-        verifications_.advance(now, transport_);
-        divergences_.forget_if([this](ReplicaId id) { return !transport_.members().contains(id); });
-        divergence_file_.advance(now);
+        checks_.on_member_message(from, *message);
+        calls_.on_member_message(from, *message);
     }
 
     /// A new cluster raises its version at once, and calls wait for that. Beside an earlier program
@@ -300,37 +257,35 @@ class BasicLoop {
             "this needs cluster version {}, which comes once all members are up and run a program "
             "that knows it",
             version_of_services);
-        commands_.refuse_gated("not done: " + why);
-        verifications_.expire(never, why);
+        proposer_.refuse_gated("not done: " + why);
+        checks_.verifications().expire(never, why);
     }
 
     void expire(Time now, const std::string& why) {
-        commands_.expire(now, why);
-        machine_.expire_reads(now, why);
-        machine_.expire_watches(now, now == never ? why : "the condition has not held in time");
+        calls_.expire(now, why);
         admin_requests_.expire(now, why);
-        verifications_.expire(now, why);
+        checks_.verifications().expire(now, why);
     }
 
-    bool has_lost_disk() const { return transport_.introduction().disk == Introduction::lost; }
+    bool has_lost_disk() const { return connections_.introduction().disk == Introduction::lost; }
 
     const char* why_late() const {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
         if (!driver_.takes_part()) return "this replica waits for all members of a new cluster";
-        if (!transport_.find_member(status_.id)) return "this replica is no member";
-        if (transport_.was_removed()) return "this replica was removed from the cluster";
+        if (!view_.find_member(status_.id)) return "this replica is no member";
+        if (view_.was_removed()) return "this replica was removed from the cluster";
         return status_.leader ? "the time is over" : "no leader is known";
     }
 
     void publish() {
         std::lock_guard lock(mutex_);
         published_.raft = status_;
-        published_.membership = transport_.membership();
+        published_.membership = view_.membership();
         if (published_.identity.empty()) published_.identity = to_hex(storage_.identity());
         published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
         published_.lost_disk = has_lost_disk();
-        published_.divergences = divergences_.all();
+        published_.divergences = checks_.divergences();
         published_.snapshot_work.clear();
         machine_.list_snapshot_work(published_.snapshot_work);
         backups_.list_snapshot_work(published_.snapshot_work);
@@ -338,8 +293,9 @@ class BasicLoop {
 
     void complete(Report& report) const {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
-        report.commands = commands_taken_;
-        for (const NodeDivergence& one : divergences_.all()) report.diverged_from.insert(one.other);
+        report.commands = calls_.commands_taken();
+        for (const NodeDivergence& one : checks_.divergences())
+            report.diverged_from.insert(one.other);
         for (const NodeSnapshotWork& work : published_.snapshot_work)
             report.snapshots.push_back({activities[work.kind], work.bytes_done, work.bytes_total});
     }
@@ -360,11 +316,11 @@ class BasicLoop {
     std::function<void()> on_end_;
     // Handlers watch it, because a user's loop may call them when this is gone.
     const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
-    Inbox inbox_{call_bytes_max(), [this] { driver_.wake(); }};
+    Inbox inbox_{call_bytes_max(options_), [this] { driver_.wake(); }};
 
     Service service_;  // Until the machine takes it.
     std::optional<StoredTypes<Disk>> types_;
-    Commands commands_{options_.waiting_bytes_max, options_.election_timeout, Env::random_number,
+    Proposer proposer_{options_.waiting_bytes_max, options_.election_timeout, Env::random_number,
                        Env::tuning()};
     Driver driver_{*this,
                    io_,
@@ -373,35 +329,28 @@ class BasicLoop {
                     AdminRequests<Env>::attempt_time, options_.program, "--members",
                     /*leads_at_once=*/false, options_.auto_join, options_.test_hooks}};
     Storage& storage_ = driver_.storage();
-    Transport& transport_ = driver_.transport();
+    ClusterView<Address>& view_ = driver_.view();
+    Connections& connections_ = driver_.connections();
     Machine& machine_ = driver_.machine();
     const Status& status_ = driver_.status();
     SnapshotTurns& turns_ = driver_.snapshot_turns();
-    AdminRequests<Env> admin_requests_{transport_, machine_, status_, options_.election_timeout,
-                                       &driver_.administration()};
+    EngineContext<Env> context_{options_,
+                                status_,
+                                view_,
+                                connections_.counters(),
+                                machine_,
+                                log_,
+                                std::bind_front(&BasicLoop::send, this)};
+    Calls<Env> calls_{context_, proposer_};
+    AdminRequests<Env> admin_requests_{
+        view_,        machine_, status_, options_.election_timeout, driver_.administration(),
+        context_.send};
     BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
     Leadership<Env> leadership_{machine_, status_, log_};
-    Divergences divergences_{options_.id, log_};
-    DivergenceFile<Disk> divergence_file_{storage_.directory(), divergences_, log_};
-    AnswerComparison answers_{
-        machine_.state().runner().history, machine_.state().service().program, status_,
-        divergences_, [this](ReplicaId to, const AnswerReport& report) { send(to, report); }};
-    Verifications<Env> verifications_{
-        machine_,
-        status_,
-        divergences_,
-        2 * options_.election_timeout,
-        {[this](Proposal proposal) { propose(std::move(proposal)); },
-         [this](ReplicaId to, const StateReport& report) { send(to, report); },
-         [this](ReplicaId to, const MissedEntries& missed) { send(to, missed); }}};
-    const bool has_database_ = machine_.state().service().database.has_value();
-    AnswerExchange answer_exchange_{
-        machine_.state().runner().keys, options_.id, options_.election_timeout,
-        [this](ReplicaId to, const AnswerRequest& request) { send(to, request); }};
+    Checks<Env> checks_{context_, storage_.directory(),
+                        [this](Proposal proposal) { calls_.propose(std::move(proposal)); }};
 
-    std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     Time expire_at_ = {}, leader_known_at_ = {};
-    std::uint64_t commands_taken_ = 0;
 
     std::mutex mutex_;  // Of published_.
     NodeStatus published_;

@@ -29,17 +29,21 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Stands for all reads that were asked for together.
     struct Read {};
 
-    /// Storage and commands outlive this.
-    BasicMachine(Service service, Storage& storage, Commands& commands, Logger log = {})
-        : Adapter(storage, log, Files::read_front),
+    /// Storage and proposer outlive this.
+    BasicMachine(Service service, Storage& storage, Proposer& proposer, Logger log = {})
+        : BasicMachine(std::move(service), storage, proposer, std::move(log),
+                       LoopSignals::without_driver(storage)) {}
+    BasicMachine(Service service, Storage& storage, Proposer& proposer, Logger log,
+                 const LoopSignals& loop)
+        : Adapter(storage, loop, log, Files::read_front),
           storage_(storage),
-          commands_(commands),
+          proposer_(proposer),
           log_(std::move(log)),
           state_(
               std::move(service),
-              [&commands](const SessionReply& reply) { commands.on_reply(reply); }, Env::tuning(),
+              [&proposer](const SessionReply& reply) { proposer.on_reply(reply); }, Env::tuning(),
               log_) {
-        commands_.set_needs_time(state_.service().needs_time());
+        proposer_.set_needs_time(state_.service().needs_time());
     }
     BasicMachine(const BasicMachine&) = delete;
 
@@ -213,7 +217,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         digests_.on_snapshot();
         jobs_.load(snapshot, front);
         on_cluster_state();
-        commands_.on_snapshot();
+        proposer_.on_snapshot();
     }
 
     // ---------------------------------------------------------------------------------------------
@@ -229,7 +233,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     RaftApplyStep take_digest(const Proposal& entry) {
         const Index index = state_.position().index;
         if (error_.empty() && !digests_.take(index)) {
-            if (digests_.waits_to_begin()) storage_.wake_loop();
+            if (digests_.waits_to_begin()) this->loop().wake();
             return RaftApplyStep::not_now;
         }
         on_verify_entry(entry.sequence, index);
@@ -242,7 +246,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
             attempt([this] { files_.on_identity(); });
         }
         storage_.raise_cluster_version(cluster_.version);
-        commands_.set_cluster_version(cluster_.version);
+        proposer_.set_cluster_version(cluster_.version);
     }
 
     /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
@@ -256,11 +260,11 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         } catch (...) {
             error_ = "the state machine cannot go on: it threw what is no std::exception";
         }
-        if (!error_.empty()) storage_.fail(error_);
+        if (!error_.empty()) this->loop().fail(error_);
     }
 
     Storage& storage_;
-    Commands& commands_;
+    Proposer& proposer_;
     Logger log_;
     ReplicatedState state_;
     ClusterState& cluster_ = state_.cluster;
@@ -270,7 +274,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     bool proposed_identity_ = false;
     std::string error_;
     Files files_{state_, storage_, log_};
-    Jobs jobs_{files_, storage_};
+    Jobs jobs_{files_, this->loop().wake};
     StateDigests<Disk> digests_{state_, jobs_};
     std::unique_ptr<typename Jobs::Job> save_job_;
     std::unique_ptr<typename Jobs::Job> given_up_;  // A leader's snapshot has overtaken it.

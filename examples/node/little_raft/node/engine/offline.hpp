@@ -107,7 +107,7 @@ class OfflineReplica {
     const NodeOptions& options_;
     typename Machine::Storage storage_ = open_offline<Disk>(options_);
     StoredTypes<Disk> types_;
-    Commands no_commands_{0, {}, Env::random_number};
+    Proposer no_commands_{0, {}, Env::random_number};
     Machine machine_;
 };
 

@@ -96,6 +96,19 @@ class DiskStorage {
         worker_.stop();
     }
 
+    /// Nothing is written any more, and each sync fails.
+    void stop_writing() { fail("the replica has stopped"); }
+
+    /// For a program without a Driver. As stop_writing(), and error() then gives this reason.
+    void fail(const std::string& why) {
+        std::lock_guard lock(mutex_);
+        if (!has_failed_) error_ = why;
+        has_failed_ = true;
+    }
+
+    /// For the same programs: calls `ended`.
+    void wake_loop() const { ended_(); }
+
     // ----- What the library calls ----------------------------------------------------------------
 
     StoredState<T, Config> load() { return std::move(stored_); }
@@ -141,13 +154,6 @@ class DiskStorage {
         install(*write_draft(snapshot, snapshots_.begin_own(head_of(snapshot))));
     }
 
-    /// Nothing is written any more, and each sync fails.
-    void fail(const std::string& why) {
-        std::lock_guard lock(mutex_);
-        if (!has_failed_) error_ = why;
-        has_failed_ = true;
-    }
-
     /// The last one saved, on disk or on its way there.
     std::optional<Snapshot> snapshot() {
         if (next_.snapshot) return *next_.snapshot;
@@ -172,8 +178,6 @@ class DiskStorage {
         const std::shared_ptr<Draft>& received = next_.received ? next_.received : job_.received;
         return received && !Snapshots::is_older(*received, latest) ? received->finished() : latest;
     }
-    /// Calls `ended`, for other threads whose work the loop waits for.
-    void wake_loop() const { ended_(); }
 
     // ----- How it began --------------------------------------------------------------------------
     // Little, and seldom written; it does not wait for the library's next sync.
@@ -202,7 +206,7 @@ class DiskStorage {
             [&](const T& transition, LogPosition) { on_transition(transition); });
     }
 
-    /// Whether this replica takes part in its cluster's first start; see FirstStart. Once it is
+    /// Whether this replica takes part in its cluster's first start; see Bootstrap. Once it is
     /// durable.
     bool is_marked() const { return bootstrap_mark().has_value(); }
     void save_mark(bool marked, detail::BootstrapMark mark = {}) {
@@ -455,8 +459,8 @@ class DiskStorage {
     std::mutex draft_mutex_;  // Of write_snapshot.
     std::string origin_path_ = Origin::file_in<Disk>(directory_).path;
     detail::OriginWriter<Disk> origin_writer_{directory_, lock_};
-    std::optional<LogFiles<T, Config, Disk>> log_;  // After the constructor, for the worker.
-    StoredState<T, Config> stored_;                 // Until load() takes it.
+    std::optional<detail::Wal<T, Config, Disk>> log_;  // After the constructor, for the worker.
+    StoredState<T, Config> stored_;                    // Until load() takes it.
     Time next_file_check_ = {};
     bool has_log_ = false;
     Start start_;

@@ -25,13 +25,15 @@ struct LogChanges {
 
 inline constexpr std::uint64_t segment_bytes_default = detail::Tuning().segment_bytes;
 
+namespace detail {
+
 /// Throws as Segments does.
-template <class T, class Config, class Disk = detail::PosixDisk>
-class LogFiles {
+template <class T, class Config, class Disk = PosixDisk>
+class Wal {
  public:
-    LogFiles(const std::string& directory, const Logger& log,
-             std::uint64_t segment_bytes = segment_bytes_default,
-             detail::LogAccess access = detail::LogAccess::read_write)
+    Wal(const std::string& directory, const Logger& log,
+        std::uint64_t segment_bytes = segment_bytes_default,
+        LogAccess access = LogAccess::read_write)
         : segments_(
               directory, segment_bytes, log,
               [&, told = Disk::now()](std::uint64_t segment, std::string_view batch) mutable {
@@ -125,11 +127,17 @@ class LogFiles {
     std::optional<ReplicaId> voted_for_;
     LogPosition base_;
     Index last_;
-    std::deque<LogPosition> terms_;         // The first entry of each term.
-    std::map<std::uint64_t, Index> ends_;   // Where the log ended with each segment's last batch.
-    std::deque<Entry<T, Config>> loaded_;   // They end at last_, until load() takes them.
-    detail::BasicSegments<Disk> segments_;  // Last, because its constructor fills the others.
+    std::deque<LogPosition> terms_;        // The first entry of each term.
+    std::map<std::uint64_t, Index> ends_;  // Where the log ended with each segment's last batch.
+    std::deque<Entry<T, Config>> loaded_;  // They end at last_, until load() takes them.
+    BasicSegments<Disk> segments_;         // Last, because its constructor fills the others.
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+template <class T, class Config, class Disk = detail::PosixDisk>
+using LogFiles = detail::Wal<T, Config, Disk>;
 
 }  // namespace little_raft::node
 

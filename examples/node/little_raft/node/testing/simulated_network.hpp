@@ -55,10 +55,10 @@ class SimulatedTimer {
     std::weak_ptr<OnEnd> wait_;
 };
 
-struct SimulatedLookup {
+struct SimulatedResolver {
     using Endpoints = std::vector<std::size_t>;
 
-    explicit SimulatedLookup(SimulatedExecutor) {}
+    explicit SimulatedResolver(SimulatedExecutor) {}
     void start(const std::string& host, std::uint16_t,
                const std::function<void(std::error_code, const Endpoints&)>& found) {
         const std::size_t computer = std::stoul(host.substr(host.rfind('.') + 1));
@@ -178,7 +178,7 @@ struct SimulatedNetwork : SimulatedHost {
     using Context = SimulatedExecutor;
     using Executor = SimulatedExecutor;
     using Timer = SimulatedTimer;
-    using Lookup = SimulatedLookup;
+    using Resolver = SimulatedResolver;
     using Socket = SimulatedSocket;
     using Acceptor = SimulatedAcceptor;
     using Stream = SimulatedStream;

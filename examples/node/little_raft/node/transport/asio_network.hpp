@@ -19,7 +19,7 @@ template <class N>
 concept Network = Host<N> && requires(typename N::Context& context, std::function<void()> handler) {
     N::post(typename N::Executor(context.get_executor()), handler);
     typename N::Timer;
-    typename N::Lookup;
+    typename N::Resolver;
     typename N::Socket;
     typename N::Acceptor;
     typename N::Stream;
@@ -53,7 +53,7 @@ struct AsioNetwork : SystemHost {
     using Context = asio::io_context;
     using Executor = asio::any_io_executor;
     using Timer = asio::steady_timer;
-    using Lookup = node::Lookup;
+    using Resolver = detail::Resolver;
     using Socket = tcp::socket;
     using Acceptor = AsioAcceptor;
     using Stream = AsioStream;

@@ -20,7 +20,7 @@ namespace detail {
 /// other side sends a pong whenever bytes have arrived, twice a second at most. It does not wait
 /// for the next ping, which on a narrow link may be far behind.
 template <class Network>
-class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> {
+class Connection : public std::enable_shared_from_this<Connection<Network>> {
  public:
     static constexpr std::size_t tag_size = frames::tag_size;
     static constexpr std::size_t part_max = frames::part_max;
@@ -28,7 +28,7 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
     /// With what TLS has against the other side, or nothing.
     using OnEnd = std::function<void(std::string_view complaint)>;
 
-    BasicChannel(typename Network::Socket socket, typename Network::Tls& context, bool tls)
+    Connection(typename Network::Socket socket, typename Network::Tls& context, bool tls)
         : stream_(std::move(socket), context, tls), tls_(tls) {}
 
     typename Network::Stream& stream() { return stream_; }
@@ -171,7 +171,7 @@ class BasicChannel : public std::enable_shared_from_this<BasicChannel<Network>> 
 
 }  // namespace detail
 
-using Channel = detail::BasicChannel<detail::AsioNetwork>;
+using Channel = detail::Connection<detail::AsioNetwork>;
 
 }  // namespace little_raft::node
 

@@ -7,20 +7,22 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// It is dialled again, after a while, whenever it breaks. Its handlers keep it alive, and after
 /// stop() they touch nothing else.
-template <class Address, class Network = detail::AsioNetwork>
-class Link : public std::enable_shared_from_this<Link<Address, Network>> {
-    using Channel = detail::BasicChannel<Network>;
-    using Endpoints = typename Network::Lookup::Endpoints;
+template <class Address, class Network = AsioNetwork>
+class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
+    using Channel = Connection<Network>;
+    using Endpoints = typename Network::Resolver::Endpoints;
 
  public:
     static constexpr std::chrono::milliseconds backoff_min{50}, backoff_max{1000};
 
     /// `introduce` returns what the other side is to know of this replica.
-    Link(Endpoint<Address, Network>& home, ReplicaId id, Address address,
-         std::function<Introduction()> introduce, std::function<void()> on_welcome)
-        : home_(home),
+    Dialer(Endpoint<Address, Network>& endpoint, ReplicaId id, Address address,
+           std::function<Introduction()> introduce, std::function<void()> on_welcome)
+        : endpoint_(endpoint),
           id_(id),
           address_(std::move(address)),
           introduce_(std::move(introduce)),
@@ -36,20 +38,21 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     bool is_welcomed() const { return welcomed_; }
     // These four hold while it is welcomed.
     bool knows_introductions() const { return other_.has_value(); }
-    bool is_too_old() const { return home_.is_too_old(other_); }
+    bool is_too_old() const { return endpoint_.is_too_old(other_); }
     bool takes_parts() const { return other_ && other_->takes_parts; }
     Channel& channel() { return *channel_; }
 
     void dial() {
         said_ = {};
         node::Address to{address_.host, address_.peer_port};
-        if (home_.options.redirect) to = home_.options.redirect(address_.text());
-        home_.lookup.start(to.host, to.peer_port,
-                           [this, self = hold()](std::error_code error, const Endpoints& found) {
-                               if (stopped_) return;
-                               untried_.assign(found.begin(), found.end());
-                               untried_.empty() ? retry(error.message()) : connect_next();
-                           });
+        if (endpoint_.options.redirect) to = endpoint_.options.redirect(address_.text());
+        endpoint_.lookup.start(
+            to.host, to.peer_port,
+            [this, self = hold()](std::error_code error, const Endpoints& found) {
+                if (stopped_) return;
+                untried_.assign(found.begin(), found.end());
+                untried_.empty() ? retry(error.message()) : connect_next();
+            });
     }
 
     /// The other side is there again. What was dialled before, and has not said a word, may be
@@ -87,8 +90,8 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         untried_.pop_front();
         why_given_up_.clear();
         said_ = {};
-        channel_ = home_.make_channel(typename Network::Socket(home_.executor));
-        timer_.expires_after(home_.options.handshake_timeout);
+        channel_ = endpoint_.make_channel(typename Network::Socket(endpoint_.executor));
+        timer_.expires_after(endpoint_.options.handshake_timeout);
         timer_.async_wait([this, self = hold(), timed = channel_](std::error_code cancelled) {
             if (!cancelled && !stopped_ && !welcomed_ && timed == channel_) time_out();
         });
@@ -99,7 +102,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     }
 
     void time_out() {
-        const auto waited = home_.options.handshake_timeout / std::chrono::milliseconds(1);
+        const auto waited = endpoint_.options.handshake_timeout / std::chrono::milliseconds(1);
         if (channel_->is_open())
             why_given_up_ = fmt::format(
                 "it accepts the connection, but the handshake timed out after {} ms", waited);
@@ -114,14 +117,14 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     void give_up() { channel_->is_open() ? channel_->close() : channel_->stream().close(); }
 
     void greet() {
-        const auto& options = home_.options;
+        const auto& options = endpoint_.options;
         said_ = {options.cluster, options.id.value, id_.value, options.address.text(), {}, {}};
         channel_->start(
             true, handshake_frame_max,
             [this, self = hold()](std::string_view frame) { return !stopped_ && take(frame); },
             [this, self = hold()](std::string_view complaint) {
                 if (stopped_) return;
-                if (!complaint.empty()) complain(home_.explain(complaint));
+                if (!complaint.empty()) complain(endpoint_.explain(complaint));
                 retry("the connection was closed");
             });
     }
@@ -134,7 +137,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     }
 
     bool take_challenge(Reader& reader) {
-        bool speaks = reader.bytes() == home_.options.protocol;
+        bool speaks = reader.bytes() == endpoint_.options.protocol;
         if (!speaks) complain("another program listens there");
         said_.acceptor_nonce = reader.bytes();
         if (!speaks || !reader.complete() || said_.acceptor_nonce.empty()) return false;
@@ -153,7 +156,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
                 .number(said_.to)
                 .bytes(said_.address)
                 .bytes(said_.dialer_nonce)
-                .bytes(said_.proof(home_.options.secret, "dialer"));
+                .bytes(said_.proof(endpoint_.options.secret, "dialer"));
         });
         channel_->flush();
         return true;
@@ -163,23 +166,23 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         std::string_view proof = reader.bytes();
         std::string_view refusal = reader.bytes();
         if (!reader.complete()) return false;
-        says_removed_ = refusal == detail::refusal_of_removed(said_.from);
-        if (!equals_secret(proof, said_.proof(home_.options.secret, "acceptor"))) {
+        says_removed_ = refusal == refusal_of_removed(said_.from);
+        if (!equals_secret(proof, said_.proof(endpoint_.options.secret, "acceptor"))) {
             complain(refusal.empty() ? "it does not know the secret"
                                      : "it says: " + printable(refusal));
             return false;
         }
-        home_.authenticate(*channel_, said_, home_.options.secret, other_);
+        endpoint_.authenticate(*channel_, said_, endpoint_.options.secret, other_);
         welcomed_ = true;
         untried_.clear();
         timer_.cancel();
         backoff_ = backoff_min;
         complaint_.clear();
-        ++home_.counters.connects;
-        home_.log.info("connected to replica {} at {}", id_.value, address_.text());
-        if (home_.introduction.starts_tls && !(other_ && other_->starts_tls))
-            home_.log.warn("the connections to replica {} are not encrypted until it is upgraded",
-                           id_.value);
+        ++endpoint_.counters.connects;
+        endpoint_.log.info("connected to replica {} at {}", id_.value, address_.text());
+        if (endpoint_.introduction.starts_tls && !(other_ && other_->starts_tls))
+            endpoint_.log.warn(
+                "the connections to replica {} are not encrypted until it is upgraded", id_.value);
         if (other_ && other_->answers_pings) keep_pinging();
         tell();  // It may have changed since the hello.
         on_welcome_();
@@ -203,7 +206,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         if (!frame.starts_with(twin_magic)) return;
         std::string text = printable(frame.substr(twin_magic.size()));
         if (std::exchange(twin_, text) != text)
-            home_.log.error("replica {} says: {}. Stop one of them", id_.value, text);
+            endpoint_.log.error("replica {} says: {}. Stop one of them", id_.value, text);
         backoff_ = backoff_max;
     }
 
@@ -211,7 +214,7 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     void complain(const std::string& text) {
         const bool is_new = std::exchange(complaint_, text) != text;
         if (on_complaint) return on_complaint(text);
-        if (is_new) home_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
+        if (is_new) endpoint_.log.warn("replica {} at {}: {}", id_.value, address_.text(), text);
     }
 
     void retry(std::string why) {
@@ -232,12 +235,12 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
         dial();
     }
 
-    Endpoint<Address, Network>& home_;
+    Endpoint<Address, Network>& endpoint_;
     ReplicaId id_;
     Address address_;
     std::function<Introduction()> introduce_;
     std::function<void()> on_welcome_;
-    typename Network::Timer timer_{home_.executor};
+    typename Network::Timer timer_{endpoint_.executor};
     std::deque<typename Endpoints::value_type> untried_;  // Of the last lookup.
     std::shared_ptr<Channel> channel_;
     Handshake said_;
@@ -251,6 +254,12 @@ class Link : public std::enable_shared_from_this<Link<Address, Network>> {
     std::string complaint_;  // The last one that was logged,
     std::string twin_;       // ... and the last word about another process of this id.
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+template <class Address, class Network = detail::AsioNetwork>
+using Link = detail::Dialer<Address, Network>;
 
 }  // namespace little_raft::node
 

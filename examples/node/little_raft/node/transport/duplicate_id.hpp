@@ -11,14 +11,16 @@ namespace little_raft::node {
 /// Begins the frame that tells a dialer of its twin. kv_server 0.1.0 does not listen to it.
 inline constexpr std::string_view twin_magic = "kv twin ";
 
+namespace detail {
+
 /// Each of the two is hung up on when the other one dials, and dials again. So when the last but
 /// one comes back, both run.
-class Twins {
+class DuplicateId {
  public:
     /// Called for each dialer that is let in. True: the one before it still runs.
     bool notice(std::uint64_t id, std::uint64_t process, const std::string& where,
                 const Logger& log) {
-        Dialer& last = dialers_[id];
+        LastDialer& last = dialers_[id];
         if (process == 0 || process == last.process) return false;
         bool both_run = process == last.before;
         if (both_run && !last.known)
@@ -29,13 +31,18 @@ class Twins {
     }
 
  private:
-    struct Dialer {
+    struct LastDialer {
         std::uint64_t process = 0, before = 0;
         std::string where;
         bool known = false;  // The two of them were logged.
     };
-    std::map<std::uint64_t, Dialer> dialers_;
+    std::map<std::uint64_t, LastDialer> dialers_;
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+using Twins = detail::DuplicateId;
 
 }  // namespace little_raft::node
 

@@ -73,14 +73,14 @@ inline constexpr std::size_t handshake_frame_max = 1024;
 /// A Transport shares it with its links and its listener.
 template <class Address, class Network = detail::AsioNetwork>
 struct Endpoint {
-    using Channel = detail::BasicChannel<Network>;
+    using Channel = detail::Connection<Network>;
 
     typename Network::Context& io;
     TransportOptions<Address> options;
     typename Network::Executor executor = io.get_executor();  ///< Runs all handlers.
     Logger log{options.on_event};
     typename Network::Tls context = Network::make_tls(options);
-    typename Network::Lookup lookup{executor};
+    typename Network::Resolver lookup{executor};
     Introduction introduction{.process = Network::random_number(),
                               .version_max = options.cluster_version_max,
                               .starts_tls = options.starts_tls && !options.tls(),

@@ -30,7 +30,7 @@ struct Introduction {
     std::string identity = {};  ///< The cluster's; empty if it knows none.
     bool you_vote = false;      ///< The other side is a voter, as far as it knows.
     std::uint64_t next_id = 0;  ///< No replica ever had this id or a higher one. 0: it cannot say.
-    std::uint64_t question = 0, answer = 0;  ///< See FirstStart.
+    std::uint64_t question = 0, answer = 0;  ///< See Bootstrap.
     bool takes_parts = false;                ///< See Channel. Set when it is read.
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: not said.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.

@@ -16,7 +16,7 @@ class Listener {
  public:
     struct Session {
         explicit Session(const typename Network::Executor& executor) : timer(executor) {}
-        std::shared_ptr<detail::BasicChannel<Network>> channel;
+        std::shared_ptr<detail::Connection<Network>> channel;
         Timer timer;
         std::string remote;  // The machine that it comes from.
         Handshake handshake;
@@ -34,15 +34,15 @@ class Listener {
     };
 
     /// Call stop() before this, the endpoint or the roster is destroyed.
-    Listener(Endpoint<Address, Network>& home, const Roster<Address>& roster, Hooks hooks)
-        : home_(home), roster_(roster), hooks_(std::move(hooks)) {}
+    Listener(Endpoint<Address, Network>& endpoint, const Roster<Address>& roster, Hooks hooks)
+        : endpoint_(endpoint), roster_(roster), hooks_(std::move(hooks)) {}
 
     /// Returns the reply to a dialer that names no replica to talk to; see cluster/auto_join.hpp.
     std::function<std::string(ReplicaId, const Address&)> on_join_request;
 
     /// Throws what prevents it.
     void listen() {
-        const auto& options = home_.options;
+        const auto& options = endpoint_.options;
         acceptor_.listen(options.bind,
                          options.bind_port > 0 ? options.bind_port : options.address.peer_port);
         accept();
@@ -70,7 +70,7 @@ class Listener {
     /// Some may have been let in when this replica did not know yet where it belongs.
     void hang_up_on_other_clusters() {
         for (const auto& session : std::vector(sessions_))
-            if (session->from && !home_.refusal_of(session->said).empty())
+            if (session->from && !endpoint_.refusal_of(session->said).empty())
                 session->channel->close();
     }
 
@@ -80,7 +80,7 @@ class Listener {
     void accept() {
         acceptor_.wait([this, stopped = stopped_](std::error_code error) {
             if (*stopped) return;
-            Socket socket(home_.executor);
+            Socket socket(endpoint_.executor);
             if (!error) error = acceptor_.accept(socket);
             if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
             if (error) warn("cannot accept a replica's connection: " + error.message());
@@ -95,10 +95,10 @@ class Listener {
     }
 
     void welcome(Socket socket) {
-        auto session = std::make_shared<Session>(home_.executor);
-        session->channel = home_.make_channel(std::move(socket));
+        auto session = std::make_shared<Session>(endpoint_.executor);
+        session->channel = endpoint_.make_channel(std::move(socket));
         session->remote = session->channel->stream().remote_host();
-        session->handshake.acceptor_nonce = home_.introduction.template nonce<Network>();
+        session->handshake.acceptor_nonce = endpoint_.introduction.template nonce<Network>();
         sessions_.push_back(session);
         // The channel holds these handlers, and through them the session, until it closes.
         session->channel->start(
@@ -107,12 +107,12 @@ class Listener {
                 return session->from ? hooks_.on_frame(*session, frame) : admit(*session, frame);
             },
             [this, session](std::string_view complaint) { end(session, complaint); });
-        session->timer.expires_after(home_.options.handshake_timeout);
+        session->timer.expires_after(endpoint_.options.handshake_timeout);
         session->timer.async_wait([session](std::error_code cancelled) {
             if (!cancelled && !session->from) session->channel->close();
         });
         session->channel->send([&](std::string& out) {
-            Writer(out).bytes(home_.options.protocol).bytes(session->handshake.acceptor_nonce);
+            Writer(out).bytes(endpoint_.options.protocol).bytes(session->handshake.acceptor_nonce);
         });
         session->channel->flush();
     }
@@ -120,9 +120,11 @@ class Listener {
     void end(const std::shared_ptr<Session>& session, std::string_view complaint) {
         session->timer.cancel();
         if (!session->from && session->handshake.cluster.empty())
-            ++(complaint.empty() ? home_.counters.refused_garbage : home_.counters.refused_tls);
+            ++(complaint.empty() ? endpoint_.counters.refused_garbage
+                                 : endpoint_.counters.refused_tls);
         if (!complaint.empty())
-            warn("refused a connection from " + session->remote + ": " + home_.explain(complaint));
+            warn("refused a connection from " + session->remote + ": " +
+                 endpoint_.explain(complaint));
         std::erase(sessions_, session);
         if (session->from) hooks_.on_gone(*session->from);
     }
@@ -141,18 +143,19 @@ class Listener {
             said.cluster.clear();  // end() counts it.
             return false;
         }
-        if (said.cluster != home_.options.cluster)
-            return refuse(session, home_.counters.refused_cluster, "this is another cluster");
+        if (said.cluster != endpoint_.options.cluster)
+            return refuse(session, endpoint_.counters.refused_cluster, "this is another cluster");
         const std::string* secret = find_secret(said, proof);
-        if (!secret) return refuse(session, home_.counters.refused_secret, "the secret is wrong");
+        if (!secret)
+            return refuse(session, endpoint_.counters.refused_secret, "the secret is wrong");
         const bool asks_to_join = said.to == 0 && on_join_request;
-        if ((said.to != home_.options.id.value && !asks_to_join) || said.from == said.to)
-            return refuse(session, home_.counters.refused_unknown, "that is another replica");
+        if ((said.to != endpoint_.options.id.value && !asks_to_join) || said.from == said.to)
+            return refuse(session, endpoint_.counters.refused_unknown, "that is another replica");
         auto introduction = Introduction::parse_nonce(said.dialer_nonce);
-        if (std::string why = home_.refusal_of(introduction); !why.empty())
-            return refuse(session, home_.counters.refused_cluster, why);
+        if (std::string why = endpoint_.refusal_of(introduction); !why.empty())
+            return refuse(session, endpoint_.counters.refused_cluster, why);
         if (roster_.is_removed({said.from}))
-            return refuse(session, home_.counters.refused_unknown,
+            return refuse(session, endpoint_.counters.refused_unknown,
                           detail::refusal_of_removed(said.from));
         if (asks_to_join) return turn_away(session, on_join_request({said.from}, *address));
         let_in(session, *secret, *address, std::move(introduction));
@@ -165,7 +168,7 @@ class Listener {
         session.channel->send(
             [&](std::string& out) { Writer(out).bytes(said.proof(secret, "acceptor")).bytes({}); });
         session.channel->flush();
-        home_.authenticate(*session.channel, said, secret, introduction);
+        endpoint_.authenticate(*session.channel, said, secret, introduction);
         notice_twin(session, introduction ? introduction->process : 0);
         hang_up_on({said.from});  // It has no use for what it dialled before.
         session.from = ReplicaId{said.from};
@@ -177,7 +180,7 @@ class Listener {
 
     /// Null: the proof is of neither.
     const std::string* find_secret(const Handshake& said, std::string_view proof) const {
-        const std::string &own = home_.options.secret, &also = home_.options.also_secret;
+        const std::string &own = endpoint_.options.secret, &also = endpoint_.options.also_secret;
         if (equals_secret(proof, said.proof(own, "dialer"))) return &own;
         return !also.empty() && equals_secret(proof, said.proof(also, "dialer")) ? &also : nullptr;
     }
@@ -187,7 +190,7 @@ class Listener {
         const std::uint64_t id = session.handshake.from;
         std::string where = session.handshake.address + " (from " + session.remote + ")";
         const Session* other = find({id});
-        if (!twins_.notice(id, process, where, home_.log) || !other) return;
+        if (!twins_.notice(id, process, where, endpoint_.log) || !other) return;
         other->channel->send([&](std::string& out) {
             out += fmt::format("{}another process runs as replica {}, too, at {}", twin_magic, id,
                                where);
@@ -215,16 +218,16 @@ class Listener {
             warned_.clear();
             forget_warnings_at_ = now + std::chrono::seconds(5);
         }
-        if (warned_.insert(line).second) home_.log.tell(Event::warning, line);
+        if (warned_.insert(line).second) endpoint_.log.tell(Event::warning, line);
     }
 
-    Endpoint<Address, Network>& home_;
+    Endpoint<Address, Network>& endpoint_;
     const Roster<Address>& roster_;
     Hooks hooks_;
-    typename Network::Acceptor acceptor_{home_.executor};
-    Timer accept_timer_{home_.executor};
+    typename Network::Acceptor acceptor_{endpoint_.executor};
+    Timer accept_timer_{endpoint_.executor};
     std::vector<std::shared_ptr<Session>> sessions_;
-    Twins twins_;
+    detail::DuplicateId twins_;
     std::set<std::string> warned_;
     Time forget_warnings_at_ = {};
     // Handlers share it, because the loop may call them when this is gone.

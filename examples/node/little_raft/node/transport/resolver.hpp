@@ -16,26 +16,28 @@ namespace little_raft::node {
 
 using asio::ip::tcp;
 
+namespace detail {
+
 /// The system's way to look up a name waits for name servers, and nobody can stop it; Asio asks for
 /// one name after the other. Here a name server that is silent about one holds up no other, nor the
 /// end of the process.
-class Lookup {
+class Resolver {
  public:
     using Endpoints = std::vector<tcp::endpoint>;
     using Found = std::function<void(std::error_code, const Endpoints&)>;
 
-    explicit Lookup(asio::io_context& io) : Lookup(io.get_executor()) {}
-    explicit Lookup(asio::any_io_executor executor)
-        : executor_(std::move(executor)), home_(std::make_shared<Home>()) {
-        home_->lookup = this;
+    explicit Resolver(asio::io_context& io) : Resolver(io.get_executor()) {}
+    explicit Resolver(asio::any_io_executor executor)
+        : executor_(std::move(executor)), owner_(std::make_shared<Owner>()) {
+        owner_->resolver = this;
     }
-    Lookup(const Lookup&) = delete;
-    ~Lookup() { stop(); }
+    Resolver(const Resolver&) = delete;
+    ~Resolver() { stop(); }
 
     /// What is found later is told to nobody.
     void stop() {
-        std::lock_guard lock(home_->mutex);
-        home_->lookup = nullptr;
+        std::lock_guard lock(owner_->mutex);
+        owner_->resolver = nullptr;
     }
 
     /// Calls `found` on the loop, never at once.
@@ -46,43 +48,48 @@ class Lookup {
         auto address = asio::ip::make_address(host, is_name);
         if (!is_name) return end(number, {}, {{address, port}});
         try {
-            std::thread(resolve, home_, number, host, port).detach();
+            std::thread(resolve, owner_, number, host, port).detach();
         } catch (const std::system_error& no_thread) {
             end(number, no_thread.code(), {});
         }
     }
 
  private:
-    struct Home {
+    struct Owner {
         std::mutex mutex;
-        Lookup* lookup;  // None: it has stopped.
+        Resolver* resolver;  // None: it has stopped.
     };
 
     /// Safety: its thread may outlive this and the loop, so it holds nothing that needs them.
-    static void resolve(const std::shared_ptr<Home>& home, std::uint64_t number,
+    static void resolve(const std::shared_ptr<Owner>& owner, std::uint64_t number,
                         const std::string& host, std::uint16_t port) {
         asio::io_context own;
         std::error_code error;
         auto results = tcp::resolver(own).resolve(host, std::to_string(port), error);
         Endpoints endpoints(results.begin(), results.end());
-        std::lock_guard lock(home->mutex);
-        if (home->lookup) home->lookup->end(number, error, std::move(endpoints));
+        std::lock_guard lock(owner->mutex);
+        if (owner->resolver) owner->resolver->end(number, error, std::move(endpoints));
     }
 
     void end(std::uint64_t number, std::error_code error, Endpoints endpoints) {
         asio::post(executor_,
-                   [this, home = home_, number, error, endpoints = std::move(endpoints)] {
-                       if (!home->lookup) return;  // Only the loop changes it.
+                   [this, owner = owner_, number, error, endpoints = std::move(endpoints)] {
+                       if (!owner->resolver) return;  // Only the loop changes it.
                        auto asked = asked_.extract(number);
                        asked.mapped()(error, endpoints);
                    });
     }
 
     asio::any_io_executor executor_;
-    std::shared_ptr<Home> home_;
+    std::shared_ptr<Owner> owner_;
     std::map<std::uint64_t, Found> asked_;
     std::uint64_t last_ = 0;
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+using Lookup = detail::Resolver;
 
 }  // namespace little_raft::node
 

@@ -9,19 +9,20 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// Tells of each snapshot when its last chunk has left or arrived, and meanwhile of a long one.
 /// Chunks that are lost on the way are sent again, which counts as the same snapshot.
-class Transfers {
+class SnapshotLog {
  public:
-    Transfers(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
+    SnapshotLog(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
 
     void note(ReplicaId other, const auto& chunk, Time now = Clock::now()) {
         Transfer& last = last_[other];
         bool begins = chunk.offset == 0 && last.complete;
         if (begins || last.up_to != chunk.last_included.index)
             last = {chunk.last_included.index, now, false,
-                    detail::ProgressLog(fmt::format("snapshot {} replica {}", what_, other.value),
-                                        0, now)};
+                    ProgressLog(fmt::format("snapshot {} replica {}", what_, other.value), 0, now)};
         if (last.progress && !last.complete) last.progress->note(chunk.offset, now, log_);
         if (!chunk.done || std::exchange(last.complete, true)) return;
         std::chrono::duration<double> took = now - last.began;
@@ -35,13 +36,18 @@ class Transfers {
         Index up_to;
         Clock::time_point began;
         bool complete = false;
-        std::optional<detail::ProgressLog> progress = {};
+        std::optional<ProgressLog> progress = {};
     };
 
     Logger log_;
     std::string_view what_;
     std::map<ReplicaId, Transfer> last_;
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+using Transfers = detail::SnapshotLog;
 
 }  // namespace little_raft::node
 

@@ -1,4 +1,4 @@
-// What ties an initial member to the one cluster that began with it. See FirstStart.
+// What ties an initial member to the one cluster that began with it. See Bootstrap.
 #ifndef LITTLE_RAFT_NODE_BOOTSTRAP_MARK_HPP
 #define LITTLE_RAFT_NODE_BOOTSTRAP_MARK_HPP
 

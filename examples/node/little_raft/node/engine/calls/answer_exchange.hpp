@@ -66,17 +66,18 @@ class AnswerExchange {
         round_->has_more |= reply.has_more;
     }
 
-    /// Called after each poll. True: all that ask_for() has taken was asked for.
-    bool advance(Time now, const auto& transport) {
+    /// Called after each poll. `connects` counts the connections since the start. True: all that
+    /// ask_for() has taken was asked for.
+    bool advance(Time now, const auto& view, std::uint64_t connects) {
         bool has_asked = false;
         if (round_ && (round_->awaited.empty() || now >= round_->deadline))
-            has_asked = end_round(now, transport);
-        watch_for_gaps(now, transport.counters().connects);
+            has_asked = end_round(now, view);
+        watch_for_gaps(now, connects);
         if (round_) return false;
         if (!wanted_.empty())
-            begin_round(std::exchange(wanted_, {}), true, now, transport);
+            begin_round(std::exchange(wanted_, {}), true, now, view);
         else if (now >= next_pass_)
-            continue_pass(now, transport);
+            continue_pass(now, view);
         return has_asked;
     }
 
@@ -95,24 +96,24 @@ class AnswerExchange {
         bool has_more = false;
     };
 
-    void begin_round(std::vector<KeyUse> uses, bool is_for_retry, Time now, const auto& transport) {
+    void begin_round(std::vector<KeyUse> uses, bool is_for_retry, Time now, const auto& view) {
         round_.emplace(Round{{++requests_, std::move(uses)}, is_for_retry, now + timeout_});
-        for (const auto& [id, address] : transport.members()) {
-            if (id == own_ || !transport.is_connected(id)) continue;
+        for (const auto& [id, address] : view.members()) {
+            if (id == own_ || !view.is_connected(id)) continue;
             send_(id, round_->request);
             if (!silent_.contains(id)) round_->awaited.insert(id);
         }
     }
 
     /// True: it was the last round for which a retry waits.
-    bool end_round(Time now, const auto& transport) {
+    bool end_round(Time now, const auto& view) {
         Round ended = *std::exchange(round_, std::nullopt);
         silent_.merge(ended.awaited);
-        std::erase_if(silent_, [&](ReplicaId id) { return !transport.members().contains(id); });
+        std::erase_if(silent_, [&](ReplicaId id) { return !view.members().contains(id); });
         std::vector<KeyUse>& uses = ended.request.uses;
         const auto is_settled = [this](const KeyUse& use) { return !table_.is_missing(use); };
         if (std::erase_if(uses, is_settled) > 0 && ended.has_more && !uses.empty())
-            begin_round(std::move(uses), ended.is_for_retry, now, transport);
+            begin_round(std::move(uses), ended.is_for_retry, now, view);
         return ended.is_for_retry && !round_ && wanted_.empty();
     }
 
@@ -124,7 +125,7 @@ class AnswerExchange {
         next_pass_ = std::min(next_pass_, now + first_pause);
     }
 
-    void continue_pass(Time now, const auto& transport) {
+    void continue_pass(Time now, const auto& view) {
         std::vector<KeyUse> gaps;
         const auto next = table_.list_missing(place_, gaps_per_request, gaps);
         const bool is_complete = place_ == 0 && gaps.empty();
@@ -133,7 +134,7 @@ class AnswerExchange {
             next_pass_ = is_complete || pause_ > last_pause ? never : now + pause_;
             pause_ *= 2;
         }
-        if (!gaps.empty()) begin_round(std::move(gaps), false, now, transport);
+        if (!gaps.empty()) begin_round(std::move(gaps), false, now, view);
     }
 
     KeyTable& table_;

@@ -42,7 +42,7 @@ class Inbox {
     }
 
     /// On the loop. In the order in which they were put, it calls `on_command(command, bytes)`, as
-    /// for Commands::add, and `on_other(call)`.
+    /// for Proposer::add, and `on_other(call)`.
     void take_each(const auto& on_command, const auto& on_other) {
         Contents taken = std::exchange(emptied_, {});
         {

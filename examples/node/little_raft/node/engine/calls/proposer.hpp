@@ -20,11 +20,13 @@
 
 namespace little_raft::node {
 
-class Commands {
+namespace detail {
+
+class Proposer {
  public:
     /// Without progress, proposals are repeated after `timeout`, and then less and less often.
-    Commands(std::size_t bytes_max, Duration timeout,
-             std::function<std::uint64_t()> draw_nonce = random_number, detail::Tuning tuning = {})
+    Proposer(std::size_t bytes_max, Duration timeout,
+             std::function<std::uint64_t()> draw_nonce = random_number, Tuning tuning = {})
         : bytes_max_(bytes_max),
           timeout_(timeout),
           draw_nonce_(std::move(draw_nonce)),
@@ -40,14 +42,14 @@ class Commands {
     void close_first(ClientId session) { to_close_ = session; }
     /// The one that this replica has applied.
     void set_cluster_version(std::uint64_t version) {
-        pipelines_ = version >= detail::version_of_ordered_batches;
-        stamps_ = version >= detail::version_of_services;
+        pipelines_ = version >= version_of_ordered_batches;
+        stamps_ = version >= version_of_services;
     }
     /// All commands then wait for the cluster version that stamps them, as those with conditions
     /// do.
     void set_needs_time(bool needs_time) { needs_time_ = needs_time; }
     /// A batch with gone answers then waits for the exchange, which outlives all further replies.
-    void look_up_gone_answers(detail::AnswerExchange& exchange) { exchange_ = &exchange; }
+    void look_up_gone_answers(AnswerExchange& exchange) { exchange_ = &exchange; }
     /// The exchange has asked the other members. The session answers again when the batch is
     /// repeated.
     void on_answers_looked_up() {
@@ -61,12 +63,11 @@ class Commands {
     }
 
     /// The bytes are in the command, or else beside it.
-    void add(detail::PendingCommand&& command, std::string_view small_command) {
+    void add(PendingCommand&& command, std::string_view small_command) {
         if (command.size > command_bytes_max)
-            return detail::fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
+            return fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
         if (!waiting_.empty() && waiting_.cost() + command.cost() > bytes_max_)
-            return detail::fail(command.ended, NodeError::not_done,
-                                "not done: too many commands wait");
+            return fail(command.ended, NodeError::not_done, "not done: too many commands wait");
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
         waiting_.add(std::move(command), small_command);
     }
@@ -91,9 +92,9 @@ class Commands {
         // was given up never overtakes it.
         Proposal proposal{session_, flight.sequence, in_flight_.front().sequence};
         if (stamps_)
-            proposal.command = detail::StampedBatch{flight.commands};
+            proposal.command = StampedBatch{flight.commands};
         else if (pipelines_)
-            proposal.command = detail::OrderedBatch{flight.commands};
+            proposal.command = OrderedBatch{flight.commands};
         else
             proposal.command = Batch{flight.commands};
         return proposal;
@@ -120,7 +121,7 @@ class Commands {
         propose_at_once();
     }
 
-    void on_reply(const detail::SessionReply& reply) {
+    void on_reply(const SessionReply& reply) {
         if (reply.outcome == SessionOutcome::opened) {
             if (session_ != ClientId{} || reply.sequence != nonce_) return;
             session_ = reply.client;
@@ -154,20 +155,19 @@ class Commands {
     struct Flight {
         std::uint64_t sequence;
         SharedBytes commands;
-        detail::CommandGroup group;
+        CommandGroup group;
         bool may_be_applied = false;    // Although this process has not taken its answers.
         LookUp look_up = LookUp::none;  // Of its gone answers.
 
         void expire(Time now, const std::string& why) {
             if (group.first_deadline > now) return;
-            for (detail::PendingCommand& command : group.commands)
+            for (PendingCommand& command : group.commands)
                 if (command.deadline <= now && command.ended)
-                    detail::fail(command.ended, NodeError::unknown, "outcome unknown: " + why);
+                    fail(command.ended, NodeError::unknown, "outcome unknown: " + why);
         }
         bool is_given_up() const {
-            return std::none_of(
-                group.commands.begin(), group.commands.end(),
-                [](const detail::PendingCommand& command) { return bool(command.ended); });
+            return std::none_of(group.commands.begin(), group.commands.end(),
+                                [](const PendingCommand& command) { return bool(command.ended); });
         }
     };
 
@@ -218,7 +218,7 @@ class Commands {
                               in_flight_bytes_ < tuning_.in_flight_bytes_max;
         if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
         if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
-        detail::CommandGroup group = waiting_.take_first();
+        CommandGroup group = waiting_.take_first();
         SharedBytes commands = group.take_batch();
         in_flight_bytes_ += group.cost;
         in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
@@ -247,19 +247,18 @@ class Commands {
         return flight.look_up == LookUp::under_way;
     }
 
-    void deliver(const Answer& answer, detail::CallEnd& ended) const {
-        if (answer.threw) return detail::fail(ended, NodeError::threw, answer.bytes);
+    void deliver(const Answer& answer, CallEnd& ended) const {
+        if (answer.threw) return fail(ended, NodeError::threw, answer.bytes);
         if (answer.is_gone) {
             const Answer* found = exchange_ ? exchange_->find(answer) : nullptr;
-            return found ? deliver(*found, ended)
-                         : detail::fail(ended, NodeError::of_gone_answer());
+            return found ? deliver(*found, ended) : fail(ended, NodeError::of_gone_answer());
         }
         if (answer.refusal == Answer::term_is_over)
-            return detail::fail(ended, NodeError::refused, "the term of that leader is over");
+            return fail(ended, NodeError::refused, "the term of that leader is over");
         if (answer.refusal == Answer::too_many_keys)
-            return detail::fail(ended, NodeError::not_done,
-                                "not done: too many idempotency keys are in use");
-        detail::succeed(ended, answer.bytes);
+            return fail(ended, NodeError::not_done,
+                        "not done: too many idempotency keys are in use");
+        succeed(ended, answer.bytes);
     }
 
     void forget_first_batch() {
@@ -284,12 +283,12 @@ class Commands {
     std::size_t bytes_max_;
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
-    detail::Tuning tuning_;
-    detail::AnswerExchange* exchange_ = nullptr;
+    Tuning tuning_;
+    AnswerExchange* exchange_ = nullptr;
     bool is_held_ = false, drains_ = false;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
-    detail::WaitingCommands waiting_{tuning_.batch_bytes};
+    WaitingCommands waiting_{tuning_.batch_bytes};
     std::deque<Flight> in_flight_;  // With consecutive sequences, up to sequence_.
     std::size_t in_flight_bytes_ = 0;
     std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
@@ -302,6 +301,11 @@ class Commands {
     bool has_kept_answers_ = false;
     Time busy_at_ = {};  // When commands last waited.
 };
+
+}  // namespace detail
+
+/// The name of earlier versions.
+using Commands = detail::Proposer;
 
 }  // namespace little_raft::node
 

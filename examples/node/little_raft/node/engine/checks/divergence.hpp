@@ -85,9 +85,9 @@ class AnswerComparison {
     }
 
     /// Called now and then.
-    void advance(Time now, const auto& transport) {
+    void advance(Time now, const auto& view) {
         std::erase_if(peers_,
-                      [&](const auto& peer) { return !transport.members().contains(peer.first); });
+                      [&](const auto& peer) { return !view.members().contains(peer.first); });
         for (auto& [id, peer] : peers_)
             for (; !peer.waiting.empty() && peer.waiting.front().last <= status_.last_applied;
                  peer.waiting.pop_front())
@@ -97,10 +97,10 @@ class AnswerComparison {
         if (now < next_report_ && !is_urgent) return;
         next_report_ = now + report_interval;
         reported_up_to_ = history_.end();
-        for (const auto& [id, address] : transport.members()) {
+        for (const auto& [id, address] : view.members()) {
             const bool is_pair =
                 id != status_.id && (status_.leader == status_.id || status_.leader == id);
-            if (is_pair && transport.is_connected(id)) report_to(id);
+            if (is_pair && view.is_connected(id)) report_to(id);
         }
     }
 

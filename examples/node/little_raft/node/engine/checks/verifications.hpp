@@ -64,21 +64,20 @@ class Verifications {
     void on(const MissedEntries& missed) { machine_.digests().pass_over(missed.last); }
 
     /// Called now and then.
-    void advance(Time now, const auto& transport) {
-        tell_newly_connected(transport);
+    void advance(Time now, const auto& view) {
+        tell_newly_connected(view);
         if (!asked_) return;
         if (asked_->result.index == Index{}) return maybe_propose(now);
         StateReport own = own_report(asked_->result.index);
         if (!own.digest) return fail(NodeError::not_done, "not done: " + own.why_not);
         own.wants_reply = true;
         bool waits = false;
-        for (const auto& [id, address] : transport.members()) {
-            if (id == status_.id || asked_->heard.contains(id) || !transport.is_connected(id))
-                continue;
+        for (const auto& [id, address] : view.members()) {
+            if (id == status_.id || asked_->heard.contains(id) || !view.is_connected(id)) continue;
             ways_.send(id, own);
             waits = true;
         }
-        if (!waits || now >= asked_->call.deadline) finish(*own.digest, transport);
+        if (!waits || now >= asked_->call.deadline) finish(*own.digest, view);
     }
 
     /// Called after advance(), which ends it in time once its entry was applied.
@@ -97,10 +96,10 @@ class Verifications {
 
     /// A new replica, or one that was down for long, would otherwise take a digest for each old
     /// entry of verify().
-    void tell_newly_connected(const auto& transport) {
-        std::erase_if(connected_, [&](ReplicaId id) { return !transport.is_connected(id); });
-        for (const auto& [id, address] : transport.members())
-            if (id != status_.id && transport.is_connected(id) && connected_.insert(id).second)
+    void tell_newly_connected(const auto& view) {
+        std::erase_if(connected_, [&](ReplicaId id) { return !view.is_connected(id); });
+        for (const auto& [id, address] : view.members())
+            if (id != status_.id && view.is_connected(id) && connected_.insert(id).second)
                 ways_.send_missed(id, {committed_before_});
         committed_before_ = status_.commit_index;
     }
@@ -134,13 +133,13 @@ class Verifications {
             divergences_.forget_if([other](ReplicaId id) { return id == other; });
     }
 
-    void finish(const StateDigest& own, const auto& transport) {
+    void finish(const StateDigest& own, const auto& view) {
         NodeVerification& result = asked_->result;
         result.is_partial = own.is_partial;
         result.same.push_back(status_.id);
-        for (const auto& [id, address] : transport.members())
+        for (const auto& [id, address] : view.members())
             if (id != status_.id && !asked_->heard.contains(id))
-                result.not_compared.push_back({id, transport.is_connected(id)
+                result.not_compared.push_back({id, view.is_connected(id)
                                                        ? "it has not answered in time"
                                                        : "it is not connected"});
         std::sort(result.same.begin(), result.same.end());

@@ -16,8 +16,8 @@ class StateJobs {
  public:
     using Job = SnapshotJob<Disk>;
 
-    /// Files and storage outlive this, and this outlives its jobs.
-    StateJobs(Files& files, typename Files::Storage& storage) : files_(files), storage_(storage) {}
+    /// The files outlive this, and this outlives its jobs. See LoopSignals for `wake`.
+    StateJobs(Files& files, std::function<void()> wake) : files_(files), wake_(std::move(wake)) {}
 
     /// As of the last advance().
     bool is_busy() const { return is_busy_; }
@@ -32,7 +32,7 @@ class StateJobs {
         typename Files::Save save = files_.begin_save(target);
         const auto is_released = std::make_shared<std::atomic<bool>>(!save.needs_machine);
         const auto release = [this, is_released] {
-            if (!is_released->exchange(true)) storage_.wake_loop();
+            if (!is_released->exchange(true)) wake_();
         };
         auto work = [write = std::move(save.write), draft = std::move(draft), end = std::move(end),
                      earlier = std::move(earlier), release](JobProgress& progress) mutable {
@@ -49,7 +49,7 @@ class StateJobs {
                 release();
                 files_.remove_unused_checkpoints();
             },
-            waker());
+            wake_);
         is_released_ = is_released;
         is_busy_ = save.needs_machine;
         return job;
@@ -60,7 +60,7 @@ class StateJobs {
         const auto is_released = std::make_shared<std::atomic<bool>>(false);
         auto job = std::make_unique<Job>(
             "reads the state", 0, [work = std::move(work)](JobProgress&) { work(); },
-            [is_released] { *is_released = true; }, waker());
+            [is_released] { *is_released = true; }, wake_);
         is_released_ = is_released;
         is_busy_ = true;
         return job;
@@ -84,16 +84,12 @@ class StateJobs {
  private:
     static constexpr std::chrono::seconds retry_interval{5};
 
-    std::function<void()> waker() const {
-        return [this] { storage_.wake_loop(); };
-    }
-
     void begin_load() {
         try {
             load_job_ = std::make_unique<Job>(
                 "loads the leader's snapshot", load_size_,
                 [read = load_->read](JobProgress& progress) { read(progress.counter()); }, [] {},
-                waker());
+                wake_);
         } catch (const std::system_error&) {
             return;  // There is no thread just now.
         }
@@ -117,7 +113,7 @@ class StateJobs {
     }
 
     Files& files_;
-    typename Files::Storage& storage_;
+    std::function<void()> wake_;
     bool is_busy_ = false;
     std::shared_ptr<const std::atomic<bool>> is_released_;  // By the last job that had the machine.
     std::optional<typename Files::Load> load_;

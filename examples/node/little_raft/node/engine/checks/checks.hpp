@@ -1,0 +1,56 @@
+// The front of this folder: all that compares this replica with the other members.
+#ifndef LITTLE_RAFT_NODE_CHECKS_HPP
+#define LITTLE_RAFT_NODE_CHECKS_HPP
+
+#include "../engine_context.hpp"
+#include "divergence_file.hpp"
+#include "verifications.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class Checks {
+ public:
+    /// The context outlives this. Throws DiskError if the stored alarms cannot be read.
+    Checks(const EngineContext<Env>& context, const std::string& directory,
+           std::function<void(Proposal)> propose)
+        : view_(context.view),
+          divergences_(context.status.id, context.log),
+          file_(directory, divergences_, context.log),
+          answers_(context.machine.state().runner().history,
+                   context.machine.state().service().program, context.status, divergences_,
+                   context.send),
+          verifications_(context.machine, context.status, divergences_,
+                         2 * context.options.election_timeout,
+                         {std::move(propose), context.send, context.send}) {}
+
+    const std::vector<NodeDivergence>& divergences() const { return divergences_.all(); }
+    Verifications<Env>& verifications() { return verifications_; }
+    /// False while an alarm is yet to be stored.
+    bool is_idle() const { return file_.is_idle(); }
+
+    void on_member_message(ReplicaId from, const PeerMessage& message) {
+        if (const auto* report = std::get_if<AnswerReport>(&message)) answers_.on(from, *report);
+        if (const auto* report = std::get_if<StateReport>(&message))
+            verifications_.on(from, *report);
+    }
+
+    /// Called now and then.
+    void advance(Time now) {
+        answers_.advance(now, view_);
+        verifications_.advance(now, view_);
+        divergences_.forget_if([this](ReplicaId id) { return !view_.members().contains(id); });
+        file_.advance(now);
+    }
+
+ private:
+    const ClusterView<Address>& view_;
+    Divergences divergences_;
+    DivergenceFile<typename Env::Disk> file_;
+    AnswerComparison answers_;
+    Verifications<Env> verifications_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CHECKS_HPP

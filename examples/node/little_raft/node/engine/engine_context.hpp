@@ -1,0 +1,26 @@
+// What the loop shares with the parts of the engine.
+#ifndef LITTLE_RAFT_NODE_ENGINE_CONTEXT_HPP
+#define LITTLE_RAFT_NODE_ENGINE_CONTEXT_HPP
+
+#include "../api/options.hpp"
+#include "../transport/cluster_view.hpp"
+#include "../transport/endpoint.hpp"
+#include "machine.hpp"
+#include "peer_messages.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+struct EngineContext {
+    const NodeOptions& options;
+    const Status& status;
+    ClusterView<Address>& view;
+    const TransportCounters& counters;
+    BasicMachine<Env>& machine;
+    Logger log;
+    SendToPeer send;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ENGINE_CONTEXT_HPP

@@ -1,0 +1,84 @@
+// What this replica knows of its cluster, and what operators ask of the cluster.
+#ifndef LITTLE_RAFT_NODE_CLUSTER_VIEW_HPP
+#define LITTLE_RAFT_NODE_CLUSTER_VIEW_HPP
+
+#include "roster.hpp"
+
+namespace little_raft::node::detail {
+
+/// The Replica reports the members and the leader here, and takes the operators' requests from
+/// here. It does no I/O.
+template <class Address>
+class ClusterView {
+ public:
+    /// What only the connections know.
+    struct Reachability {
+        std::function<bool(ReplicaId)> is_connected;
+        std::function<bool()> is_refused_as_removed;
+    };
+
+    ClusterView(ReplicaId own, Reachability reachability)
+        : own_(own), reachability_(std::move(reachability)) {}
+
+    // ----- Members -------------------------------------------------------------------------------
+
+    /// See Roster.
+    const std::map<ReplicaId, Address>& members() const { return roster_.members(); }
+    const Membership& membership() const { return roster_.membership(); }
+    const Member* find_member(ReplicaId id) const { return roster_.find_member(id); }
+    void set_former_members(std::function<bool(ReplicaId)> was_member) {
+        roster_.was_member = std::move(was_member);
+    }
+    /// Whether this replica knows of its own removal, from its log or from another replica.
+    bool was_removed() const {
+        return roster_.removed().contains(own_) || reachability_.is_refused_as_removed();
+    }
+    /// Whether this replica has the only vote.
+    bool votes_alone() const { return roster_.votes_alone(own_); }
+
+    bool is_connected(ReplicaId id) const { return reachability_.is_connected(id); }
+    /// Whether a majority is connected, this replica included.
+    bool has_majority() const {
+        return roster_.is_majority([this](ReplicaId id) { return id == own_ || is_connected(id); });
+    }
+
+    /// Called when a change of the members can begin. Returns the requested members, if any.
+    std::function<std::optional<Membership>()> on_change_possible = [] { return std::nullopt; };
+    /// Called in a poll, with what became of a membership.
+    std::function<void(const Membership&, MembershipState)> on_membership = [](const auto&, auto) {
+    };
+
+    // ----- The leader ----------------------------------------------------------------------------
+
+    std::optional<ReplicaId> leader() const { return leader_; }
+    /// The present leader, or else the previous leader.
+    std::optional<ReplicaId> last_leader() const { return last_leader_; }
+    /// Asks the replica to transfer the leadership, if it leads.
+    void transfer_to(ReplicaId id) { transfer_ = id; }
+    /// Called at the end of a poll in which another leader, or none, became known.
+    std::function<void()> on_leader = [] {};
+
+    // ----- What the library calls ----------------------------------------------------------------
+
+    void register_leader(std::optional<ReplicaId> leader) {
+        leader_ = leader;
+        if (leader) last_leader_ = leader;
+        on_leader();
+    }
+    std::optional<ReplicaId> get_pending_transfer() {
+        return std::exchange(transfer_, std::nullopt);
+    }
+
+ protected:
+    Roster<Address> roster_;
+    std::optional<ReplicaId> leader_;
+
+ private:
+    ReplicaId own_;
+    Reachability reachability_;
+    std::optional<ReplicaId> last_leader_, transfer_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CLUSTER_VIEW_HPP

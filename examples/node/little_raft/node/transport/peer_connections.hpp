@@ -1,0 +1,451 @@
+// The connections to the other replicas: TCP, by Asio, on the event loop of whoever owns this.
+//
+// Each replica dials each other one, and sends its messages on the connection that it dialled: two
+// connections for a pair, and nothing to decide when both dial at once. On each, before anything
+// else, both sides prove that they belong to the cluster:
+//
+//     acceptor  challenge   a nonce                                                 --> dialer
+//     dialer    hello       cluster, from, to, address, a nonce, proof              --> acceptor
+//     acceptor  welcome     its proof, or why it refuses                            --> dialer
+//     dialer    frames      one message each, or what it says of itself when that changes
+//
+// Both nonces end with what the replica says of itself: see Introduction. So replicas of another
+// cluster are refused even where name and secret are the same.
+//
+// All of this goes through TLS: by certificates of one authority, or else by the shared secret. A
+// proof is an HMAC with that secret of both nonces and of what the hello says. A dialer uses its
+// own secret; an acceptor may know a second one.
+#ifndef LITTLE_RAFT_NODE_PEER_CONNECTIONS_HPP
+#define LITTLE_RAFT_NODE_PEER_CONNECTIONS_HPP
+
+#include "../codec/messages.hpp"
+#include "dialer.hpp"
+#include "event_log.hpp"
+#include "listener.hpp"
+#include "snapshot_log.hpp"
+#include "urgency.hpp"
+
+namespace little_raft::node::detail {
+
+/// Carries Raft's messages, and the program's own notes. T is the transition, D the data of a
+/// snapshot. Only the thread that runs `io` may use it.
+template <class T, class D, class Config, class Address, class Network>
+class PeerConnections {
+    using Append = AppendEntries<T, Config>;
+    using Install = InstallSnapshot<D, Config>;
+    using Link = Dialer<Address, Network>;
+    using Channel = Connection<Network>;
+    using Context = typename Network::Context;
+    using Session = typename Listener<Address, Network>::Session;
+
+ public:
+    using Message = little_raft::Message<T, D, Config>;
+
+    /// The roster and the leader belong to a ClusterView, which outlives this.
+    PeerConnections(Context& io, TransportOptions<Address> options,
+                    typename Network::Executor executor, const Roster<Address>& roster,
+                    const std::optional<ReplicaId>& leader)
+        : tls_watcher_(Network::watch_tls(options)),
+          endpoint_{io, std::move(options), std::move(executor)},
+          known_roster_(roster),
+          known_leader_(leader) {}
+    PeerConnections(const PeerConnections&) = delete;
+    ~PeerConnections() { stop(); }
+
+    /// How long it takes, at most, until whoever could not be reached is dialled again.
+    static constexpr std::chrono::milliseconds backoff_max = Link::backoff_max;
+
+    const Address& address() const { return endpoint_.options.address; }
+    const Logger& logger() const { return endpoint_.log; }
+
+    /// Throws what prevents it.
+    void listen() {
+        listener_.listen();
+        tls_watcher_.start(endpoint_.executor, endpoint_.context);
+    }
+
+    void stop() {
+        *stopped_ = true;
+        endpoint_.lookup.stop();
+        tls_watcher_.stop();
+        removal_timer_.cancel();
+        for (auto& [id, link] : links_) link->stop();
+        ask_to_join({});
+        listener_.stop();
+    }
+
+    bool has_received() const { return !received_.empty(); }
+    const TransportCounters& counters() const { return endpoint_.counters; }
+    /// When this replica's certificate expires. Nothing if it has none.
+    std::optional<std::time_t> certificate_expiry() const { return tls_watcher_.valid_until(); }
+
+    /// What this replica says of itself; the transport adds what is for one of the others alone.
+    const Introduction& introduction() const { return endpoint_.introduction; }
+    void introduce(Introduction introduction) {
+        introduction.process = endpoint_.introduction.process;
+        introduction.version_min = endpoint_.introduction.version_min;
+        introduction.version_max = endpoint_.introduction.version_max;
+        introduction.starts_tls = endpoint_.introduction.starts_tls;
+        introduction.abilities = endpoint_.introduction.abilities;
+        endpoint_.introduction = std::move(introduction);
+        on_new_introduction();
+    }
+    /// Replicas whose programs do not understand this cluster version are refused from now on.
+    void require_cluster_version(std::uint64_t version) {
+        if (std::exchange(endpoint_.introduction.version_min, version) != version)
+            on_new_introduction();
+    }
+    /// The highest one that this member has announced, on a connection that is still open.
+    std::uint64_t cluster_version_of(ReplicaId id) const {
+        if (id == endpoint_.options.id) return endpoint_.introduction.version_max;
+        const Session* session = listener_.find(id);
+        return session && session->said ? session->said->version_max : first_cluster_version;
+    }
+    /// Another replica that has dialled this one and is still connected.
+    struct Peer {
+        ReplicaId id;
+        Address address;
+        std::optional<Introduction> said;  ///< Nothing: it is of kv_server 0.1.0.
+    };
+    std::vector<Peer> peers() const {
+        std::vector<Peer> found;
+        for (const auto& session : listener_.sessions())
+            if (session->from) found.push_back({*session->from, session->address, session->said});
+        return found;
+    }
+    /// The --address that this replica had when it last connected. It outlasts the connection.
+    std::optional<Address> announced_address(ReplicaId id) const {
+        const auto found = announced_addresses_.find(id);
+        return found == announced_addresses_.end() ? std::nullopt : std::optional(found->second);
+    }
+    bool has_lost_disk(ReplicaId id) const {
+        const Session* session = listener_.find(id);
+        return session && session->said && session->said->disk == Introduction::lost;
+    }
+    /// Called in a poll, when this replica leads and another has lost what it had acknowledged.
+    std::function<void(ReplicaId)> on_lost_disk = [](ReplicaId) {};
+    /// From now on, that replica is told on each connection what it has acknowledged.
+    void remind(ReplicaId id, const Acknowledgement& acknowledgement) {
+        reminders_[id] = acknowledgement;
+        tell_all();
+    }
+    /// Called with each introduction that has `you_acknowledged`, before any later message.
+    std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
+    /// Makes the next poll end the replica's role and forget its leader, without an answer to
+    /// anybody. That poll receives only a message of the next term, from a sender that nobody is.
+    void end_term(Term term) {
+        received_.clear();
+        received_.push_back({nobody, endpoint_.options.id, {term.value + 1}, TimeoutNow{}});
+    }
+    /// Whether each member is connected and of a version that knows of a cluster's identity.
+    bool all_know_identities() const {
+        return std::all_of(known_roster_.members().begin(), known_roster_.members().end(),
+                           [this](const auto& member) {
+                               auto link = links_.find(member.first);
+                               return member.first == endpoint_.options.id ||
+                                      (link != links_.end() && link->second->is_welcomed() &&
+                                       link->second->knows_introductions());
+                           });
+    }
+
+    /// Called when something has arrived, or a replica has connected: the time for a poll.
+    std::function<void()> on_news = [] {};
+
+    /// From now on, asks whoever listens at these valid addresses to add this replica, again and
+    /// again; see cluster/auto_join.hpp.
+    void ask_to_join(const std::set<std::string>& addresses) {
+        std::erase_if(join_links_, [&](const auto& entry) {
+            if (!addresses.contains(entry.first)) entry.second->stop();
+            return !addresses.contains(entry.first);
+        });
+        for (const std::string& at : addresses) {
+            auto& link = join_links_[at];
+            if (link) continue;
+            link = std::make_shared<Link>(
+                endpoint_, ReplicaId{}, Address::parse(at).value(),
+                [this] { return introduction(); }, [] {});
+            link->on_complaint = [this, at](const std::string& reply) { on_join_reply(at, reply); };
+            link->dial();
+        }
+    }
+    bool asks_to_join() const { return !join_links_.empty(); }
+    std::function<void(const std::string& from, const std::string& reply)> on_join_reply =
+        [](const auto&, const auto&) {};
+    /// The handler returns the reply.
+    void take_join_requests(std::function<std::string(ReplicaId, const Address&)> handler) {
+        listener_.on_join_request = std::move(handler);
+    }
+
+    /// A note is any bytes that you want to tell another replica. It arrives once or not at all,
+    /// and never before an earlier one on the same connection.
+    void send_note(ReplicaId to, std::string note) {
+        Link* link = link_with_room(to);
+        if (!link) return;
+        urgency_.on_note();
+        std::size_t bytes = note.size();
+        auto write = [note = std::move(note)](std::string& out) {
+            out.append(note_magic).append(note);
+        };
+        if (!link->channel().is_busy_for(bytes)) return link->channel().send(write);
+        link->channel().send_in_parts(std::move(write), bytes);
+    }
+    std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
+
+    /// Sends what was queued. Call it after each poll.
+    void flush() {
+        urgency_.on_flush();
+        for (auto& [id, link] : links_)
+            if (link->is_welcomed()) link->channel().flush();
+    }
+
+    /// Whether somebody waits for what was queued since then; see Urgency.
+    bool has_urgent() const { return urgency_.is_urgent(); }
+
+    // ----- What the library calls ----------------------------------------------------------------
+
+    void send_message(ReplicaId to, const Message& message) {
+        term_ = message.term;
+        urgency_.on_send(message);
+        if (const auto* chunk = std::get_if<Install>(&message.body))
+            snapshots_sent_.note(to, *chunk, Network::now());
+        Link* link = link_with_room(to);
+        if (!link) return;
+        Channel& channel = link->channel();
+        std::size_t bytes = bytes_of_entries(message);
+        // Entries that must wait anyway stay shared until their turn.
+        // Liveness: responses and votes pass notes, of which megabytes may wait on a narrow link.
+        const auto* append = std::get_if<Append>(&message.body);
+        const bool keeps_order = append || std::holds_alternative<Install>(message.body);
+        if (!keeps_order || !channel.is_busy_for(bytes) || !link->takes_parts())
+            return channel.send([&](std::string& out) { encode_message(message, out); });
+        channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
+        if (!append || !channel.sends_parts()) return;
+        // Liveness: meanwhile the other side hears that this one leads, and answers that. Safety:
+        // it is told nothing else, since the rest holds only once the entries have arrived.
+        Message beat = message;
+        beat.body = Append{{}, {}, {}, append->sent};
+        channel.send([&](std::string& out) { encode_message(beat, out); });
+    }
+    std::vector<Message> receive_messages() { return std::exchange(received_, {}); }
+    Time get_raft_time() const { return Network::now(); }
+    bool halt() const { return *stopped_; }
+    void register_lost_disk(ReplicaId id) {
+        endpoint_.log.critical(
+            "replica {} no longer has what it had acknowledged: its disk was lost or restored. "
+            "Stop it, remove it, and add a new one under a new id",
+            id.value);
+        on_lost_disk(id);
+    }
+    void register_raft_event(const RaftEvent& event) {
+        if (event.peer != nobody) events_.add(event, Network::now());
+    }
+
+ protected:
+    bool is_welcomed_by(ReplicaId id) const {
+        auto link = links_.find(id);
+        return link != links_.end() && link->second->is_welcomed();
+    }
+    bool is_refused_as_removed() const {
+        return std::any_of(links_.begin(), links_.end(),
+                           [](const auto& link) { return link.second->says_removed(); });
+    }
+
+    /// Called when another membership is in force.
+    void dial_members() {
+        for (const auto& [id, address] : known_roster_.members())
+            if (id != endpoint_.options.id) dial(id, address);
+        tell_all();  // Who votes now, before it is sent anything that counts on that.
+    }
+
+    /// Hangs up on those who were removed when they have heard of it, as a rule; if that is this
+    /// one, on all others.
+    void part_later() {
+        removal_timer_.expires_after(farewell);
+        removal_timer_.async_wait([this, stopped = stopped_](std::error_code cancelled) {
+            if (cancelled || *stopped) return;
+            bool removed = known_roster_.removed().contains(endpoint_.options.id);
+            for (const Peer& peer : peers())
+                if (known_roster_.is_removed(peer.id)) listener_.hang_up_on(peer.id);
+            for (const auto& [id, link] : std::map(links_))
+                if (removed || !is_of_interest(id)) forget(id);
+        });
+    }
+
+ private:
+    static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
+    static constexpr ReplicaId nobody{0};
+    static constexpr std::string_view note_magic = "note ";
+
+    /// About the size of a message, if that is large and transitions have a get_size().
+    static std::size_t bytes_of_entries(const Message& message) {
+        std::size_t bytes = 0;
+        if (const auto* append = std::get_if<Append>(&message.body))
+            for (const auto& entry : append->entries) bytes += bytes_of(entry) - sizeof(entry);
+        return bytes;
+    }
+
+    /// The link to a replica, if that can take more. Otherwise what was to be sent is dropped.
+    Link* link_with_room(ReplicaId to) {
+        auto found = links_.find(to);
+        Link* link = found == links_.end() ? nullptr : found->second.get();
+        if (link && link->is_welcomed() && !link->lost &&
+            link->channel().queued() < endpoint_.options.queue_max)
+            return link;
+        ++endpoint_.counters.dropped;
+        return nullptr;
+    }
+
+    // ----- Members -------------------------------------------------------------------------------
+
+    void dial(ReplicaId id, const Address& address) {
+        auto& link = links_[id];
+        if (link && link->address() == address) return;
+        if (link) link->stop();
+        link = std::make_shared<Link>(
+            endpoint_, id, address, [this, id] { return introduction_to(id); },
+            [this] { on_news(); });
+        link->dial();
+    }
+
+    void forget(ReplicaId id) {
+        announced_addresses_.erase(id);
+        auto link = links_.find(id);
+        if (link == links_.end()) return;
+        link->second->stop();
+        links_.erase(link);
+    }
+
+    /// A replica that is no member is of interest as long as it talks to this one.
+    bool is_of_interest(ReplicaId id) const {
+        return known_roster_.members().contains(id) || listener_.find(id);
+    }
+
+    // ----- Introductions -------------------------------------------------------------------------
+
+    Introduction introduction_to(ReplicaId id) const {
+        Introduction said = endpoint_.introduction;
+        said.you_vote = known_roster_.votes(id);
+        const Session* session = listener_.find(id);
+        if (session && session->said) said.answer = session->said->question;
+        if (const auto reminder = reminders_.find(id); reminder != reminders_.end())
+            said.you_acknowledged = reminder->second;
+        return said;
+    }
+
+    void tell_all() {
+        for (const auto& [id, link] : links_) link->tell();
+    }
+
+    void on_new_introduction() {
+        tell_all();
+        listener_.hang_up_on_other_clusters();
+        for (const auto& [id, link] : links_)
+            if (link->is_welcomed() && link->is_too_old()) link->channel().close();
+    }
+
+    /// What a replica says when it connects, or later.
+    void hear(const Session& session) {
+        if (session.said && session.said->you_acknowledged) on_reminder(*session.said);
+        auto link = links_.find(*session.from);
+        if (link == links_.end()) return;
+        bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));
+        if (!knew && link->second->lost)
+            endpoint_.log.error(
+                "replica {} takes no part, since its disk is empty or went back in time. Its log "
+                "says how to replace it",
+                session.from->value);
+        link->second->tell();  // The answer, if it asked.
+    }
+
+    // ----- What arrives --------------------------------------------------------------------------
+
+    /// A replica that has proved to be of this cluster may be a member of which this one has not
+    /// heard: it adds this one, or it was added while this one was away. It must have its answers.
+    void on_admitted(const Session& session) {
+        const ReplicaId id = *session.from;
+        announced_addresses_.insert_or_assign(id, session.address);
+        if (known_roster_.is_stranger(id)) {
+            ++endpoint_.counters.guests;
+            endpoint_.log.warn(
+                "replica {} at {} is no member that this one knows of: let in as a guest", id.value,
+                session.address.text());
+        }
+        auto link = links_.find(id);
+        link == links_.end() ? dial(id, session.address) : link->second->dial_at_once();
+        hear(session);
+        on_news();
+    }
+
+    typename Listener<Address, Network>::Hooks hooks() {
+        return {[this](Session& session) { on_admitted(session); },
+                [this](Session& session, std::string_view frame) {
+                    bool taken = take_message(session, frame);
+                    if (taken) on_news();
+                    return taken;
+                },
+                [this](ReplicaId id) {
+                    if (!is_of_interest(id)) forget(id);
+                }};
+    }
+
+    /// A guest may have been elected by those who know it. Liveness: it is believed when this
+    /// replica has lost sight of the leader that it knows, which takes no longer than before an
+    /// election; till then who was never added deposes nobody. What is of the past goes on to the
+    /// library, which answers it: a leader that was removed must hear that another leads. So do
+    /// votes and requests for votes, which depose nobody unless they claim to be a leader's wish.
+    bool usurps(const Message& message) const {
+        bool known = !known_roster_.is_stranger(message.from) || known_leader_ == message.from;
+        if (!known_leader_ || known || message.term <= term_) return false;
+        if (const auto* request = std::get_if<RequestVote>(&message.body)) return request->transfer;
+        return !std::holds_alternative<RequestVoteResponse>(message.body) &&
+               !std::holds_alternative<AppendEntriesResponse>(message.body);
+    }
+
+    /// Safety: who a message is from is what its connection has proved.
+    bool take_message(Session& session, std::string_view frame) {
+        if (auto said = Introduction::parse(frame)) {
+            if (!endpoint_.refusal_of(said).empty())
+                return false;  // It dials again, and is told why.
+            session.said = std::move(said);
+            hear(session);
+            return true;
+        }
+        if (frame.starts_with(note_magic)) {
+            on_note(*session.from, frame.substr(note_magic.size()));
+            return true;
+        }
+        auto message = decode_message<Message>(frame);
+        bool sound =
+            message && message->from == session.from && message->to == endpoint_.options.id;
+        if (!sound || !is_within_limits(*message)) return ++endpoint_.counters.malformed, false;
+        if (usurps(*message)) return ++endpoint_.counters.ignored, true;
+        if (const auto* chunk = std::get_if<Install>(&message->body))
+            snapshots_received_.note(message->from, *chunk, Network::now());
+        urgency_.on_receive(*message);
+        received_.push_back(std::move(*message));
+        return true;
+    }
+
+    typename Network::TlsWatcher tls_watcher_;
+    Endpoint<Address, Network> endpoint_;
+    const Roster<Address>& known_roster_;
+    const std::optional<ReplicaId>& known_leader_;
+    Listener<Address, Network> listener_{endpoint_, known_roster_, hooks()};
+    typename Network::Timer removal_timer_{endpoint_.executor};
+    std::map<ReplicaId, std::shared_ptr<Link>> links_;
+    std::map<std::string, std::shared_ptr<Link>> join_links_;
+    std::map<ReplicaId, Address> announced_addresses_;
+    std::map<ReplicaId, Acknowledgement> reminders_;
+    std::vector<Message> received_;
+    Urgency<Append> urgency_;
+    Term term_;  // Of what was sent last: this replica's, or one before.
+    SnapshotLog snapshots_sent_{endpoint_.log, "sent to"},
+        snapshots_received_{endpoint_.log, "received from"};
+    RaftEventLog events_{endpoint_.log};
+    // Handlers share it, because the loop may call them when this is gone.
+    std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_PEER_CONNECTIONS_HPP
