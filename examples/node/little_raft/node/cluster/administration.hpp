@@ -16,6 +16,8 @@ struct Administration {
         : members(status.id, view, machine, status, change_timeout, log),
           transfer(status.id, view, status, election_timeout) {}
 
+    bool is_idle() const { return members.is_idle() && transfer.is_idle(); }
+
     /// Called after each poll. True: the replica needs another one.
     bool advance(Time now) {
         const bool for_members = members.advance(now);

@@ -22,6 +22,8 @@ class LeaderTransfer {
     LeaderTransfer(ReplicaId id, View& view, const Status& status, Duration patience)
         : id_(id), view_(view), status_(status), patience_(patience) {}
 
+    bool is_idle() const { return !asked_; }
+
     /// Called on a leader. It is done when the other replica is asked to lead.
     void begin(ReplicaId to, Time now, OnOutcome ended) {
         const Member* member = view_.find_member(to);

@@ -35,6 +35,8 @@ class MembershipChange {
         };
     }
 
+    bool is_idle() const { return !change_; }
+
     /// Both are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
         auto step = view_.find_member(id) ? Change::catching_up : Change::as_learner;

@@ -13,14 +13,14 @@ class Leadership {
     Leadership(BasicMachine<Env>& machine, const Status& status, Logger log)
         : machine_(machine), status_(status), log_(std::move(log)) {}
 
-    /// Called after each poll. True: there is a proposal for the next one.
-    bool advance(Time now, bool is_stopping) {
+    /// Called after each poll. Returns when it needs the next poll.
+    Time advance(Time now, bool is_stopping) {
         const bool leads = status_.role == Role::leader && !is_stopping;
         if (!leads || status_.term != term_) end();
-        if (!leads) return false;
+        if (!leads) return never;
         if (std::exchange(term_, status_.term) != status_.term) own_entry_ = status_.last_log_index;
         if (!is_ready_) maybe_begin();
-        return is_ready_ && service_.on_timer && maybe_propose_timer(now);
+        return is_ready_ && service_.on_timer ? advance_timer(now) : never;
     }
 
     void end() {
@@ -30,6 +30,8 @@ class Leadership {
 
  private:
     static constexpr std::chrono::milliseconds timer_interval{10};
+    /// The wall clock may be set meanwhile.
+    static constexpr std::chrono::seconds wait_max{1};
 
     /// Safety: after an entry of its own term, the state has all that earlier leaders committed.
     void maybe_begin() {
@@ -47,19 +49,23 @@ class Leadership {
         return machine_.state().cluster.skipped_timers;
     }
 
-    /// ProposalQueue drops it while the last one is in the log and not yet applied.
-    bool maybe_propose_timer(Time now) {
-        if (now < next_look_ || !machine_.is_at_rest() ||
-            machine_.cluster_version() < version_of_services)
-            return false;
+    /// ProposalQueue drops the proposal while the last one is in the log and not yet applied.
+    Time advance_timer(Time now) {
+        if (!machine_.is_at_rest() || machine_.cluster_version() < version_of_services)
+            return never;
+        if (now < next_look_) return looked_at_ == status_.last_applied ? wake_at_ : next_look_;
         next_look_ = now + timer_interval;
         if (std::exchange(looked_at_, status_.last_applied) != status_.last_applied)
             due_ = machine_.next_timer();
-        if (!due_ || *due_ > std::chrono::floor<std::chrono::microseconds>(Env::wall_time()))
-            return false;
-        if (skipped_timers().contains(*due_)) return false;
+        if (!due_ || skipped_timers().contains(*due_)) return wake_at_ = never;
+        const WallTime wall_time = std::chrono::floor<std::chrono::microseconds>(Env::wall_time());
+        if (*due_ > wall_time) {
+            const auto wait = std::min(*due_, wall_time + wait_max) - wall_time;
+            return wake_at_ = std::max<Time>(next_look_, now + wait);
+        }
         machine_.propose({}, {.command = TimerTick{}});
-        return true;
+        wake_at_ = next_look_;
+        return now;
     }
 
     BasicMachine<Env>& machine_;
@@ -70,7 +76,7 @@ class Leadership {
     Index own_entry_;  // ... and an entry of that term.
     bool is_ready_ = false;
 
-    Time next_look_ = {};
+    Time next_look_ = {}, wake_at_ = never;
     Index looked_at_;
     std::optional<WallTime> due_;
 };

@@ -96,8 +96,10 @@ class BasicLoop {
     using Connections = typename Driver::Connections;
     friend Driver;
 
-    /// Deadlines and repetitions are looked at this often.
+    /// While work is under way, its deadlines and repetitions are checked this often.
     static constexpr std::chrono::milliseconds tick{20};
+    /// The watchdog, the monitor and the comparison of answers need a turn this often.
+    static constexpr std::chrono::seconds sleep_max{1};
     static constexpr const char* stops = "not done: this replica stops";
     static constexpr const char* too_many_calls = "not done: too many calls wait";
 
@@ -139,7 +141,7 @@ class BasicLoop {
         backups_.advance(now);
         if (driver_.is_stopping()) machine_.expire_watches(never, "this replica stops");
         const Time for_watches = machine_.serve_at_rest(status_.last_applied);
-        const bool for_timers = leadership_.advance(now, driver_.is_stopping());
+        const Time for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
         storage_.save_session(proposer_.session_to_close().value);
         if (now >= expire_at_) {
@@ -151,7 +153,17 @@ class BasicLoop {
         calls_.look_up_answers(now);
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
-        return for_admin || for_clients || for_timers ? now : std::min(for_watches, now + tick);
+        if (for_admin || for_clients) return now;
+        return std::min({for_watches, for_timers, next_tick(now)});
+    }
+
+    Time next_tick(Time now) {
+        const bool has_work = !is_idle() || driver_.is_stopping() || machine_.jobs().is_busy() ||
+                              !published_.snapshot_work.empty() ||
+                              !checks_.verifications().is_idle() ||
+                              !driver_.administration().is_idle();
+        if (has_work) return now + tick;
+        return std::clamp(calls_.next_deadline(), expire_at_, now + sleep_max);
     }
 
     void on_leader() {

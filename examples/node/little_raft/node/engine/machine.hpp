@@ -122,6 +122,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     bool ask_for_reads() { return reads_.maybe_begin_round(); }
     void expire_reads(Time now, const std::string& why) { reads_.expire(now, why); }
     void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
+    Time first_watch_deadline() const { return watches_.first_deadline(); }
     /// Serves local reads and watches, after a poll. Returns when it wants to be called again.
     Time serve_at_rest(Index applied) {
         if (!is_at_rest()) return never;

@@ -81,6 +81,9 @@ class AnswerExchange {
         return has_asked;
     }
 
+    /// When advance() has work, unless a message arrives before.
+    Time next_deadline() const { return round_ ? round_->deadline : next_pass_; }
+
  private:
     static constexpr std::size_t gaps_per_request = 1024;
     static constexpr std::size_t reply_bytes_max = std::size_t{256} << 10;

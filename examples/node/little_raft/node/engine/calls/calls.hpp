@@ -23,6 +23,10 @@ class Calls {
     bool is_idle() const {
         return proposer_.is_idle() && !proposer_.has_kept_answers() && !machine_.has_reads();
     }
+    /// While it is idle.
+    Time next_deadline() const {
+        return std::min(machine_.first_watch_deadline(), answer_exchange_.next_deadline());
+    }
     /// Since the start.
     std::uint64_t commands_taken() const { return commands_taken_; }
 

@@ -36,6 +36,8 @@ class Watches {
         return never;
     }
 
+    Time first_deadline() const { return first_deadline_; }
+
     void expire(Time now, const std::string& why) {
         if (now < first_deadline_) return;
         end_each([&](Call& call) {

@@ -33,6 +33,8 @@ class Verifications {
         };
     }
 
+    bool is_idle() const { return !asked_; }
+
     void add(Call call) {
         if (!service_.digest_state)
             return call.fail(NodeError::refused,
