@@ -131,6 +131,14 @@ class NodeTestCluster {
     std::size_t add() { return add_member(false); }
     std::size_t add_learner() { return add_member(true); }
 
+    /// Starts a new replica that waits for the test's own call of Node::add. Returns its index.
+    std::size_t start_joining() {
+        const std::size_t index = site_.add_joining();
+        nodes_.resize(index + 1);
+        start(index);
+        return index;
+    }
+
     /// The options for the replica's next start. They name its id, directory and address.
     NodeOptions& options(std::size_t index) { return site_.options(index); }
 
@@ -204,9 +212,7 @@ class NodeTestCluster {
 
     std::size_t add_member(bool is_learner) {
         const std::size_t asked = leader();
-        nodes_.resize(site_.add_joining() + 1);
-        const std::size_t index = size() - 1;
-        start(index);
+        const std::size_t index = start_joining();
         nodes_[asked]->add({options(index).id, options(index).address, is_learner}).get();
         note(index, "added");
         return index;

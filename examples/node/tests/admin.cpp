@@ -30,25 +30,26 @@ TEST_CASE("admin_transfer_that_has_begun_is_not_refused") {
 }
 
 TEST_CASE("admin_slow_addition_blocks_nothing") {
-    Scratch scratch;
-    Node<Length> one(options(scratch, 1, 3)), two(options(scratch, 2, 3)),
-        three(options(scratch, 3, 3));
+    NodeTestCluster<Length> nodes(cluster_of(3));
+    Node<Length>& one = nodes[0];
     one.submit("x").get();
-    auto absent = one.add({{4}, own_address(4)});
+    auto absent = one.add({{7}, own_address(7)});
     REQUIRE(eventually([&] { return !error_of(one.transfer({2})); }));
     one.remove({3}).get();
     CHECK((absent.wait_for(0s) == std::future_status::timeout));
-    one.remove({4}).get();
+    one.remove({7}).get();
     CHECK(error_of(std::move(absent)) == NodeError::unknown);
 
-    auto elsewhere = two.add({{6}, own_address(6)});
+    auto elsewhere = nodes[1].add({{6}, own_address(6)});
     REQUIRE(eventually([&] { return !error_of(one.remove({6})); }));
     CHECK(error_of(std::move(elsewhere)) == NodeError::unknown);
 
-    auto late = one.add({{5}, own_address(5)});
-    auto refused = one.remove({9}), to_the_late = one.transfer({5});
+    const std::size_t fourth = nodes.start_joining();
+    nodes.stop(fourth);
+    auto late = one.add({{4}, nodes.options(fourth).address});
+    auto refused = one.remove({9}), to_the_late = one.transfer({4});
     CHECK(error_of(std::move(refused)) == NodeError::refused);
-    Node<Length> five(joining(scratch, 5));
+    nodes.restart(fourth);
     CHECK(!error_of(std::move(late)));
     CHECK(!error_of(std::move(to_the_late)));
 }

@@ -63,20 +63,25 @@ void write_until_the_log_is_cut(Node<M>& node, const typename M::Command& comman
     while (node.status().raft.first_log_index.value <= 1) node.submit(command).get();
 }
 
+/// Only replica 0 takes snapshots.
+void learner_saves_nothing(std::size_t index, NodeOptions& made) {
+    if (index > 0) made.snapshot_every = 0;
+}
+
 }  // namespace
 
 TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
-    Scratch scratch;
     Gate leaders, followers;
-    Node<Streamed> leader(sole_voter(scratch), {&leaders});
+    NodeTestCluster<Streamed> nodes(cluster_of(1, learner_saves_nothing), [&](std::size_t index) {
+        return Streamed{index == 0 ? &leaders : &followers};
+    });
+    Node<Streamed>& leader = nodes[0];
     leader.submit(std::string(3 << 20, 'a')).get();
     write_until_the_log_is_cut(leader, "b");
 
     followers.is_closed = true;
-    NodeOptions newcomer = joining(scratch, 2);
-    newcomer.snapshot_every = 0;
-    Node<Streamed> follower(newcomer, {&followers});
-    auto added = leader.add({{2}, own_address(2), true});
+    auto added = begin_to_add_learner(nodes);
+    Node<Streamed>& follower = nodes[1];
     REQUIRE(eventually([&] { return has_work(follower.status(), NodeSnapshotWork::loading); }));
     const Index loaded = follower.status().raft.snapshot.index;
     for (int i = 0; i < 3; ++i) leader.submit("c").get();
@@ -100,18 +105,13 @@ TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
 }
 
 TEST_CASE("large_state_own_encoding_stays_on_the_loop") {
-    Scratch scratch;
     const auto loop_of = [](Node<Encoded>& node) {
         return node.read([](const Encoded&) { return std::this_thread::get_id(); }).get();
     };
-    Node<Encoded> leader(sole_voter(scratch));
-    write_until_the_log_is_cut(leader, 1);
-    CHECK(Encoded::gate.thread.load() == loop_of(leader));
-    NodeOptions newcomer = joining(scratch, 2);
-    newcomer.snapshot_every = 0;
-    Node<Encoded> follower(newcomer);
-    leader.add({{2}, own_address(2), true}).get();
-    const std::thread::id loop = loop_of(follower);
+    NodeTestCluster<Encoded> nodes(cluster_of(1, learner_saves_nothing));
+    write_until_the_log_is_cut(nodes[0], 1);
+    CHECK(Encoded::gate.thread.load() == loop_of(nodes[0]));
+    const std::thread::id loop = loop_of(nodes[nodes.add_learner()]);
     CHECK(Encoded::gate.thread.load() == loop);
 }
 
@@ -137,58 +137,53 @@ TEST_CASE("large_state_waits_for_the_log_to_grow") {
 }
 
 TEST_CASE("large_state_leader_with_a_damaged_snapshot_hands_over") {
-    Scratch scratch;
-    {
-        Node<Rows> first(options(scratch, 1, 2)), second(options(scratch, 2, 2));
-        first.submit(std::string(5000, 'a')).get();
-        write_until_the_log_is_cut(first, "b");
-        write_until_the_log_is_cut(second, "b");
+    NodeTestCluster<Rows> nodes(cluster_of(2));
+    nodes[0].submit(std::string(5000, 'a')).get();
+    for (const std::size_t index : {0U, 1U}) write_until_the_log_is_cut(nodes[index], "b");
+    for (const std::size_t index : {1U, 0U}) nodes.stop(index);
+    for (const std::size_t index : {0U, 1U}) {
+        nodes.options(index).snapshot_every = 0;
+        nodes.restart(index);
     }
-    const auto without_snapshots = [&](std::uint64_t id) {
-        NodeOptions made = options(scratch, id, 2);
-        made.snapshot_every = 0;
-        return made;
-    };
-    Node<Rows> first(without_snapshots(1)), second(without_snapshots(2));
-    first.submit("c").get();
-    const ReplicaId leader = first.status().raft.leader.value_or(ReplicaId{1});
-    std::fstream(options(scratch, leader.value, 2).directory + "/snapshot").seekp(2500).put('x');
+    nodes[0].submit("c").get();
+    std::fstream(nodes.options(nodes.leader()).directory + "/snapshot").seekp(2500).put('x');
 
-    Node<Rows> third(joining(scratch, 3));
-    first.add({{3}, own_address(3), true});
-    CHECK(eventually([&] { return third.status().raft.last_applied > Index{}; }));
+    begin_to_add_learner(nodes);
+    CHECK(eventually([&] { return nodes[2].status().raft.last_applied > Index{}; }));
 }
 
 TEST_CASE("large_state_damage_after_the_transfer_stops_the_follower") {
-    Scratch scratch;
     Gate leaders, followers;
-    Node<Streamed> leader(sole_voter(scratch), {&leaders});
-    leader.submit(std::string(3 << 20, 'a')).get();
-    write_until_the_log_is_cut(leader, "b");
+    NodeTestCluster<Streamed> nodes(cluster_of(1), [&](std::size_t index) {
+        return Streamed{index == 0 ? &leaders : &followers};
+    });
+    nodes[0].submit(std::string(3 << 20, 'a')).get();
+    write_until_the_log_is_cut(nodes[0], "b");
 
     followers.is_closed = true;
-    const NodeOptions newcomer = joining(scratch, 2);
-    Node<Streamed> follower(newcomer, {&followers});
-    leader.add({{2}, own_address(2), true});
-    const std::string file = newcomer.directory + "/snapshot";
+    begin_to_add_learner(nodes);
+    const std::string file = nodes.options(1).directory + "/snapshot";
     CHECK(eventually([&] { return followers.entered > 0 && std::filesystem::exists(file); }));
     std::fstream(file).seekp(2 << 20).put('x');
     followers.is_closed = false;
-    REQUIRE(error_of(follower.read(&Streamed::text)) == NodeError::not_done);
-    REQUIRE(eventually([&] { return follower.status().stopped; }));
-    CHECK(follower.status().fault.find(file + " is damaged") != std::string::npos);
+    REQUIRE(error_of(nodes[1].read(&Streamed::text)) == NodeError::not_done);
+    REQUIRE(eventually([&] { return nodes[1].status().stopped; }));
+    CHECK(nodes[1].status().fault.find(file + " is damaged") != std::string::npos);
 }
 
 TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
-    Scratch scratch;
     std::atomic<bool> is_told = false;
-    NodeOptions first = sole_voter(scratch);
-    first.snapshot_every = 50;
-    first.on_event = [&](const node::Event& event) {
+    const auto on_event = [&](const node::Event& event) {
         if (event.level == node::Event::error && event.text.find("is damaged") != event.text.npos)
             is_told = true;
     };
-    Node<Rows> leader(first);
+    NodeTestCluster<Rows> nodes(cluster_of(1, [&](std::size_t index, NodeOptions& made) {
+        if (index > 0) return;
+        made.snapshot_every = 50;
+        made.on_event = on_event;
+    }));
+    Node<Rows>& leader = nodes[0];
+    const NodeOptions& first = nodes.options(0);
     const std::string row(3 << 20, 'a');
     leader.submit(row).get();
     write_until_the_log_is_cut(leader, "b");
@@ -201,11 +196,10 @@ TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     }));
     std::fstream(first.directory + "/snapshot").seekp(1000).put('x');
 
-    Node<Rows> follower(joining(scratch, 2));
-    auto added = leader.add({{2}, own_address(2), true});
+    auto added = begin_to_add_learner(nodes);
     REQUIRE(eventually([&] { return is_told.load(); }));
-    CHECK(follower.status().raft.last_applied == Index{});
+    CHECK(nodes[1].status().raft.last_applied == Index{});
     for (int i = 0; i < 50; ++i) leader.submit("c").get();
     added.get();
-    CHECK(follower.read([&](const Rows& state) { return state.rows.at(0) == row; }).get());
+    CHECK(nodes[1].read([&](const Rows& state) { return state.rows.at(0) == row; }).get());
 }

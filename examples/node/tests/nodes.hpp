@@ -32,8 +32,16 @@ inline NodeTestClusterSettings cluster_of(
 
 inline void no_snapshots(std::size_t, NodeOptions& options) { options.snapshot_every = 0; }
 
+/// Starts a learner without waiting for it. Returns the future of its addition.
+template <class M>
+std::future<void> begin_to_add_learner(NodeTestCluster<M>& nodes) {
+    const NodeOptions& learner = nodes.options(nodes.start_joining());
+    return nodes[0].add({learner.id, learner.address, true});
+}
+
 // The options below are for Nodes that a NodeTestCluster cannot run: those that are under test from
-// their construction on, share an io_context, or have machines of different types.
+// their construction on, share an io_context, have machines of different types, or begin with
+// the directory of a recovery.
 
 /// Of a replica among the initial members 1 to `count`.
 inline NodeOptions options(const Scratch& scratch, std::uint64_t id, std::uint64_t count) {

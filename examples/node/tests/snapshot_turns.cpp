@@ -51,6 +51,10 @@ struct HeldJournal : Journal {
     Held::Saves* saves = nullptr;
 };
 
+void small_leader_log(std::size_t index, NodeOptions& made) {
+    if (index == 0) made.log_bytes_max = 2000;
+}
+
 }  // namespace
 
 TEST_CASE("turns_only_long_saves_are_announced") {
@@ -140,60 +144,59 @@ TEST_CASE("turns_commands_go_in_full_batches_during_a_save") {
 }
 
 TEST_CASE("turns_between_nodes") {
-    Scratch scratch;
     Held::Saves leaders, followers;
-    Node<Held> leader(sole_voter(scratch), {&leaders});
-    NodeOptions newcomer = joining(scratch, 2);
-    newcomer.snapshot_every = 100;
-    newcomer.election_timeout = 1h;
-    Node<Held> follower(newcomer, {&followers});
-    leader.add({{2}, own_address(2), true}).get();
+    const auto configure = [](std::size_t index, NodeOptions& made) {
+        made.heartbeat = index == 0 ? 10ms : 50ms;
+        if (index == 0) return;
+        made.snapshot_every = 100;
+        made.election_timeout = 1h;
+    };
+    NodeTestCluster<Held> nodes(cluster_of(1, configure), [&](std::size_t index) {
+        return Held{index == 0 ? &leaders : &followers};
+    });
+    Node<Held>& follower = nodes[nodes.add_learner()];
 
     leaders.are_held = true;
     while (leaders.begun == 0) follower.submit(0).get();
-    std::this_thread::sleep_for(2 * sole_voter(scratch).heartbeat);
+    std::this_thread::sleep_for(2 * nodes.options(0).heartbeat);
     for (int i = 0; i < 150; ++i) follower.submit(0).get();
     const Status status = follower.status().raft;
-    CHECK(status.last_applied - status.snapshot.index > newcomer.snapshot_every);
+    CHECK(status.last_applied - status.snapshot.index > nodes.options(1).snapshot_every);
     leaders.are_held = false;
 }
 
 TEST_CASE("turns_do_not_fill_the_log") {
-    Scratch scratch;
     Held::Saves leaders, followers;
-    NodeOptions voter = options(scratch, 1, 1);
-    voter.log_bytes_max = 2000;
-    Node<Held> leader(voter, {&leaders});
-    Node<Held> follower(joining(scratch, 2), {&followers});
-    leader.add({{2}, own_address(2), true}).get();
+    NodeTestCluster<Held> nodes(cluster_of(1, small_leader_log), [&](std::size_t index) {
+        return Held{index == 0 ? &leaders : &followers};
+    });
+    nodes.add_learner();
 
     followers.are_held = true;
-    while (followers.begun == 0) leader.submit(0).get();
-    std::this_thread::sleep_for(4 * voter.heartbeat);
+    while (followers.begun == 0) nodes[0].submit(0).get();
+    std::this_thread::sleep_for(4 * nodes.options(0).heartbeat);
     int applied = 0;
-    while (applied < 1000 && !error_of(leader.submit(0, 20s))) ++applied;
+    while (applied < 1000 && !error_of(nodes[0].submit(0, 20s))) ++applied;
     CHECK(applied == 1000);
     followers.are_held = false;
 }
 
 TEST_CASE("turns_do_not_fill_the_log_of_a_database") {
-    Scratch scratch;
     Held::Saves leaders, followers;
-    NodeOptions voter = options(scratch, 1, 1);
-    voter.log_bytes_max = 2000;
     const std::string word(1000, 'w');
-    Node<HeldJournal> leader(voter, {{}, &leaders});
-    Node<HeldJournal> follower(joining(scratch, 2), {{}, &followers});
-    leader.add({{2}, own_address(2), true}).get();
-    while (leader.status().raft.snapshot.index == Index{}) leader.submit(word).get();
+    NodeTestCluster<HeldJournal> nodes(cluster_of(1, small_leader_log), [&](std::size_t index) {
+        return HeldJournal{{}, index == 0 ? &leaders : &followers};
+    });
+    nodes.add_learner();
+    while (nodes[0].status().raft.snapshot.index == Index{}) nodes[0].submit(word).get();
 
     followers.are_held = true;
-    while (followers.begun == 0) leader.submit("x").get();
-    std::this_thread::sleep_for(4 * voter.heartbeat);
-    const Index before = leader.status().raft.last_applied;
+    while (followers.begun == 0) nodes[0].submit("x").get();
+    std::this_thread::sleep_for(4 * nodes.options(0).heartbeat);
+    const Index before = nodes[0].status().raft.last_applied;
     int applied = 0;
-    while (applied < 100 && !error_of(leader.submit(word, 20s))) ++applied;
+    while (applied < 100 && !error_of(nodes[0].submit(word, 20s))) ++applied;
     CHECK(applied == 100);
-    CHECK(eventually([&] { return leader.status().raft.snapshot.index > before; }));
+    CHECK(eventually([&] { return nodes[0].status().raft.snapshot.index > before; }));
     followers.are_held = false;
 }
