@@ -24,6 +24,44 @@ struct BackgroundDisk : Disk {
     std::optional<bool> result;
 };
 
+struct NoClock {};
+
+/// A millisecond passes with each reading.
+struct Ticking {
+    lr::Time get_raft_time() const { return time += 1ms; }
+    mutable lr::Time time = {};
+};
+
+struct Stepping : Machine {
+    lr::RaftApplyStep apply_transition(const Command&) { return step; }
+    bool is_raft_state_busy() const { return is_busy; }
+    lr::RaftApplyStep step = lr::RaftApplyStep::done;
+    bool is_busy = false;
+};
+
+/// An Applier with a log of 100 committed entries.
+template <class M>
+struct Applying {
+    auto job() {
+        auto on_entry = [this](const Entry&) { ++entries_seen; };
+        auto on_change = [this](lr::MembershipState state) { changes.push_back(state); };
+        using Job = parts::ApplyJob<M, Entry, decltype(on_entry), decltype(on_change)>;
+        return Job{machine, log, last_applied, log.last.index, on_entry, on_change};
+    }
+    template <class C = NoClock>
+    std::uint64_t poll(const C& clock = {}) {
+        applier.apply_some(job(), parts::WorkBudget<C>{clock, false, 5ms});
+        return last_applied.value;
+    }
+
+    M machine;
+    lr::Log<Entry> log = log_of_length(100);
+    Index last_applied;
+    parts::Applier<M, std::uint64_t> applier;
+    int entries_seen = 0;
+    std::vector<lr::MembershipState> changes;
+};
+
 }  // namespace
 
 TEST_CASE("ElectionTimer: timeouts vary within their range, and only a losing candidate's grow") {
@@ -146,14 +184,61 @@ TEST_CASE("Change: a snapshot counts as progress while the first one grows, and 
 TEST_CASE("Pace: a poll that wrote teaches nothing, and a quick one doubles the limit") {
     parts::Pace pace;
     const std::uint64_t at_first = pace.entries_max();
-    pace.on_applied(true);
     pace.on_write();
-    CHECK(pace.begin_poll(1s, 50ms));
-    CHECK(!pace.begin_poll(1ms, 50ms));
+    CHECK(pace.begin_poll(1s, 50ms, true));
+    CHECK(!pace.begin_poll(1ms, 50ms, true));
     CHECK(pace.entries_max() == 2 * at_first);
-    pace.on_applied(false);
-    pace.begin_poll(1ms, 50ms);
+    pace.begin_poll(1ms, 50ms, false);
     CHECK(pace.entries_max() == at_first);
+}
+
+TEST_CASE("Applier: a poll applies what the clock allows, or else what the pace allows") {
+    Applying<Machine> applying;
+    CHECK(applying.poll(Ticking{}) == 5);
+    CHECK(applying.poll() == 5 + 32);
+    CHECK(applying.applier.has_backlog());
+    applying.poll();
+    CHECK(applying.poll() == 100);
+    CHECK(!applying.applier.has_backlog());
+    CHECK(applying.machine.applied.size() == 100);
+    CHECK(applying.entries_seen == 100);
+}
+
+TEST_CASE("Applier: what was reported as committed is applied before the rest is given up") {
+    using enum lr::TransitionState;
+    Applying<Machine> applying;
+    applying.applier.ledger.add({{1}, {20}}, Command{7}, 1);
+    applying.applier.ledger.add({{1}, {90}}, Command{8}, 1);
+    applying.applier.ledger.taken.push_back({{{1}, {91}}, {}, 0});
+    CHECK(applying.poll(Ticking{}) == 5);
+    CHECK((applying.machine.states_of(7) == std::vector{committed}));
+    applying.applier.conclude({{2}, {200}}, applying.job());
+    CHECK(applying.last_applied == Index{32});
+    CHECK((applying.machine.states_of(8) == std::vector{outcome_unknown}));
+    CHECK((applying.changes == std::vector{outcome_unknown}));
+}
+
+TEST_CASE("Applier: a poll ends after a transition that took steps, so that the state is seen") {
+    Applying<Stepping> applying;
+    applying.machine.step = lr::RaftApplyStep::partly;
+    CHECK(applying.poll() == 0);
+    CHECK(applying.applier.left_some());
+    CHECK(!applying.applier.is_state_readable(applying.machine));
+    applying.machine.step = lr::RaftApplyStep::done;
+    CHECK(applying.poll() == 1);
+    CHECK(applying.applier.is_state_readable(applying.machine));
+}
+
+TEST_CASE("Applier: a blocked machine has a backlog, but needs no poll at once") {
+    Applying<Stepping> applying;
+    const std::uint64_t applied = applying.poll();
+    SUBCASE("it declines") { applying.machine.step = lr::RaftApplyStep::not_now; }
+    SUBCASE("it is busy") { applying.machine.is_busy = true; }
+    CHECK(applying.poll() == applied);
+    CHECK(applying.applier.has_backlog());
+    CHECK(!applying.applier.left_some());
+    CHECK(!applying.applier.check_stuck());
+    CHECK(applying.applier.check_stuck());
 }
 
 TEST_CASE("Lease and LeaderContact: each errs on its safe side") {
