@@ -24,6 +24,17 @@ struct BackgroundDisk : Disk {
     std::optional<bool> result;
 };
 
+/// Replica 1 leads term 2. The other voters have all 10 entries.
+lr::Status leader_of(std::uint64_t voters) {
+    lr::Status status;
+    status.id = {1};
+    status.term = {2};
+    status.last_log_index = {10};
+    for (std::uint64_t id = 1; id <= voters; ++id)
+        status.progress.push_back({.id = {id}, .votes = true, .match_index = {10}});
+    return status;
+}
+
 struct NoClock {};
 
 /// A millisecond passes with each reading.
@@ -239,6 +250,51 @@ TEST_CASE("Applier: a blocked machine has a backlog, but needs no poll at once")
     CHECK(!applying.applier.left_some());
     CHECK(!applying.applier.check_stuck());
     CHECK(applying.applier.check_stuck());
+}
+
+TEST_CASE("Health: a leader whose disk hangs steps down, and campaigns only after its sync") {
+    auto steps_down_after = [](parts::Health& health, std::uint64_t voters, Index synced) {
+        health.on_elected(now);
+        for (int seconds = 1; seconds < 10; ++seconds)
+            if (health.check_steps_down(leader_of(voters), synced, now + seconds * 1s, 1s))
+                return seconds;
+        return 0;
+    };
+    parts::Health health;
+    CHECK(steps_down_after(health, 3, Index{10}) == 0);
+    CHECK(steps_down_after(health, 2, Index{9}) == 0);
+    CHECK(steps_down_after(health, 3, Index{9}) == 3);
+    for (int i = 0; i < 10; ++i) CHECK(!health.check_campaigns(false));
+    health.on_synced();
+    CHECK(health.check_campaigns(false));
+}
+
+TEST_CASE("Health: a backlog delays a campaign three times, and again after each leader") {
+    parts::Health health;
+    for (int leader = 0; leader < 2; ++leader) {
+        CHECK(health.check_campaigns(false));
+        for (bool campaigns : {false, false, false, true, true})
+            CHECK(health.check_campaigns(true) == campaigns);
+        health.on_leader_heard();
+    }
+}
+
+TEST_CASE("Health: a leader whose machine stalls offers its role to each replica in turn") {
+    using Ids = std::vector<std::uint64_t>;
+    const lr::Status status = leader_of(3);
+    auto offers = [&](bool has_backlog, bool is_stuck, Term applied_term) {
+        parts::Health health;
+        Ids ids;
+        for (int timeout = 0; timeout < 6; ++timeout) {
+            const auto* peer = health.check_hands_over(status, has_backlog, is_stuck, applied_term);
+            ids.push_back(peer ? peer->id.value : 0);
+        }
+        return ids;
+    };
+    CHECK((offers(true, true, Term{2}) == Ids{0, 0, 2, 0, 0, 3}));
+    CHECK((offers(true, false, Term{1}) == Ids{0, 0, 2, 0, 0, 3}));
+    CHECK((offers(true, false, Term{2}) == Ids(6, 0)));
+    CHECK((offers(false, false, Term{1}) == Ids(6, 0)));
 }
 
 TEST_CASE("Lease and LeaderContact: each errs on its safe side") {
