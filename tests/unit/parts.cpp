@@ -170,6 +170,46 @@ TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in 
     CHECK(!incoming.add(machine, InstallSnapshot{{{1}, {10}}, 5, "of another one"}));
 }
 
+TEST_CASE("SnapshotPolicy: only snapshots in the background are staggered, or wait to retry") {
+    Machine machine;
+    const Options options{.snapshot_delta = 100};
+    lr::Status status = leader_of(3);
+    status.id = {3};
+    status.last_applied = {67};
+    parts::SnapshotPolicy policy;
+    CHECK(!policy.why_begin<false>(machine, status, now, options));
+    CHECK(policy.why_begin<true>(machine, status, now, options));
+    policy.on_failed(now, 1s);
+    CHECK(!policy.why_begin<true>(machine, status, now + 999ms, options));
+    policy.request(status, nullptr, options);
+    CHECK(std::string(policy.why_begin<false>(machine, status, now, options)) ==
+          "it was requested");
+    CHECK(std::string(policy.why_begin<true>(machine, status, now + 1s, options)) ==
+          "snapshot_delta is reached");
+}
+
+TEST_CASE("SnapshotSender: a former leader sends its spare, unless that is out of date") {
+    Machine machine;
+    machine.saved = {{{1}, {9}}, "abcde"};
+    lr::Status status;
+    status.snapshot = machine.saved->last_included;
+    parts::SnapshotSender<std::string, lr::Noop> sender;
+    lr::Progress peer{};
+    REQUIRE(sender.prepare(machine, peer, status, Index{9}));
+    CHECK(peer.next_index == Index{10});
+    sender.on_role_ended();
+    machine.saved.reset();
+    bool has_spare = false;
+    SUBCASE("a minute has passed") { sender.maybe_drop_spare(Index{9}, 61s, 1s); }
+    SUBCASE("the log begins later") { sender.maybe_drop_spare(Index{10}, 1s, 1s); }
+    SUBCASE("neither") {
+        sender.maybe_drop_spare(Index{9}, 60s, 1s);
+        has_spare = true;
+    }
+    peer = {};
+    CHECK(sender.prepare(machine, peer, status, Index{9}) == has_spare);
+}
+
 TEST_CASE("Change: a snapshot counts as progress while the first one grows, and a minute more") {
     auto seconds_until_it_stalls = [](auto each_second) {
         auto change = parts::Change<lr::Membership>::begin({{{{2}}}}, Index{100}, now);
