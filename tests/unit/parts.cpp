@@ -99,7 +99,7 @@ TEST_CASE("OnDisk: a running sync counts only for entries that are still in the 
     BackgroundDisk storage;
     parts::OnDisk disk;
     REQUIRE(disk.write(storage, {}, log));
-    CHECK(!disk.sync(storage).has_value());
+    CHECK((disk.sync(storage) == parts::SyncState::running));
     std::uint64_t expected = 5;
     SUBCASE("compacted") { disk.on_compaction(log, {{1}, {3}}); }
     SUBCASE("truncated") {
@@ -111,7 +111,7 @@ TEST_CASE("OnDisk: a running sync counts only for entries that are still in the 
         expected = 0;
     }
     storage.result = true;
-    CHECK((disk.sync(storage) == true));
+    CHECK((disk.sync(storage) == parts::SyncState::succeeded));
     CHECK(disk.synced.value == expected);
 }
 
@@ -162,12 +162,13 @@ TEST_CASE("OutgoingSnapshot and IncomingSnapshot: chunks are joined once and in 
                                    [&](const InstallSnapshot& chunk) { sent.push_back(chunk); }));
         const InstallSnapshot& chunk = sent.at(0);
         CHECK(chunk.done == is_last);
-        CHECK((incoming.add(machine, chunk) == true));
-        CHECK(!incoming.add(machine, chunk));
+        CHECK((incoming.add(machine, chunk) == parts::ChunkState::appended));
+        CHECK((incoming.add(machine, chunk) == parts::ChunkState::out_of_order));
         peer.offset = incoming.size();
     }
     CHECK(incoming.snapshot.data == "abcde");
-    CHECK(!incoming.add(machine, InstallSnapshot{{{1}, {10}}, 5, "of another one"}));
+    const InstallSnapshot stray{{{1}, {10}}, 5, "of another one"};
+    CHECK((incoming.add(machine, stray) == parts::ChunkState::out_of_order));
 }
 
 TEST_CASE("SnapshotPolicy: only snapshots in the background are staggered, or wait to retry") {
