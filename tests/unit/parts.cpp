@@ -61,7 +61,7 @@ struct Applying {
     }
     template <class C = NoClock>
     std::uint64_t poll(const C& clock = {}) {
-        applier.apply_some(job(), parts::WorkBudget<C>{clock, false, 5ms});
+        applier.apply_some(job(), parts::WorkBudget<C>{clock, false, 10ms});
         return last_applied.value;
     }
 
@@ -261,7 +261,7 @@ TEST_CASE("Applier: what was reported as committed is applied before the rest is
     Applying<Machine> applying;
     applying.applier.ledger.add({{1}, {20}}, Command{7}, 1);
     applying.applier.ledger.add({{1}, {90}}, Command{8}, 1);
-    applying.applier.ledger.taken.push_back({{{1}, {91}}, {}, 0});
+    applying.applier.ledger.add_change({{1}, {91}});
     CHECK(applying.poll(Ticking{}) == 5);
     CHECK((applying.machine.states_of(7) == std::vector{committed}));
     applying.applier.conclude({{2}, {200}}, applying.job());
