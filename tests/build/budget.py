@@ -14,8 +14,12 @@ A function's lines are those from the first of its declaration to its closing br
 lambda inside it is a part of it. The ratio of comment to code is printed, not judged.
 
 Two lists are pinned: the optional members of users' types, and the fields of Options. Neither list may change.
+
+Each departure from the paper has a name. The header says "Deviates: NAME.", and a comment in tests/protocol says
+"Deviation: NAME" before its tests. The two sets of names must be equal.
 """
 
+import pathlib
 import re
 import statistics
 import subprocess
@@ -251,6 +255,21 @@ def interface_checks(text: str) -> list[tuple[bool, str]]:
     ]
 
 
+def deviations_after(mark: str, text: str) -> list[str]:
+    """The names that follow the mark in comments. A name may continue on the next line."""
+    joined = re.sub(r"\n *///? ", " ", text)
+    return sorted(set(re.findall(rf"{mark}: (\w[\w ]*?)(?:\.| \[| =)", joined)))
+
+
+def deviation_check(text: str) -> tuple[bool, str]:
+    folder = pathlib.Path(__file__).resolve().parents[1] / "protocol"
+    tests = "\n".join(path.read_text(encoding="utf-8") for path in folder.rglob("*.[ch]pp"))
+    marked, tested = deviations_after("Deviates", text), deviations_after("Deviation", tests)
+    faults = [f"'{name}' has no test" for name in marked if name not in tested]
+    faults += [f"'{name}' is not marked" for name in tested if name not in marked]
+    return not faults, "departures from the paper: " + (", ".join(faults) or f"all {len(marked)} are marked and tested")
+
+
 def lines_by_cloc(path):
     """(code, comment)"""
     out = subprocess.run(["cloc", "--quiet", "--csv", path], check=True, capture_output=True, text=True).stdout
@@ -274,6 +293,7 @@ def check(path):
         (max(lengths) <= FUNCTION_MAX, f"longest function: {max(lengths)} lines, at most {FUNCTION_MAX}"),
         (median <= MEDIAN_MAX, f"median of {len(functions)} functions: {median:g} lines, at most {MEDIAN_MAX}"),
         *interface_checks(text),
+        deviation_check(text),
     ]
     print(f"     lines of code: {code}")
     for good, text in checks:
@@ -373,6 +393,13 @@ void f() {
     typename M::Sixth sixth = storage.seventh(log_.own());  // machine_->commented()
 }
 """
+DEVIATIONS = """
+/// Mark: b
+    /// c. Text.
+// ===== Mark: a [PhD 1] =====
+// ===== Mark: d =====
+// The word "Mark:" alone.
+"""
 EXPECTED = [
     ("fail", 4), ("Thing", 4), ("~Thing", 1), ("operator ( )", 1), ("trailing", 1), ("constrained", 9),
     ("defaulted", 4), ("operator <=>", 1), ("Thing", 1), ("Thing", 2), ("Thing", 3), ("operator bool", 1), ("operator =", 1), ("get", 1),
@@ -402,6 +429,7 @@ def self_test_of_interface() -> bool:
         (fields_of_options(INTERFACE), ["timeout", "bare", "braces"]),
         (pinned("x", ["a", "c"], ["a", "b"]), (False, "x: c is new, b is gone")),
         (pinned("x", ["b", "a"], ["a", "b"]), (False, "x: the order has changed")),
+        (deviations_after("Mark", DEVIATIONS), ["a", "b c", "d"]),
     ]
     for got, expected in results:
         if got != expected:

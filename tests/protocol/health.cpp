@@ -54,6 +54,7 @@ struct Three : GroupOf<Timed> {
 
 }  // namespace
 
+// Deviation: sick replicas.
 TEST_CASE("a leader whose disk hangs gives way, and can lead again when the disk is back") {
     Three group;
     group[1].disk.takes = 1000h;
@@ -159,6 +160,7 @@ TEST_CASE("where slow followers are needed, commits go on steadily at their spee
     }
 }
 
+// Deviation: longer elections.
 TEST_CASE("an election ends although a needed voter has a very slow disk") {
     for (lr::Duration takes : {5s, 12s}) {
         Three group;
@@ -171,6 +173,7 @@ TEST_CASE("an election ends although a needed voter has a very slow disk") {
     }
 }
 
+// Deviation: limited acknowledgements.
 TEST_CASE("a follower that applies slowly is sent less, and nothing twice") {
     Options options{.snapshot_delta = 0, .append_bytes_max = 10 * sizeof(Entry)};
     options.inflight_messages_max = 4;
@@ -194,6 +197,7 @@ TEST_CASE("a follower that applies slowly is sent less, and nothing twice") {
     CHECK(group[3].machine.applied.size() == group.proposed);
 }
 
+// Deviation: sick replicas.
 TEST_CASE("a follower with a backlog lets the other one lead, unless only it can win") {
     for (std::uint64_t slow : {2u, 3u})
         for (bool only_it_can_win : {false, true}) {

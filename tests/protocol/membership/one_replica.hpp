@@ -491,6 +491,7 @@ TEST_CASE("what is no member has nothing to say: its votes and answers count for
     CHECK(leader.status().counters.dropped == dropped + 3);
 }
 
+// Deviation: candidates without a vote.
 TEST_CASE("[PhD 4.2.2]: who had a vote in anything after what is committed may campaign") {
     // In force is a membership without it, that is not committed.
     ConfigEntry with = config(1, of({1, 2, 3}));

@@ -1,4 +1,5 @@
-// Where this library departs from the paper.
+// Where this library departs from the paper. The header marks each departure with the same name,
+// which tests/build/budget.py checks.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -173,7 +174,7 @@ TEST_CASE("[PhD 9.6]: one that was cut off does not disturb the leader when it i
     }
 }
 
-// ===== Deviation: stickiness [PhD 4.2.3] and CheckQuorum [PhD 6.2] ===============================
+// ===== Deviation: stickiness [PhD 4.2.3] =========================================================
 
 TEST_CASE("[PhD 4.2.3]: who heard from a leader within the minimum timeout helps nobody else") {
     for (RequestVote request : {vote(9, 9), pre_vote(9, 9)}) {
@@ -217,6 +218,8 @@ TEST_CASE("[PhD 6.4.1]: whoever heard a leader votes for no other for a while, w
     node.poll({node.from(3, 3, vote(0, 0))});
     CHECK(vote_of(node) == 3);
 }
+
+// ===== Deviation: CheckQuorum [PhD 6.2] ==========================================================
 
 TEST_CASE("[PhD 6.2]: who has just won has an election timeout to be heard in") {
     Node node;
@@ -307,7 +310,7 @@ TEST_CASE("[PhD 6.2]: a cluster of one answers itself") {
     CHECK(term_of(node) == 1);
 }
 
-// ===== Deviation: a request of a lower term is answered ==========================================
+// ===== Deviation: stale terms ====================================================================
 
 TEST_CASE("Deviates: an append or a snapshot of a lower term frees the leader that is behind") {
     Node node = with_log({}, 8);
@@ -357,7 +360,7 @@ TEST_CASE("Deviates: an answer of a lower term is dropped, and answered by nothi
     CHECK(node.status().counters.dropped == dropped + 4);
 }
 
-// ===== Deviation: how entries are streamed [PhD 10.2] ============================================
+// ===== Deviation: probing ========================================================================
 
 TEST_CASE("Deviates: until the logs are known to meet, one append goes and an answer is awaited") {
     Node node;
@@ -374,6 +377,8 @@ TEST_CASE("Deviates: until the logs are known to meet, one append goes and an an
     CHECK(sent[0].prev_log.index == Index{1});
     CHECK(sent[0].entries.size() == 3);
 }
+
+// ===== Deviation: pipelining [PhD 10.2.2] ========================================================
 
 TEST_CASE("[PhD 10.2.1]: then entries are streamed, with no answer to those before") {
     Node node;
@@ -404,6 +409,8 @@ TEST_CASE("[PhD 10.2.1]: all that a window has room for goes at once, in several
     CHECK(sent[2].entries.size() == 1);
     CHECK(sent[2].prev_log.index == Index{5});
 }
+
+// ===== Deviation: parallel writes [PhD 10.2.1] ===================================================
 
 TEST_CASE("[PhD 10.2.1]: entries go out while the leader writes; it counts itself only after") {
     SUBCASE("the appends of a leader do not wait for its disk") {
@@ -436,6 +443,8 @@ TEST_CASE("[PhD 10.2.1]: entries go out while the leader writes; it counts itsel
     }
 }
 
+// ===== Deviation: its own vote ===================================================================
+
 TEST_CASE("Deviates: a cluster of one has no path of its own: vote, write, lead, write, commit") {
     Node node{1, {}};
     node.poll();
@@ -451,6 +460,8 @@ TEST_CASE("Deviates: a cluster of one has no path of its own: vote, write, lead,
     CHECK(commit_of(node) == 2);
     CHECK(node.machine.applied == Numbers{7});
 }
+
+// ===== Deviation: heartbeats =====================================================================
 
 TEST_CASE("Deviates: when the window is full nothing new goes, but empty appends do") {
     Options options;
@@ -475,6 +486,8 @@ TEST_CASE("Deviates: when the window is full nothing new goes, but empty appends
     CHECK(sent[0].entries.size() == 4);
 }
 
+// ===== Deviation: the window =====================================================================
+
 TEST_CASE("Deviates: an acknowledgement makes room in the window") {
     Options options;
     options.inflight_messages_max = 2;
@@ -491,6 +504,8 @@ TEST_CASE("Deviates: an acknowledgement makes room in the window") {
     CHECK(sent[0].prev_log.index == Index{3});
     CHECK(sent[0].entries.size() == 2);
 }
+
+// ===== Deviation: late refusals ==================================================================
 
 TEST_CASE("Deviates: a late refusal is ignored where the follower is known to have the entry") {
     Node node = with_log({1, 1, 1}, 1);
@@ -554,6 +569,8 @@ TEST_CASE("Deviates: a refusal while entries are streamed begins again behind wh
     CHECK(next_of(node, 2) >= 2);
 }
 
+// ===== Deviation: appends before the commit index ================================================
+
 TEST_CASE("Deviates: an append before what is committed is a success, with the commit index") {
     Node node = with_snapshot(4, {1, 1}, 2);
     node.poll({node.from(2, 2, append(6, 1, {}, 6))});
@@ -567,4 +584,24 @@ TEST_CASE("Deviates: an append before what is committed is a success, with the c
         CHECK(commit_of(node) == 6);
         CHECK(log_of(node) == Numbers{1, 1});
     }
+}
+
+// ===== Deviation: news of a commit ===============================================================
+
+TEST_CASE("Deviates: an append that only announces a commit gets no response") {
+    Node node = with_log({1, 1}, 1);
+    AppendEntries news = append(2, 1, {}, 2);
+    news.read = AppendEntries::needs_no_response;
+    node.poll({node.from(2, 1, news)});
+    CHECK(commit_of(node) == 2);
+    CHECK(node.sent().empty());
+}
+
+// ===== Deviation: one response ===================================================================
+
+TEST_CASE("Deviates: a snapshot is answered as an append is") {
+    Node node;
+    auto answer = ask<AppendEntriesResponse>(node, 2, 1, snapshot(9, 1, {7}));
+    CHECK(answer.body.success);
+    CHECK(answer.body.match_index == Index{9});
 }
