@@ -151,6 +151,13 @@ inline void add_members(CLI::App& app, Settings& s) {
         ->capture_default_str();
 }
 
+inline void add_priority(CLI::App& app, Settings& s) {
+    add_number(app, "--priority", s.server.priority,
+               "A leader transfers to a healthy voter whose priority is above its own")
+        ->capture_default_str()
+        ->check(CLI::Range(std::uint64_t{0}, node::detail::priority_max));
+}
+
 /// Each of them does one thing to the data of this replica, which must not run, and ends.
 inline void add_recovery(CLI::App& app, Settings& s) {
     app.add_flag("--init", s.init,
@@ -540,6 +547,7 @@ inline Settings read_settings(int argc, const char* const* argv) {
     CLI::App app(description, "kv_server");
     app.set_version_flag("--version", "kv_server " LITTLE_RAFT_VERSION);
     add_members(app, settings);
+    add_priority(app, settings);
     add_recovery(app, settings);
     add_admin(app, settings);
     add_security(app, settings);

@@ -25,6 +25,7 @@ struct ServerOptions {
     little_raft::Options<Machine> raft;
     bool forwards_writes = false;        ///< Otherwise a follower answers them with MOVED.
     std::vector<std::string> auto_join;  ///< Where this replica asks to be added.
+    std::uint64_t priority = 0;          ///< See node::detail::LeaderPlacement.
 };
 
 }  // namespace kv

@@ -85,6 +85,8 @@ class Info {
                                ",votes=" + (peer.votes ? "yes" : "no");
             if (peer.votes_outgoing) text += ",outgoing=yes";
             if (server_.is_leader()) text += ",match_index=" + to_text(peer.match_index.value);
+            if (const std::uint64_t priority = server_.peers.priority_of(peer.id); priority > 0)
+                text += ",priority=" + to_text(priority);
             if (peer.lost || server_.peers.has_lost_disk(peer.id)) text += ",lost_disk=yes";
             fields.push_back({"member_" + to_text(peer.id.value), text});
         }

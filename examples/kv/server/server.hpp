@@ -274,7 +274,8 @@ class Server {
                     .program = "kv_server",
                     .members_option = "--bootstrap",
                     .leads_at_once = true,
-                    .auto_join = options_.auto_join}};
+                    .auto_join = options_.auto_join,
+                    .priority = options_.priority}};
     Storage& storage_ = driver_.storage();
     PeerConnections& peers_ = driver_.connections();
     Machine& machine_ = driver_.machine();

@@ -111,6 +111,14 @@ class CommandLine {
         import_variable(name);
         if (given_.contains(name)) take_from_zero(name, number.emplace());
     }
+    void take_up_to(const std::string& name, std::uint64_t& number, std::uint64_t max) {
+        std::string text;
+        take(name, text);
+        if (text.empty()) return;
+        number = to_positive(text, max).value_or(0);
+        require(number > 0 || text == "0",
+                fmt::format("{} takes a number from 0 to {}, not '{}'", name, max, text));
+    }
     void take(const std::string& name, std::uint16_t& number) {
         std::uint64_t wide = number;
         take_from_zero(name, wide);
@@ -220,6 +228,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--lease-drift", options.lease_drift);
     line.take_from_zero("--snapshot-every", options.snapshot_every);
     line.take("--log-bytes-max", options.log_bytes_max);
+    line.take_up_to("--priority", options.priority, detail::priority_max);
     line.take("--http", options.http);
     line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--cluster-version-max", options.cluster_version_max);

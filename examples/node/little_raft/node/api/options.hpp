@@ -8,6 +8,7 @@
 #include "../codec/messages.hpp"
 #include "../util/address.hpp"
 #include "../util/logger.hpp"
+#include "../util/placement_notice.hpp"
 #include "../util/test_hooks.hpp"
 #include "command_id.hpp"
 
@@ -89,6 +90,9 @@ struct NodeOptions {
 
     /// Set by NodeTestCluster.
     node::detail::TestHooks test_hooks = {};
+
+    /// From 0 to 1000. A leader transfers to a healthy voter whose priority is above its own.
+    std::uint64_t priority = 0;
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -200,6 +204,7 @@ inline NodeOptions checked(NodeOptions o) {
             "a timeout must be above 0");
     require(o.log_bytes_max > 0 && o.log_bytes_max <= std::uint64_t{1} << 40,
             "--log-bytes-max takes a number from 1 to 2^40");
+    require(o.priority <= detail::priority_max, "--priority takes a number from 0 to 1000");
     require(o.cluster_version_max > 0, "--cluster-version-max takes a number from 1 on");
     require(!o.lease_drift || (*o.lease_drift >= Duration{} && *o.lease_drift < o.election_timeout),
             "--lease-drift must be below --election-timeout");

@@ -24,6 +24,7 @@ inline constexpr const char* usage = R"(
   --heartbeat MS              (50)
   --election-timeout MS       (500)
   --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
+  --priority N                up to 1000; the healthy voter with the highest priority leads (0)
   --snapshot-every N          entries of the log between two snapshots (10000); 0: never
   --log-bytes-max N           so much log causes a snapshot, too (67108864)
   --accept-changed-types      open data that this program's types may misread
@@ -83,6 +84,7 @@ inline std::string usage_with(const NodeOptions& defaults) {
     show_default(text, "--election-timeout", milliseconds(defaults.election_timeout));
     if (defaults.lease_drift)
         show_default(text, "--lease-drift", milliseconds(*defaults.lease_drift));
+    show_default(text, "--priority", std::to_string(defaults.priority));
     show_default(text, "--snapshot-every", std::to_string(defaults.snapshot_every));
     show_default(text, "--log-bytes-max", std::to_string(defaults.log_bytes_max));
     if (defaults.cluster_version_max != UINT64_MAX)

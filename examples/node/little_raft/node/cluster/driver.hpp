@@ -14,6 +14,7 @@
 #include "cluster_id.hpp"
 #include "environment.hpp"
 #include "health.hpp"
+#include "leader_placement.hpp"
 #include "monitor.hpp"
 #include "rollback_guard.hpp"
 #include "snapshot_schedule.hpp"
@@ -30,6 +31,7 @@ struct DriverOptions {
     bool leads_at_once = false;                ///< The only voter waits for no election timeout.
     std::vector<std::string> auto_join = {};   ///< See JoinRequester.
     TestHooks test_hooks = {};
+    std::uint64_t priority = 0;  ///< See LeaderPlacement.
 };
 
 /// Program has:
@@ -86,6 +88,7 @@ class Driver {
             wake();
             return join_responder_.on_request(id, address, now());
         });
+        connect_placement();
         if (storage_.has_log()) log_recovery();
     }
     Driver(const Driver&) = delete;
@@ -131,13 +134,14 @@ class Driver {
         const bool polls = !rollback_.has_rolled_back() && bootstrap_.advance(began);
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
-        if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) hand_over();
-        if (health_.watch_sending(storage_.snapshots().take_unreadable(), began)) hand_over();
+        if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) give_way();
+        if (health_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
         Time due = polls ? poll() : stand_aside();
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
+        if (placement_.is_due(began) && place_leader()) due = began;
         rollback_.has_rolled_back() ? connections().ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
@@ -151,6 +155,7 @@ class Driver {
     void begin_to_stop() {
         if (is_stopping()) return;
         stop_asked_ = now();
+        placement_.check_soon();
         wake();
     }
 
@@ -166,7 +171,7 @@ class Driver {
     /// For whoever cannot wait for the loop. A leader tells a follower to take over, if that has
     /// the whole log already. The replica takes in no further message.
     void hand_over_and_end() {
-        if (!has_ended() && takes_part() && hand_over()) {
+        if (!has_ended() && takes_part() && hand_over({}, /*can_wait=*/false)) {
             connections().receive_messages();
             replica_.poll(now());
             connections().flush();
@@ -278,6 +283,7 @@ class Driver {
             log_.info("term {}: replica {} leads", status().term.value, status().leader->value);
         else
             log_.info("term {}: no leader is known", status().term.value);
+        placement_.check_soon();
         program_.on_leader();
         maybe_propose_identity();  // Before any request.
     }
@@ -297,10 +303,50 @@ class Driver {
         }
     }
 
+    void connect_placement() {
+        if (options_.priority > 0) connections().announce(placement_.notice());
+        connections().on_placement_notice = [this](ReplicaId from, const auto& notice) {
+            placement_.hear(from, notice, now());
+        };
+        administration_.transfer.on_transfer = [this](ReplicaId to, Time at) {
+            placement_.on_manual_transfer(to, at);
+        };
+    }
+
+    /// True: a transfer begins, so the replica needs another poll.
+    bool place_leader() {
+        const SnapshotFailures& saves = machine_.snapshot_failures();
+        const bool saves_work =
+            saves.in_a_row() == 0 && saves.age(Env::now()) < std::chrono::minutes(1);
+        const std::optional<ReplicaId> target = placement_.check(
+            {.can_lead = takes_part() && !is_stopping() && saves_work,
+             .is_state_busy = machine_.is_raft_state_busy(),
+             .sync_wait = storage_.waited(),
+             .has_requests = !administration_.is_idle(),
+             .forbids_transfer = is_stopping() || !view().membership().outgoing.empty()},
+            now());
+        connections().announce(placement_.notice());
+        connections().withholds_pre_votes = placement_.yields_first_campaign(
+            [this](ReplicaId id) { return view().is_connected(id); });
+        if (target) view().transfer_to(*target);
+        return target.has_value();
+    }
+
+    /// For a leader whose snapshots fail.
+    void give_way() {
+        if (hand_over()) placement_.on_giving_way(now());
+    }
+
     /// True: this replica leads, and there is a successor. That is asked to take over if it has
-    /// heard a message that was sent after `since`.
-    bool hand_over(Time since = {}) {
-        const auto successor = leads() ? administration_.transfer.best_target(now()) : std::nullopt;
+    /// heard a message that was sent after `since`. If the leader cannot wait, a priority counts
+    /// only with the whole log.
+    bool hand_over(Time since = {}, bool can_wait = true) {
+        if (!leads()) return false;
+        const Time at = now();
+        const auto successor = administration_.transfer.best_target(at, [&](const Progress& peer) {
+            const bool counts = can_wait || peer.match_index >= status().last_log_index;
+            return counts ? placement_.rank_as_successor(peer.id, at) : 0;
+        });
         if (!successor) return false;
         if (little_raft::detail::find_peer(status().progress, *successor)->last_contact < since)
             return true;
@@ -382,6 +428,8 @@ class Driver {
     bool holds_back_ = false;  // The last turn has not flushed.
     SnapshotSchedule snapshot_schedule_{options_.raft};
     Health health_;
+    LeaderPlacement placement_{status(), options_.priority, options_.raft.election_timeout_range,
+                               log_};
     Monitor* monitor_ = nullptr;
     Term handed_over_in_;
     std::optional<Time> stop_asked_;

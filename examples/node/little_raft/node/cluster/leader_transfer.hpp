@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_LEADER_TRANSFER_HPP
 #define LITTLE_RAFT_NODE_LEADER_TRANSFER_HPP
 
+#include <functional>
 #include <tuple>
 
 #include "little_raft.hpp"
@@ -23,6 +24,9 @@ class LeaderTransfer {
         : id_(id), view_(view), status_(status), patience_(patience) {}
 
     bool is_idle() const { return !asked_; }
+
+    /// Called when the replica is told to hand over.
+    std::function<void(ReplicaId to, Time now)> on_transfer = [](ReplicaId, Time) {};
 
     /// Called on a leader. It is done when the other replica is asked to lead.
     void begin(ReplicaId to, Time now, OnOutcome ended) {
@@ -48,6 +52,7 @@ class LeaderTransfer {
         bool answers = peer->last_contact > asked_->since;
         if (answers && peer->match_index >= asked_->reached) {
             view_.transfer_to(asked_->to);
+            on_transfer(asked_->to, now);
             return end({}), true;
         }
         bool late = now >= asked_->since + patience_;
@@ -64,11 +69,14 @@ class LeaderTransfer {
         if (asked_) end({Outcome::try_again, "this replica stops"});
     }
 
-    /// Who is to lead when this replica stops: one that answers, with the longest log.
-    std::optional<ReplicaId> best_target(Time now) const {
+    /// Who is to lead when this replica stops: a voter that answers. Among those, the highest
+    /// preference decides, and then the longest log.
+    std::optional<ReplicaId> best_target(
+        Time now, const std::function<std::uint64_t(const Progress&)>& preference = {}) const {
         const Progress* best = nullptr;
         auto rank = [&](const Progress& peer) {
-            return std::tuple(!is_silent(peer, now), peer.match_index, peer.last_contact);
+            return std::tuple(!is_silent(peer, now), preference ? preference(peer) : 0,
+                              peer.match_index, peer.last_contact);
         };
         for (const auto& peer : status_.progress) {
             bool able = peer.id != id_ && peer.votes && !peer.lost && view_.is_connected(peer.id);

@@ -17,6 +17,7 @@ struct MemberReport {
     bool is_connected = false;  ///< To this replica.
     bool lost_disk = false;
     std::optional<Index> match_index = {};  ///< Only a leader knows it.
+    std::uint64_t priority = 0;             ///< 0 also for a member that is not connected.
 };
 
 struct SnapshotReport {
@@ -99,6 +100,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
         member.votes = peer && (peer->votes || peer->votes_outgoing);
         member.is_connected = id == status.id || transport.is_connected(id);
         member.lost_disk = (peer && peer->lost) || transport.has_lost_disk(id);
+        member.priority = transport.priority_of(id);
         if (peer && report.leads()) member.match_index = peer->match_index;
         if (peer && report.leads() && peer->state == Progress::snapshot && member.is_connected)
             report.snapshots.push_back({"sending", peer->offset, 0, id});

@@ -20,6 +20,32 @@ inline const char* state_of(const MemberReport& member, const Report& report) {
     return member.is_connected ? "connected" : "not connected";
 }
 
+/// Priorities get a column only in a cluster that has some.
+inline void add_member_rows(const Report& report, std::vector<std::string>& lines) {
+    std::size_t id_width = 2, address_width = 7;
+    bool has_priorities = false;
+    for (const MemberReport& member : report.members) {
+        id_width = std::max(id_width, std::to_string(member.id.value).size());
+        address_width = std::max(address_width, member.address.size());
+        has_priorities |= member.priority > 0;
+    }
+    auto add_row = [&](const std::string& id, std::string_view address, std::string_view role,
+                       std::string_view state, const std::string& priority,
+                       const std::string& lag) {
+        lines.push_back(fmt::format("{:{}}  {:{}}  {:9}  {:13}  {}{}", id, id_width, address,
+                                    address_width, role, state,
+                                    has_priorities ? fmt::format("{:10}", priority) : "", lag));
+    };
+    if (!report.members.empty()) add_row("ID", "ADDRESS", "ROLE", "STATE", "PRIORITY", "LAG");
+    for (const MemberReport& member : report.members) {
+        const auto lag = report.lag_of(member);
+        add_row(std::to_string(member.id.value), member.address, role_of(member, report),
+                state_of(member, report),
+                member.is_connected ? std::to_string(member.priority) : "-",
+                lag ? std::to_string(*lag) : "-");
+    }
+}
+
 inline std::vector<std::string> status_table(const Report& report) {
     const Status& raft = report.raft;
     const std::string problem = why_not_ready(report);
@@ -36,23 +62,7 @@ inline std::vector<std::string> status_table(const Report& report) {
         lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
     if (report.changes_members) lines.push_back("a change of the members is under way");
     for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
-
-    std::size_t id_width = 2, address_width = 7;
-    for (const MemberReport& member : report.members) {
-        id_width = std::max(id_width, std::to_string(member.id.value).size());
-        address_width = std::max(address_width, member.address.size());
-    }
-    auto add_row = [&](const std::string& id, std::string_view address, std::string_view role,
-                       std::string_view state, const std::string& lag) {
-        lines.push_back(fmt::format("{:{}}  {:{}}  {:9}  {:13}  {}", id, id_width, address,
-                                    address_width, role, state, lag));
-    };
-    if (!report.members.empty()) add_row("ID", "ADDRESS", "ROLE", "STATE", "LAG");
-    for (const MemberReport& member : report.members) {
-        const auto lag = report.lag_of(member);
-        add_row(std::to_string(member.id.value), member.address, role_of(member, report),
-                state_of(member, report), lag ? std::to_string(*lag) : "-");
-    }
+    add_member_rows(report, lines);
     return lines;
 }
 
@@ -69,7 +79,8 @@ inline Json member_json(const MemberReport& member, const Report& report) {
                          {"role", role_of(member, report)},
                          {"state", state_of(member, report)},
                          {"connected", member.is_connected},
-                         {"lag", report.lag_of(member)}});
+                         {"lag", report.lag_of(member)},
+                         {"priority", member.priority}});
 }
 
 inline Json snapshot_json(const SnapshotReport& snapshot) {

@@ -10,6 +10,7 @@
 #include "../util/bootstrap_mark.hpp"
 #include "../util/host.hpp"
 #include "../util/limits.hpp"
+#include "../util/placement_notice.hpp"
 
 namespace little_raft::node {
 
@@ -44,6 +45,8 @@ struct Introduction {
     std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
     /// What the other side has acknowledged, and has refused later. See RollbackGuard.
     std::optional<detail::Acknowledgement> you_acknowledged = {};
+    /// Only in a cluster with priorities. See LeaderPlacement.
+    std::optional<detail::PlacementNotice> placement = {};
 
     std::string text() const {
         std::string out(magic);
@@ -63,12 +66,9 @@ struct Introduction {
             .number(version_min)
             .number(version_max)
             .number(starts_tls);
-        if (abilities != 0 || you_acknowledged) Writer(out).number(abilities);
-        if (you_acknowledged)
-            Writer(out)
-                .number(you_acknowledged->term.value)
-                .number(you_acknowledged->index.value)
-                .number(you_acknowledged->committed.value);
+        if (abilities != 0 || you_acknowledged || placement) Writer(out).number(abilities);
+        if (you_acknowledged || placement) write(you_acknowledged, out);
+        if (placement) write(*placement, out);
         return out;
     }
 
@@ -95,8 +95,8 @@ struct Introduction {
         }
         said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         said.abilities = reader.remaining() > 0 ? reader.number() : 0;
-        if (reader.remaining() > 0)
-            said.you_acknowledged = {{reader.number()}, {reader.number()}, {reader.number()}};
+        if (reader.remaining() > 0) said.you_acknowledged = read_acknowledgement(reader);
+        if (reader.remaining() > 0) said.placement = read_placement(reader);
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }
@@ -112,6 +112,39 @@ struct Introduction {
  private:
     static constexpr std::string_view magic = "kv introduction ";
     static constexpr std::size_t random_size = 32;
+
+    /// Term 0 stands for no acknowledgement.
+    static void write(const std::optional<detail::Acknowledgement>& acknowledged,
+                      std::string& out) {
+        const auto [term, index, committed] = acknowledged.value_or(detail::Acknowledgement{});
+        Writer(out).number(term.value).number(index.value).number(committed.value);
+    }
+    static std::optional<detail::Acknowledgement> read_acknowledgement(Reader& reader) {
+        const detail::Acknowledgement read{{reader.number()}, {reader.number()}, {reader.number()}};
+        return read.term > Term{} ? std::optional(read) : std::nullopt;
+    }
+
+    static void write(const detail::PlacementNotice& notice, std::string& out) {
+        Writer(out)
+            .number(notice.priority)
+            .number(notice.condition)
+            .number(notice.chosen.value)
+            .number(notice.chosen_in.value)
+            .number(notice.backoffs.size());
+        for (const auto& [id, term, seconds_left] : notice.backoffs)
+            Writer(out).number(id.value).number(term.value).number(seconds_left);
+    }
+    static detail::PlacementNotice read_placement(Reader& reader) {
+        using Notice = detail::PlacementNotice;
+        Notice notice;
+        notice.priority = reader.number_below(detail::priority_max + 1);
+        notice.condition = static_cast<Notice::Condition>(reader.number_below(Notice::ready + 1));
+        notice.chosen = {reader.number()};
+        notice.chosen_in = {reader.number()};
+        for (auto left = reader.number_below(Notice::backoffs_max + 1); left > 0; --left)
+            notice.backoffs.push_back({{reader.number()}, {reader.number()}, reader.number()});
+        return notice;
+    }
 };
 
 namespace detail {

@@ -87,9 +87,31 @@ class PeerConnections {
         introduction.version_max = endpoint_.introduction.version_max;
         introduction.starts_tls = endpoint_.introduction.starts_tls;
         introduction.abilities = endpoint_.introduction.abilities;
+        introduction.placement = endpoint_.introduction.placement;
         endpoint_.introduction = std::move(introduction);
         on_new_introduction();
     }
+    /// Tells all other replicas, if it is news.
+    void announce(const PlacementNotice& notice) {
+        if (endpoint_.introduction.placement == notice) return;
+        endpoint_.introduction.placement = notice;
+        tell_all();
+    }
+    /// Called with each introduction.
+    std::function<void(ReplicaId, const std::optional<PlacementNotice>&)> on_placement_notice =
+        [](ReplicaId, const auto&) {};
+    /// This replica's --priority, or the priority that a connected replica has announced. Otherwise
+    /// 0.
+    std::uint64_t priority_of(ReplicaId id) const {
+        const Introduction* said = &endpoint_.introduction;
+        if (id != endpoint_.options.id) {
+            const Session* session = listener_.find(id);
+            said = session && session->said ? &*session->said : nullptr;
+        }
+        return said && said->placement ? said->placement->priority : 0;
+    }
+    /// While this is set, this replica's requests for pre-votes are dropped.
+    bool withholds_pre_votes = false;
     /// Replicas whose programs do not understand this cluster version are refused from now on.
     void require_cluster_version(std::uint64_t version) {
         if (std::exchange(endpoint_.introduction.version_min, version) != version)
@@ -205,6 +227,7 @@ class PeerConnections {
 
     void send_message(ReplicaId to, const Message& message) {
         term_ = message.term;
+        if (withholds_pre_votes && asks_for_pre_vote(message)) return;
         urgency_.on_send(message);
         if (const auto* chunk = std::get_if<Install>(&message.body))
             snapshots_sent_.note(to, *chunk, Network::now());
@@ -276,6 +299,11 @@ class PeerConnections {
     static constexpr ReplicaId nobody{0};
     static constexpr std::string_view note_magic = "note ";
 
+    static bool asks_for_pre_vote(const Message& message) {
+        const auto* request = std::get_if<RequestVote>(&message.body);
+        return request && request->pre_vote;
+    }
+
     /// About the size of a message, if that is large and transitions have a get_size().
     static std::size_t bytes_of_entries(const Message& message) {
         std::size_t bytes = 0;
@@ -346,6 +374,7 @@ class PeerConnections {
     /// What a replica says when it connects, or later.
     void hear(const Session& session) {
         if (session.said && session.said->you_acknowledged) on_reminder(*session.said);
+        on_placement_notice(*session.from, session.said ? session.said->placement : std::nullopt);
         auto link = links_.find(*session.from);
         if (link == links_.end()) return;
         bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));

@@ -1,0 +1,154 @@
+// The laws about priorities. They are checked after a simulated cluster has recovered from its
+// faults, whatever backoffs and suspensions those have left behind.
+#ifndef LITTLE_RAFT_NODE_PLACEMENT_LAWS_HPP
+#define LITTLE_RAFT_NODE_PLACEMENT_LAWS_HPP
+
+#include "simulated_cluster.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class PlacementLaws {
+ public:
+    explicit PlacementLaws(SimulatedCluster& cluster) : cluster_(cluster) {}
+
+    /// Precondition: the faults have ended, and a majority is healthy.
+    void check() {
+        if (world_.setup.priorities.empty() || !find_voters()) return;
+        if (!await_preferred_leader(longest_wait, "the preferred voter comes to lead")) return;
+        if (!was_just_placed()) restart_preferred_leader();
+        if (!was_just_placed()) return;
+        ++world_.reached["a transfer for a priority"];
+        world_.random.one_in(2) ? let_leader_flap() : transfer_by_hand();
+    }
+
+ private:
+    /// A connection may still be silent, and make one more transfer fail.
+    static constexpr Duration longest_wait = 150s;
+    static constexpr Duration half_a_backoff = 30s;
+
+    std::uint64_t priority_of(const Computer& computer) const {
+        return world_.setup.priority_of(computer.id);
+    }
+    Time now() const { return world_.scheduler.now(); }
+
+    /// Of the latest term. Null: none.
+    Computer* find_leader() const {
+        Computer* leader = nullptr;
+        Term latest;
+        for (Computer* computer : cluster_.active()) {
+            if (!computer->run() || computer->is_wiped) continue;
+            const Status raft = computer->status().raft;
+            if (raft.role != Role::leader || raft.term < latest) continue;
+            leader = computer;
+            latest = raft.term;
+        }
+        return leader;
+    }
+
+    /// False: no law applies, because the priorities are equal or a wiped disk is in use.
+    bool find_voters() {
+        auto is_settled = [this] {
+            const Computer* leader = find_leader();
+            return leader && leader->status().membership.outgoing.empty() &&
+                   !cluster_.clients.has_open_calls();
+        };
+        if (!cluster_.run_until(is_settled, 30s)) return false;
+        const std::vector<Member> members = find_leader()->status().membership.members;
+        for (Computer* computer : cluster_.active()) {
+            const ReplicaId id = computer->status().raft.id;
+            const bool votes = std::any_of(members.begin(), members.end(), [id](const Member& m) {
+                return m.id == id && !m.learner;
+            });
+            if (votes && computer->is_wiped) return false;
+            if (votes) voters_.push_back(computer);
+        }
+        std::stable_sort(voters_.begin(), voters_.end(),
+                         [this](auto* a, auto* b) { return priority_of(*a) < priority_of(*b); });
+        return !voters_.empty() && priority_of(*voters_.front()) < priority_of(*voters_.back());
+    }
+
+    /// A leader that an operator has chosen is restarted, because only an election ends its time.
+    bool await_preferred_leader(Duration within, const char* law) {
+        auto is_placed = [this] {
+            Computer* leader = find_leader();
+            if (!leader) return false;
+            if (priority_of(*leader) == priority_of(*voters_.back())) return true;
+            if (world_.placement.suspension == std::pair(leader->id, leader->status().raft.term))
+                restart(*leader, 500ms);
+            return false;
+        };
+        world_.verdict.require(cluster_.run_until(is_placed, within), law,
+                               [within] { return fmt::format("not within {} s", within / 1s); });
+        return !world_.verdict.has_failed();
+    }
+
+    bool was_just_placed() const {
+        const Computer* leader = find_leader();
+        return !world_.verdict.has_failed() && leader && !transfers_.empty() &&
+               transfers_.back().to == leader->status().raft.id &&
+               now() < transfers_.back().at + 2s;
+    }
+
+    bool has_transfer_to(const Computer& target, Time from, Time until) const {
+        const ReplicaId id = target.status().raft.id;
+        return std::any_of(transfers_.begin(), transfers_.end(), [&](const PriorityTransfer& one) {
+            return one.to == id && one.at > from && one.at < until;
+        });
+    }
+
+    void restart(Computer& computer, Duration down) {
+        world_.tell(fmt::format("kill replica {} ({} ms)", computer.id.value, down / 1ms));
+        computer.crash(false, down);
+    }
+
+    void restart_preferred_leader() {
+        Computer& preferred = *find_leader();
+        const Time killed = now();
+        restart(preferred, 3s);
+        await_preferred_leader(longest_wait, "the preferred voter comes to lead");
+        world_.verdict.require(
+            !has_transfer_to(preferred, killed, killed + 3s + LeaderPlacement::steady_time),
+            "a voter is healthy for some seconds before it gets a transfer",
+            [&] { return fmt::format("replica {} was not", preferred.id.value); });
+    }
+
+    /// Both ends of the transfer restart, one after the other.
+    void let_leader_flap() {
+        const PriorityTransfer last = transfers_.back();
+        Computer& preferred = *find_leader();
+        restart(preferred, 3s);
+        cluster_.run_for(8s);
+        restart(cluster_.computers[last.from_computer.value - 1], 500ms);
+        cluster_.run_for(10s);
+        world_.verdict.require(!has_transfer_to(preferred, last.at, last.at + 60s),
+                               "a replica that flaps gets one transfer a minute",
+                               [&] { return fmt::format("replica {} got two", last.to.value); });
+    }
+
+    void transfer_by_hand() {
+        Computer &preferred = *find_leader(), &chosen = *voters_.front();
+        const Term next_term{preferred.status().raft.term.value + 1};
+        world_.tell(fmt::format("transfer to replica {}", chosen.id.value));
+        cluster_.clients.administer(preferred, Call::transfer, {chosen.status().raft.id}, 2s);
+        cluster_.run_for(3s);
+        if (find_leader() != &chosen || chosen.status().raft.term != next_term) return;
+        const std::size_t before = transfers_.size();
+        cluster_.run_for(LeaderPlacement::steady_time);
+        world_.verdict.require(
+            transfers_.size() == before || transfers_[before].from_computer != chosen.id,
+            "an operator's transfer suspends the priorities",
+            [&] { return fmt::format("replica {} has handed back", chosen.id.value); });
+        restart(chosen, 500ms);
+        restart(preferred, 3s);
+        await_preferred_leader(half_a_backoff, "a leader that has handed over has no backoff");
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    const std::vector<PriorityTransfer>& transfers_ = world_.placement.transfers;
+    std::vector<Computer*> voters_;  // By rising priority.
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_PLACEMENT_LAWS_HPP
