@@ -109,9 +109,9 @@ class LeaderPlacement {
     /// For a leader that has to hand over anyway: a higher number means a better successor.
     std::uint64_t rank_as_successor(ReplicaId id, Time now) const {
         const auto found = peers_.find(id);
-        if (found == peers_.end() || !found->second.is_ready()) return 0;
-        const std::uint64_t priority = found->second.notice.priority;
-        return priority == 0 || backoffs_.must_wait(id, now) ? priority : priority + priority_max;
+        const bool counts =
+            found != peers_.end() && found->second.is_ready() && !backoffs_.must_wait(id, now);
+        return counts ? found->second.notice.priority : 0;
     }
 
     /// Whether this follower should let a preferred voter campaign first if the leader fails. That
