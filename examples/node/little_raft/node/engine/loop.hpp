@@ -334,12 +334,13 @@ class BasicLoop {
     std::optional<StoredTypes<Disk>> types_;
     Proposer proposer_{options_.waiting_bytes_max, options_.election_timeout, Env::random_number,
                        Env::tuning()};
-    Driver driver_{*this,
-                   io_,
-                   executor_,
-                   {options_.id, raft_options<Env>(options_, service_.database.has_value()),
-                    AdminRequests<Env>::attempt_time, options_.program, "--members",
-                    /*leads_at_once=*/false, options_.auto_join, options_.test_hooks}};
+    Driver driver_{
+        *this,
+        io_,
+        executor_,
+        {options_.id, raft_options<Env>(options_, service_.database.has_value()),
+         AdminRequests<Env>::attempt_time, options_.program, "--members",
+         /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority}};
     Storage& storage_ = driver_.storage();
     ClusterView<Address>& view_ = driver_.view();
     Connections& connections_ = driver_.connections();
