@@ -17,8 +17,8 @@ namespace detail {
 /// One connection that carries frames. The owner hears of each that arrives, and once of the end.
 ///
 /// TCP's own keep-alive ends at a proxy. So a dialer may send pings. From the first one on, the
-/// other side sends a pong whenever bytes have arrived, twice a second at most. It does not wait
-/// for the next ping, which on a narrow link may be far behind.
+/// other side sends a pong whenever bytes have arrived, about once a second at most. It does not
+/// wait for the next ping, which on a narrow link may be far behind.
 template <class Network>
 class Connection : public std::enable_shared_from_this<Connection<Network>> {
  public:
@@ -66,10 +66,14 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
         is_authenticated_ = true;
     }
 
-    /// Returns how many were sent since the last pong.
+    /// Returns how often it was called since the last pong. After the first ping, other bytes that
+    /// were written since the last call serve as the ping.
     int ping() {
-        send([](std::string& out) { out += ping_frame; });
-        flush();
+        if (!std::exchange(has_pinged_, true) || !has_written_) {
+            send([](std::string& out) { out += ping_frame; });
+            flush();
+        }
+        has_written_ = false;
         return ++unanswered_pings_;
     }
 
@@ -84,6 +88,7 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
         while (open_ && is_ready_ && !is_writing_) {
             const std::string_view bytes = writer_.take();
             if (bytes.empty()) return;
+            has_written_ = true;
             is_writing_ =
                 !stream_.write(bytes, [self = this->shared_from_this()](std::error_code error) {
                     if (error) return self->fail(error);
@@ -126,7 +131,7 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
     void maybe_pong() {
         const Time now = Network::now();
         if (!is_pinged_ || now < next_pong_ || queued() > 0) return;
-        next_pong_ = now + std::chrono::milliseconds(500);
+        next_pong_ = now + pong_interval;
         send([](std::string& out) { out += pong_frame; });
         flush();
     }
@@ -156,6 +161,8 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
     }
 
     static constexpr std::string_view ping_frame = "ping", pong_frame = "pong";
+    /// A little less than the interval of pings, so that each ping gets a pong.
+    static constexpr std::chrono::milliseconds pong_interval{900};
 
     typename Network::Stream stream_;
     frames::FrameWriter writer_;
@@ -163,6 +170,8 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
     bool tls_, is_ready_ = false, is_writing_ = false, open_ = false;
     bool is_dialled_ = false, is_authenticated_ = false, is_pinged_ = false;
     std::string tls_key_;  // While TLS is about to start.
+    bool has_pinged_ = false;
+    bool has_written_ = false;  // Since the last ping().
     int unanswered_pings_ = 0;
     Time next_pong_ = {};
     std::shared_ptr<OnFrame> on_frame_;

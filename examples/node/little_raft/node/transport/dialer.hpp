@@ -196,7 +196,9 @@ class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
             complain("nothing passes on the connection");
             return give_up();
         }
-        timer_.expires_after(std::chrono::seconds(1));
+        // At a whole second, so that one wake-up of the loop serves all its connections.
+        constexpr std::chrono::seconds interval{1};
+        timer_.expires_at(std::chrono::round<std::chrono::seconds>(Network::now() + interval));
         timer_.async_wait([this, self = hold(), pinged = channel_](std::error_code cancelled) {
             if (!cancelled && !stopped_ && welcomed_ && pinged == channel_) keep_pinging();
         });
