@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "little_raft/node/testing/further_schedules.hpp"
 #include "little_raft_node_testing.hpp"
 #include "locks.hpp"
 #ifdef LITTLE_RAFT_RAPIDCHECK
@@ -218,6 +219,12 @@ Subject locks() {
     return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
 }
 
+RunResult require_lawful(const Schedule& schedule) {
+    RunResult result = run_schedule(locks(), schedule);
+    if (!result.law.empty()) FAIL(shrink_and_describe(locks(), schedule, result, 10s));
+    return result;
+}
+
 }  // namespace
 
 TEST_CASE("schedules") {
@@ -236,13 +243,35 @@ TEST_CASE("schedules_reach_rare_things") {
 
 TEST_CASE("disks_that_go_back_in_time") {
     std::size_t told = 0;
-    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
-        const Schedule schedule = draw_rollback_schedule(seed);
-        const RunResult result = run_schedule(locks(), schedule);
-        if (!result.law.empty()) FAIL(shrink_and_describe(locks(), schedule, result, 10s));
-        told += result.reached.count("a disk that went back in time");
-    }
+    for (std::uint64_t seed = 1; seed <= 30; ++seed)
+        told += require_lawful(draw_rollback_schedule(seed))
+                    .reached.count("a disk that went back in time");
     CHECK(told >= 10);
+}
+
+TEST_CASE("schedules_with_drawn_options") {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) require_lawful(draw_option_schedule(seed));
+}
+
+TEST_CASE("schedules_with_a_load") {
+    for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+        Schedule schedule = draw_loaded_schedule(seed);
+        schedule.loads.front().set_rate(20, schedule.loads.front().lasts);
+        std::erase_if(schedule.steps,
+                      [](const Step& step) { return step.kind >= Step::long_save; });
+        CHECK(require_lawful(schedule).answers > 50);
+    }
+}
+
+TEST_CASE("notices_a_cluster_that_is_too_slow") {
+    Schedule schedule{1, draw_loaded_schedule(1).setup, {}, {{.cost = 1ms}}};
+    schedule.loads.front().set_rate(100, 10min);
+    schedule.setup.initial_members = 1;
+    schedule.setup.bandwidths = {};
+    schedule.setup.tuning.in_flight_max = schedule.setup.tuning.batch_bytes = 1;
+    schedule.setup.disk_latency = 100ms;
+    const std::string law = run_schedule(locks(), schedule).law;
+    CHECK_MESSAGE((law == "throughput returns" || law == "answers keep coming"), law);
 }
 
 TEST_CASE("same_seed_same_trace") {

@@ -1,22 +1,36 @@
 // Runs schedules of the node's simulation until one breaks a law.
 //
-//     node_soak FIRST_SEED SCHEDULES [SECONDS]    ends after so many schedules or seconds
+//     node_soak [--options | --load] FIRST_SEED SCHEDULES [SECONDS]
 //
-// Each fourth seed has a second schedule, in which a disk goes back in time.
+// It ends after so many schedules or seconds. The flags choose a kind from further_schedules.hpp.
+// Without them, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <iostream>
 
+#include "little_raft/node/testing/further_schedules.hpp"
 #include "little_raft/node/util/numbers.hpp"
 #include "locks.hpp"
 
 using namespace little_raft;
 using namespace node::detail::simulation;
 
+using Draw = Schedule (*)(std::uint64_t seed);
+
+/// Takes the flag from the arguments, if there is one.
+static Draw take_kind(int& argc, char**& argv) {
+    const std::string_view flag = argc > 1 ? argv[1] : "";
+    if (flag != "--options" && flag != "--load") return draw_schedule;
+    --argc;
+    ++argv;
+    return flag == "--load" ? draw_loaded_schedule : draw_option_schedule;
+}
+
 /// The schedule that breaks a law, or else the first, with what both have reached.
-static std::pair<Schedule, RunResult> run_seed(const Subject& subject, std::uint64_t seed) {
-    const Schedule first = draw_schedule(seed);
+static std::pair<Schedule, RunResult> run_seed(const Subject& subject, Draw draw,
+                                               std::uint64_t seed) {
+    const Schedule first = draw(seed);
     RunResult result = run_schedule(subject, first);
-    if (!result.law.empty() || seed % 4 != 1) return {first, result};
+    if (!result.law.empty() || draw != draw_schedule || seed % 4 != 1) return {first, result};
     const Schedule second = draw_rollback_schedule(seed);
     const RunResult with_rollback = run_schedule(subject, second);
     if (!with_rollback.law.empty()) return {second, with_rollback};
@@ -25,11 +39,13 @@ static std::pair<Schedule, RunResult> run_seed(const Subject& subject, std::uint
 }
 
 int main(int argc, char** argv) {
+    const Draw draw = take_kind(argc, argv);
     auto argument = [&](int place) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak FIRST_SEED SCHEDULES [SECONDS], each a number from 1 on\n";
+        std::cerr << "Usage: node_soak [--options | --load] FIRST_SEED SCHEDULES [SECONDS], with "
+                     "numbers from 1 on\n";
         return 2;
     }
     const Subject subject =
@@ -39,7 +55,7 @@ int main(int argc, char** argv) {
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
-        const auto [schedule, result] = run_seed(subject, *argument(1) + count++);
+        const auto [schedule, result] = run_seed(subject, draw, *argument(1) + count++);
         if (!result.law.empty()) {
             const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
             std::cout << shrink_and_describe(subject, schedule, result, shrink_time) << result.law

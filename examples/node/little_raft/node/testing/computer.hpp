@@ -40,6 +40,7 @@ class Computer {
         : id(its_id), world_(world), members_(std::move(members)) {
         if (world.setup.clocks_differ) wall_offset_ = draw_duration(world.random, 4s) - 2s;
         volume.bytes_per_second = world.setup.bandwidths.disk;
+        volume.least_latency = world.setup.disk_latency;
     }
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
@@ -105,12 +106,13 @@ class Computer {
             for (std::uint64_t seed = 1; seed <= seed_count; ++seed)
                 options.auto_join.push_back(address_of({seed}));
         }
+        options.cluster = world_.setup.cluster;
         options.heartbeat = world_.setup.heartbeat;
         options.election_timeout = world_.setup.election_timeout;
         options.log_bytes_max = world_.setup.log_bytes_max;
         options.snapshot_every = world_.setup.snapshot_every;
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
-        if (world_.setup.uses_leases) options.lease_drift = 10ms;
+        if (world_.setup.uses_leases) options.lease_drift = world_.setup.lease_drift;
         if (runs_old_program) options.cluster_version_max = first_cluster_version;
         options.on_event = [this](const Event& event) {
             if (world_.is_verbose && Process::current->is_alive)

@@ -50,11 +50,12 @@ class Ledger {
     std::size_t seen() const { return seen_; }
 
     /// The most commands that were applied between the submission of a command and its own turn.
-    /// So much work was ahead of it. The next call looks only at commands submitted after this
-    /// call.
-    std::size_t take_peak_backlog() {
+    /// So much work was ahead of it.
+    std::size_t peak_backlog() const { return peak_backlog_; }
+    /// Only commands that are submitted from now on count for peak_backlog().
+    void forget_backlog() {
         backlog_counts_from_ = commands_.size();
-        return std::exchange(peak_backlog_, 0);
+        peak_backlog_ = 0;
     }
 
     std::uint64_t on_submit(std::uint64_t process, Conditions conditions) {

@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_LOAD_HPP
 #define LITTLE_RAFT_NODE_LOAD_HPP
 
+#include <fmt/format.h>
+
 #include <limits>
 
 #include "scheduler.hpp"
@@ -18,18 +20,23 @@ struct Bandwidths {
 
 /// Calls that come at a steady rate, whether or not earlier calls have ended.
 struct Load {
+    static constexpr std::size_t leader = 0, follower = SIZE_MAX;
+
     /// A watch waits for the next command, so it needs another load beside it.
     enum Kind { commands, keyed_commands, reads, watches } kind = commands;
     std::uint64_t calls = 0;
     Duration lasts = {};  ///< 0: all calls come at once.
-    /// The calls go to these in turn. They count as Step::who does when the load begins. Empty:
-    /// all.
+    /// The calls go to these in turn: ids, or roles when the load begins. Empty: all replicas.
     std::vector<std::size_t> replicas = {};
     Duration cost = {};  ///< On the loop: of each apply, or of the function that reads.
     std::size_t command_bytes = 0, answer_bytes = 0;  ///< Besides the few that each has anyway.
     Duration timeout = 2s;
 
     bool has_commands() const { return kind <= keyed_commands; }
+    const char* name_of_calls() const {
+        constexpr const char* names[] = {"commands", "keyed commands", "reads", "watches"};
+        return names[kind];
+    }
     double per_second() const { return static_cast<double>(calls) / to_seconds(lasts); }
     void set_rate(double calls_per_second, Duration time) {
         lasts = time;
@@ -47,6 +54,13 @@ struct Load {
         return most;
     }
 };
+
+inline std::string to_text(const Load& load) {
+    return fmt::format("{:.0f} {} per second on {} (cost {} ms, {} bytes, timeout {} ms)",
+                       load.per_second(), load.name_of_calls(),
+                       load.replicas.empty() ? "all replicas" : "chosen replicas", load.cost / 1ms,
+                       load.command_bytes, load.timeout / 1ms);
+}
 
 }  // namespace little_raft::node::detail::simulation
 

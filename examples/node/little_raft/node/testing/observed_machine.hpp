@@ -136,7 +136,7 @@ class ObservedMachine {
         }
         const std::uint64_t digest = mix(users.digest + program_, position + answers_diverge);
         std::string answer = to_bytes(position);
-        if (input.command) answer.append(input.command->answer_bytes, '\0');
+        if (input.command) answer.append(input.command->answer_bytes, 'a');
         return {.bytes = std::move(answer), .digest = static_cast<std::uint32_t>(digest)};
     }
 

@@ -31,6 +31,7 @@ class Recoveries {
         survivor->runs_old_program = false;
         NodeOptions options = survivor->options(false);
         options.alone = true;
+        options.index_gap = world_.setup.index_gap;
         if (!run_and_crash(*survivor, options, step)) repeat(*survivor, options);
         begin_with(*survivor, world_.ledger.seen());
         survivor->start();
@@ -44,6 +45,7 @@ class Recoveries {
             computer.volume.copy_file(backup->computer->volume, backup->file + ending);
         NodeOptions options = computer.options(false);
         options.restore = backup->file;
+        options.index_gap = world_.setup.index_gap;
         options.address = Computer::address_of(computer.id);
         begin_with(computer, backup->commands);
         if (run_and_crash(computer, options, step)) return void(computer.start());

@@ -17,8 +17,7 @@ inline Setup default_setup() {
 struct Scenario {
     std::vector<Load> loads;  ///< They begin together, in a cluster that has a leader.
     Setup setup = default_setup();
-    Duration link_latency = {}, disk_latency = {};  ///< Besides up to 1 ms at random.
-    Duration first_save_takes = {};                 ///< On each replica.
+    Duration first_save_takes = {};  ///< On each replica.
     std::uint64_t seed = 1;
 };
 
@@ -44,7 +43,7 @@ struct Figures {
     ReplicaId first_leader = {};
     std::uint64_t elections = 0;
     std::uint64_t saves = 0;
-    std::size_t peak_backlog = 0;  ///< See Ledger::take_peak_backlog.
+    std::size_t peak_backlog = 0;  ///< See Ledger::peak_backlog.
     /// These two are of the replica that had the most.
     std::uint64_t peak_unapplied_entries = 0;
     std::size_t peak_kept_answer_bytes = 0;

@@ -58,7 +58,9 @@ class ScenarioRun {
     explicit ScenarioRun(const Scenario& scenario) : scenario_(scenario) {}
 
     Figures run() {
-        start_cluster();
+        cluster_.wait_until_begun();
+        for (Computer& computer : cluster_.computers)
+            computer.next_save_takes = scenario_.first_save_takes;
         const Term first_term = latest_term();
         figures_.first_leader = cluster_.find(0).id;
         sample();
@@ -72,7 +74,7 @@ class ScenarioRun {
         cluster_.run_until([this] { return has_drained(); }, drain_time_max);
         figures_.elections = latest_term().value - first_term.value;
         figures_.saves = world_.reached["a save"];
-        figures_.peak_backlog = world_.ledger.take_peak_backlog();
+        figures_.peak_backlog = world_.ledger.peak_backlog();
         for (const SteadyClients& load : loads_)
             figures_.loads.push_back(sum_up(load, scenario_.setup.bandwidths));
         if (world_.verdict.has_failed())
@@ -87,28 +89,6 @@ class ScenarioRun {
         std::uint64_t count = 0;
     };
     static constexpr Duration sample_gap = 50ms, drain_time_max = 300s;
-
-    /// Each replica has a session afterwards.
-    void start_cluster() {
-        world_.wires.least_latency += scenario_.link_latency;
-        for (Computer& computer : cluster_.computers) {
-            computer.volume.faults.least_latency = scenario_.disk_latency;
-            computer.next_save_takes = scenario_.first_save_takes;
-        }
-        cluster_.run_until([this] { return has_latest_version(); }, 60s);
-        for (Computer& computer : cluster_.computers)
-            cluster_.clients.submit(computer, world_.draw_command(), 60s);
-        cluster_.run_until([this] { return !cluster_.clients.has_open_calls(); }, 60s);
-        world_.verdict.require(cluster_.clients.answers == cluster_.computers.size(),
-                               "a new cluster answers", [] { return "not within a minute"; });
-    }
-
-    bool has_latest_version() const {
-        return std::all_of(cluster_.computers.begin(), cluster_.computers.end(),
-                           [](auto& computer) {
-                               return computer.status().cluster_version == latest_cluster_version;
-                           });
-    }
 
     Term latest_term() const {
         Term latest;

@@ -64,6 +64,10 @@ struct Step {
         // Only in schedules of draw_rollback_schedule().
         take_images,
         roll_back,
+        // Only in schedules with loads.
+        long_save,
+        burst,
+        burst_of_large_answers,
     } kind;
     Duration wait;       ///< Since the step before.
     std::size_t who;     ///< Counts round the computers from 1. 0: the leader.
@@ -124,8 +128,11 @@ inline constexpr StepKind step_kinds[] = {
     {"restore", 2},
     {"take images of all disks", 0},
     {"end all faults, and restore an image", 0},
+    {"long saves everywhere, also", 0},
+    {"burst of commands", 0},
+    {"burst of commands with large answers", 0},
 };
-static_assert(std::size(step_kinds) == Step::roll_back + 1);
+static_assert(std::size(step_kinds) == Step::burst_of_large_answers + 1);
 
 /// How the machines keep their state.
 enum class Keeping { bytes, streams_on_loop, streams_off_loop, database };
@@ -146,13 +153,18 @@ struct Setup {
     Duration heartbeat = NodeOptions().heartbeat;
     Duration election_timeout = NodeOptions().election_timeout;
     std::uint64_t log_bytes_max = NodeOptions().log_bytes_max;
+    Duration lease_drift = 10ms;  ///< If it uses leases.
+    std::optional<std::uint64_t> index_gap = {};
+    std::string cluster = NodeOptions().cluster;
     Bandwidths bandwidths = {};
+    Duration link_latency = {}, disk_latency = {};  ///< Besides up to 1 ms at random.
 };
 
 struct Schedule {
     std::uint64_t seed;
     Setup setup;
     std::vector<Step> steps;
+    std::vector<Load> loads = {};  ///< See LoadedRun.
 };
 
 template <class T>
@@ -232,15 +244,32 @@ inline Schedule draw_rollback_schedule(std::uint64_t seed) {
     return schedule;
 }
 
+/// The values that differ from those of draw_setup().
+inline std::string describe_options(const Setup& setup) {
+    const Setup usual{};
+    std::string text;
+    auto add = [&](const char* name, auto value, auto usual_value) {
+        if (value != usual_value) text += fmt::format(", {} {}", name, value);
+    };
+    add("heartbeat in ms", setup.heartbeat / 1ms, usual.heartbeat / 1ms);
+    add("election timeout in ms", setup.election_timeout / 1ms, usual.election_timeout / 1ms);
+    add("log_bytes_max", setup.log_bytes_max, usual.log_bytes_max);
+    add("disk bytes per second", setup.bandwidths.disk, usual.bandwidths.disk);
+    add("link bytes per second", setup.bandwidths.link, usual.bandwidths.link);
+    add("disk latency in ms", setup.disk_latency / 1ms, usual.disk_latency / 1ms);
+    add("link latency in ms", setup.link_latency / 1ms, usual.link_latency / 1ms);
+    return text;
+}
+
 inline std::string to_text(const Setup& setup) {
     constexpr const char* keepings[] = {"bytes", "streams on the loop", "streams off the loop",
                                         "a database"};
-    return fmt::format("{} initial members{}{}{}{}, a snapshot every {} entries, the state as {}",
-                       setup.initial_members, setup.uses_init ? ", --init" : "",
-                       setup.uses_auto_join ? ", --auto-join" : "",
-                       setup.uses_leases ? ", leases" : "",
-                       setup.begins_with_old_program ? ", an earlier program" : "",
-                       setup.snapshot_every, keepings[static_cast<int>(setup.keeping)]);
+    return fmt::format(
+        "{} initial members{}{}{}{}, a snapshot every {} entries, the state as {}{}",
+        setup.initial_members, setup.uses_init ? ", --init" : "",
+        setup.uses_auto_join ? ", --auto-join" : "", setup.uses_leases ? ", leases" : "",
+        setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every,
+        keepings[static_cast<int>(setup.keeping)], describe_options(setup));
 }
 
 inline std::string to_text(const Step& step, ReplicaId at) {

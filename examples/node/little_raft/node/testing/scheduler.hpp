@@ -68,6 +68,7 @@ struct Process : std::enable_shared_from_this<Process> {
     std::shared_ptr<void> async_worker;  ///< See SimulatedHost::async.
     bool is_in_job = false;              ///< The code that runs is one of that worker.
     std::size_t events = 0;              ///< That wait.
+    std::uint64_t turns = 0;             ///< Of its loop.
 };
 
 /// While this lives, code runs in that process.
@@ -203,7 +204,7 @@ class Scheduler {
 struct SimulatedClock {
     struct Watchdog {
         explicit Watchdog(ReplicaId) {}
-        void on_turn() {}
+        void on_turn() { ++Process::current->turns; }
         void stop() {}
     };
 

@@ -7,6 +7,7 @@
 
 #include "database_check.hpp"
 #include "finale.hpp"
+#include "loaded_run.hpp"
 #include "machine_check.hpp"
 #include "memory_check.hpp"
 #include "search.hpp"
@@ -15,26 +16,32 @@
 
 namespace little_raft::node::detail::simulation {
 
+/// As Finale::run.
+inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
+    const World& world = cluster.world;
+    Steps steps(cluster);
+    std::optional<TemplateRun> by_template;
+    if (schedule.setup.uses_auto_join) by_template.emplace(cluster, steps);
+    // A quarter of the schedules disturb the first start.
+    if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
+    for (const Step& step : schedule.steps) {
+        cluster.run_for(step.wait);
+        if (!world.verdict.has_failed()) by_template ? by_template->take(step) : steps.take(step);
+    }
+    cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
+    if (world.verdict.has_failed()) return false;
+    return by_template ? by_template->finish() : Finale(cluster).run();
+}
+
 // NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
                                                        const Schedule& schedule, bool is_verbose) {
     SimulatedCluster cluster(subject, schedule, is_verbose);
     World& world = cluster.world;
-    Steps steps(cluster);
-    std::optional<TemplateRun> by_template;
-    if (schedule.setup.uses_auto_join) by_template.emplace(cluster, steps);
     bool has_recovered = false;
     try {
-        // A quarter of the schedules disturb the first start.
-        if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
-        for (const Step& step : schedule.steps) {
-            cluster.run_for(step.wait);
-            if (!world.verdict.has_failed())
-                by_template ? by_template->take(step) : steps.take(step);
-        }
-        cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
-        if (!world.verdict.has_failed())
-            has_recovered = by_template ? by_template->finish() : Finale(cluster).run();
+        has_recovered = schedule.loads.empty() ? take_steps(cluster, schedule)
+                                               : LoadedRun(cluster, schedule).run();
     } catch (const std::exception& thrown) {
         world.verdict.require(false, "no exception leaves the loop", [&] { return thrown.what(); });
     }

@@ -81,6 +81,20 @@ class SimulatedCluster {
         run_until([] { return false; }, time);
     }
 
+    /// Until each replica knows the latest cluster version, and has answered a command.
+    void wait_until_begun() {
+        auto has_latest_version = [](const Computer& computer) {
+            return computer.status().cluster_version == latest_cluster_version;
+        };
+        run_until(
+            [&] { return std::all_of(computers.begin(), computers.end(), has_latest_version); },
+            60s);
+        for (Computer& computer : computers) clients.submit(computer, world.draw_command(), 60s);
+        run_until([this] { return !clients.has_open_calls(); }, 60s);
+        world.verdict.require(clients.answers == computers.size(), "a new cluster answers",
+                              [] { return "not within a minute"; });
+    }
+
     void end_faults(Computer& computer) {
         computer.volume.faults = {};
         computer.stay_down_for({});

@@ -60,7 +60,7 @@ class SimulatedWorker {
             const Volume::Faults& faults = process.volume.faults;
             if (faults.hangs_until > process.scheduler.now()) return 100ms;
             if (waiting_job) return wait;
-            return faults.least_latency + draw_duration(process.random, faults.latency);
+            return process.volume.least_latency + draw_duration(process.random, faults.latency);
         }
     };
 
@@ -155,7 +155,7 @@ class SimulatedFile {
             bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
         Process::current->scheduler.note(fitting);
         inode_->change({offset_, std::string(fitting)});
-        volume_.use_bandwidth(fitting.size(), Process::current->scheduler.now());
+        volume_.use_bandwidth(fitting, Process::current->scheduler.now());
         offset_ += fitting.size();
         if (fitting.size() == bytes.size()) return;
         ++volume_.errors_injected;

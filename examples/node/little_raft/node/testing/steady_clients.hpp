@@ -18,7 +18,7 @@ class SteadyClients {
     /// The load begins now. This lives until the cluster runs no more events.
     SteadyClients(SimulatedCluster& cluster, Load its_load)
         : load(std::move(its_load)), began(cluster.world.scheduler.now()), cluster_(cluster) {
-        for (const std::size_t who : load.replicas) computers_.push_back(&cluster.find(who));
+        for (const std::size_t who : load.replicas) computers_.push_back(&find(who));
         if (computers_.empty()) computers_ = cluster.active();
         call_those_due();
     }
@@ -29,9 +29,18 @@ class SteadyClients {
 
     /// In the order in which they began. A replica that is down gets no call.
     const std::vector<Record>& records() const { return records_; }
+    std::uint64_t answers() const { return answers_; }
+
+    /// No further call begins.
+    void stop() { next_ = load.calls; }
 
  private:
     static constexpr Duration shortest_gap = 1ms;
+
+    Computer& find(std::size_t who) const {
+        if (who != Load::follower) return cluster_.find(who);
+        return cluster_.find(testing::as_size(cluster_.find(Load::leader).id.value) + 1);
+    }
 
     Time time_of(std::uint64_t call) const {
         return began + load.lasts * static_cast<Duration::rep>(call) /
@@ -76,6 +85,7 @@ class SteadyClients {
     }
 
     void end(std::size_t place, Record::Outcome outcome) {
+        answers_ += outcome == Record::answered;
         records_[place].outcome = outcome;
         records_[place].ended = world_.scheduler.now();
     }
@@ -83,7 +93,7 @@ class SteadyClients {
     SimulatedCluster& cluster_;
     World& world_ = cluster_.world;
     std::vector<Computer*> computers_;
-    std::uint64_t next_ = 0;
+    std::uint64_t next_ = 0, answers_ = 0;
     std::vector<Record> records_;
 };
 

@@ -85,11 +85,11 @@ class Volume {
         bool is_database_locked = false;  ///< For its next call.
         std::uint64_t opens_without_descriptor = 0;
         Time hangs_until = {};
-        Duration least_latency = {};  ///< Of a job.
-        Duration latency = 1ms;       ///< On top of that, at most.
+        Duration latency = 1ms;  ///< Of a job, at most, besides least_latency.
     };
 
     Faults faults;
+    Duration least_latency = {};         ///< Of a job.
     std::uint64_t bytes_per_second = 0;  ///< See Bandwidths::disk.
     Time busy_until = {};                ///< With the bytes that were written so far.
     /// A replica has no other reason to stop.
@@ -141,9 +141,12 @@ class Volume {
         return !fails;
     }
 
-    void use_bandwidth(std::size_t bytes, Time now) {
-        if (bytes_per_second > 0)
-            busy_until = std::max(busy_until, now) + transfer_time(bytes, bytes_per_second);
+    /// The zeros that the log writes ahead are free. Their amount suits a real disk, and would
+    /// stall a disk that is slow enough for a short run.
+    void use_bandwidth(std::string_view written, Time now) {
+        if (bytes_per_second == 0) return;
+        const std::size_t bytes = written.find_last_not_of('\0') + 1;
+        busy_until = std::max(busy_until, now) + transfer_time(bytes, bytes_per_second);
     }
 
     std::shared_ptr<Inode> create(const std::string& path, bool is_directory = false) {

@@ -16,6 +16,7 @@ struct World {
           is_verbose(narrates) {
         setup.uses_time |= subject.make_machine().service.needs_time();
         wires.bytes_per_second = setup.bandwidths.link;
+        wires.least_latency += setup.link_latency;
     }
 
     ObservedCommand draw_command() { return {0, subject.make_command(random.next())}; }

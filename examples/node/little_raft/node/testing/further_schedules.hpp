@@ -1,0 +1,96 @@
+// Kinds of schedules that only the library's own tests run. They test the node, not a machine.
+#ifndef LITTLE_RAFT_NODE_FURTHER_SCHEDULES_HPP
+#define LITTLE_RAFT_NODE_FURTHER_SCHEDULES_HPP
+
+#include "schedule.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// Steps as in draw_schedule(), with values for the options that are fixed there. No value depends
+/// on another value.
+inline Schedule draw_option_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 3));
+    Schedule schedule = draw_schedule(random.next());
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    setup.heartbeat = draw_one_of<Duration>(random, {20ms, 50ms, 120ms});
+    setup.election_timeout = draw_one_of<Duration>(random, {300ms, 500ms, 1s});
+    setup.lease_drift = draw_one_of<Duration>(random, {1ms, 10ms, 200ms});
+    setup.log_bytes_max = draw_one_of<std::uint64_t>(random, {1, 2'000, 100'000, 64 << 20});
+    setup.index_gap = draw_one_of<std::optional<std::uint64_t>>(random, {{}, 100'000, 1 << 30});
+    setup.cluster.assign(draw_one_of<std::size_t>(random, {1, 4, 255}), 'c');
+    Tuning& tuning = setup.tuning;
+    tuning.in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
+    tuning.queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});
+    tuning.cached_snapshot_bytes = draw_one_of<std::uint64_t>(random, {0, 1'000, 64 << 20});
+    tuning.key_age_min = draw_one_of(random, {0ms, 300ms, 3000ms});
+    setup.bandwidths.disk = draw_one_of<std::uint64_t>(random, {0, 0, 0, 5'000'000});
+    setup.bandwidths.link = draw_one_of<std::uint64_t>(random, {0, 0, 5'000'000});
+    return schedule;
+}
+
+/// The state stays small, and snapshots are frequent enough that a restart has little to apply.
+inline Setup draw_setup_for_load(Random& random) {
+    Setup setup = draw_setup(random);
+    setup.initial_members = draw_one_of<std::size_t>(random, {1, 3, 3, 3, 5});
+    setup.begins_with_old_program = false;
+    setup.snapshot_every = draw_one_of<std::uint64_t>(random, {100, 300});
+    setup.waiting_bytes_max = draw_one_of<std::size_t>(random, {300'000, 64 << 20});
+    setup.log_bytes_max = draw_one_of<std::uint64_t>(random, {500'000, 64 << 20});
+    setup.heartbeat = draw_one_of<Duration>(random, {50ms, 120ms});
+    setup.election_timeout = draw_one_of<Duration>(random, {500ms, 1s});
+    setup.link_latency = draw_one_of<Duration>(random, {0ms, 25ms, 60ms});
+    setup.disk_latency = draw_one_of<Duration>(random, {0ms, 5ms, 30ms});
+    setup.tuning = {.segment_bytes = 100'000, .keys_max = 200, .key_age_min = 300ms};
+    setup.tuning.batch_bytes = draw_one_of<std::size_t>(random, {1, 600, 16 << 10});
+    setup.tuning.in_flight_bytes_max = draw_one_of<std::size_t>(random, {512 << 10, 1 << 20});
+    return setup;
+}
+
+/// The apply, the disk or the link limits the cluster to about 100 of these commands per second.
+inline Load draw_limited_commands(Random& random, Bandwidths& bandwidths) {
+    Load load{random.one_in(4) ? Load::keyed_commands : Load::commands};
+    if (random.one_in(2)) {
+        load.cost = 10ms;
+    } else if (random.one_in(2)) {
+        load.command_bytes = 2'000;
+        bandwidths.disk = 200'000;
+    } else {
+        // On a narrower link, a heartbeat would wait too long behind one part of a message.
+        load.command_bytes = 10'000;
+        bandwidths.link = 1'000'000;
+    }
+    load.timeout = draw_one_of<Duration>(random, {1s, 2s});
+    if (random.one_in(2)) load.replicas = {random.index(3)};
+    return load;
+}
+
+/// Steady clients call throughout, and a few steps disturb the cluster. See LoadedRun.
+inline Schedule draw_loaded_schedule(std::uint64_t seed) {
+    constexpr Duration longer_than_any_run = 10min;
+    Random random(mix(seed, 4));
+    Schedule schedule{seed, draw_setup_for_load(random), {}};
+    Bandwidths& bandwidths = schedule.setup.bandwidths;
+    Load commands = draw_limited_commands(random, bandwidths), reads{Load::reads},
+         watches{Load::watches};
+    const double times_capacity = draw_one_of(random, {0.3, 0.6, 0.6, 2.0, 10.0});
+    commands.set_rate(times_capacity * commands.capacity(bandwidths), longer_than_any_run);
+    reads.set_rate(draw_one_of(random, {5.0, 200.0}), longer_than_any_run);
+    watches.set_rate(draw_one_of(random, {5.0, 50.0}), longer_than_any_run);
+    schedule.loads = {commands, reads, watches};
+    for (std::uint64_t count = 1 + random.below(4); count > 0; --count) {
+        const Step::Kind kind = draw_one_of(
+            random, {Step::transfer, Step::stop, Step::kill, Step::power_loss, Step::pause,
+                     Step::isolate, Step::break_connection, Step::slow_network, Step::hung_disk,
+                     Step::slow_disk, Step::long_save, Step::long_save, Step::long_save,
+                     Step::long_save, Step::burst, Step::burst_of_large_answers});
+        schedule.steps.push_back({kind, draw_one_of<Duration>(random, {200ms, 2s, 6s}),
+                                  random.index(4), draw_one_of<Duration>(random, {300ms, 1s, 3s}),
+                                  1 + random.index(30), random.next()});
+    }
+    return schedule;
+}
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_FURTHER_SCHEDULES_HPP
