@@ -114,7 +114,9 @@ class Computer {
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
         if (world_.setup.uses_leases) options.lease_drift = world_.setup.lease_drift;
         if (runs_old_program) options.cluster_version_max = first_cluster_version;
+        options.priority = world_.setup.priority_of(id);
         options.on_event = [this](const Event& event) {
+            world_.placement.on_event(id, event.text, world_.scheduler.now());
             if (world_.is_verbose && Process::current->is_alive)
                 world_.tell(fmt::format("    replica {}: {}", id.value, event.text));
         };

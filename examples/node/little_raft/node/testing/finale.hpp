@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_FINALE_HPP
 
 #include "last_calls.hpp"
+#include "placement_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -18,6 +19,7 @@ class Finale {
         }
         recover_beside_sick_replica();
         if (!recover()) return false;
+        PlacementLaws(cluster_).check();
         come_to_rest();
         return true;
     }

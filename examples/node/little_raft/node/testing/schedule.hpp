@@ -157,6 +157,13 @@ struct Setup {
     std::optional<std::uint64_t> index_gap = {};
     std::string cluster = NodeOptions().cluster;
     Bandwidths bandwidths = {};
+    std::vector<std::uint64_t> priorities = {};  ///< Of the first computers. The others have 0.
+
+    std::uint64_t priority_of(ReplicaId computer) const {
+        return computer.value <= priorities.size()
+                   ? priorities[testing::as_size(computer.value - 1)]
+                   : 0;
+    }
     Duration link_latency = {}, disk_latency = {};  ///< Besides up to 1 ms at random.
 };
 
@@ -195,6 +202,13 @@ inline Setup draw_setup(Random& random) {
     return setup;
 }
 
+inline std::vector<std::uint64_t> draw_priorities(std::uint64_t seed) {
+    Random random(mix(seed, 3));
+    std::vector<std::uint64_t> priorities(9);
+    for (std::uint64_t& priority : priorities) priority = random.below(3);
+    return priorities;
+}
+
 /// Each schedule has only some kinds of steps, so that rare ones meet.
 inline Schedule draw_schedule(std::uint64_t seed) {
     Random random(mix(seed, 0));
@@ -202,6 +216,7 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     // A full queue drops a batch, whose successor then arrives first.
     if (seed % 3 == 0) schedule.setup.tuning.queue_bytes_max = 500;
     schedule.setup.timers_store_position = seed % 5 != 4;
+    if (seed % 7 == 6) schedule.setup.priorities = draw_priorities(seed);
     if (seed % 11 == 10) {
         schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
         schedule.setup.begins_with_old_program = false;
@@ -265,9 +280,10 @@ inline std::string to_text(const Setup& setup) {
     constexpr const char* keepings[] = {"bytes", "streams on the loop", "streams off the loop",
                                         "a database"};
     return fmt::format(
-        "{} initial members{}{}{}{}, a snapshot every {} entries, the state as {}{}",
+        "{} initial members{}{}{}{}{}, a snapshot every {} entries, the state as {}{}",
         setup.initial_members, setup.uses_init ? ", --init" : "",
         setup.uses_auto_join ? ", --auto-join" : "", setup.uses_leases ? ", leases" : "",
+        setup.priorities.empty() ? "" : ", priorities",
         setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every,
         keepings[static_cast<int>(setup.keeping)], describe_options(setup));
 }

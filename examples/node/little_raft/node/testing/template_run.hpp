@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_TEMPLATE_RUN_HPP
 #define LITTLE_RAFT_NODE_TEMPLATE_RUN_HPP
 
+#include "placement_laws.hpp"
 #include "steps.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -30,6 +31,7 @@ class TemplateRun {
         world_.tell("all faults have ended");
         for (Computer& computer : cluster_.computers) cluster_.end_faults(computer);
         if (!recover()) return false;
+        PlacementLaws(cluster_).check();
         claim_address_of_live_member();
         return true;
     }

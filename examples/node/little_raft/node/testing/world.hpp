@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_WORLD_HPP
 
 #include "observed_state.hpp"
+#include "placement_log.hpp"
 #include "schedule.hpp"
 #include "wires.hpp"
 
@@ -35,6 +36,7 @@ struct World {
     Wires wires{scheduler, random.next()};
     Verdict verdict;
     Ledger ledger{verdict, setup};
+    PlacementLog placement;
     std::uint64_t processes = 0;                   ///< That were ever started.
     std::optional<ReplicaId> diverged;             ///< On purpose.
     std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
