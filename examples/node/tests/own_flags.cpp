@@ -31,6 +31,24 @@ TEST_CASE("own_flags_replace_index_gap") {
     CHECK(own == "0");
 }
 
+TEST_CASE("own_flags_replace_priority") {
+    const char* const words[] = {"program", "--priority", "7"};
+    CHECK(node_options(3, words).priority == 7);
+    std::string own;
+    CHECK(node_options(3, words, {}, {.flags = {{"--priority TEXT", &own}}}).priority == 0);
+    CHECK(own == "7");
+}
+
+TEST_CASE("priority_has_a_range") {
+    NodeOptions options{.id = {1}, .directory = "data", .priority = 1001};
+    CHECK_THROWS_WITH(node::checked(options), "--priority takes a number from 0 to 1000");
+    for (const std::string bad : {"-1", "1001", "high", "1.5"})
+        CHECK_THROWS_WITH(node::take_options(node::CommandLine({"--priority", bad}), options),
+                          ("--priority takes a number from 0 to 1000, not '" + bad + "'").c_str());
+    node::take_options(node::CommandLine({"--priority=0", "--id=1"}), options);
+    CHECK(options.priority == 0);
+}
+
 TEST_CASE("own_flags_of_text_ignore_only_service_links") {
     const char* const words[] = {"program"};
     auto read_port = [&] {
@@ -50,7 +68,7 @@ TEST_CASE("help_shows_own_defaults") {
     const std::string help = node::detail::usage_with(
         {.directory = "/data (new)", .cluster = "tasks", .timeout = 3s, .snapshot_every = 7});
     for (const char* part : {"its data (/data (new))\n", "the same on all replicas (tasks)\n",
-                             "of a command or a read (3000)\n", "the log (7); 0: never\n"})
+                             "of a command or a read (3000)\n", "snapshots (7); 0: never\n"})
         CHECK_MESSAGE(help.find(part) != help.npos, part);
 }
 
