@@ -97,6 +97,27 @@ TEST_CASE("transfer") {
     CHECK(wait_until([&] { return cluster.leader() == others[0]; }));
 }
 
+TEST_CASE("priority") {
+    Cluster cluster({});
+    const std::size_t preferred = (cluster.wait_for_leader() + 1) % cluster.size();
+    const std::filesystem::path config = cluster.files() / "kv.conf";
+    cluster.set_arguments({"--config", config.string()});
+    cluster.process(preferred).kill_now();
+
+    std::ofstream(config) << "priority = 1001\n";
+    cluster.start(preferred);
+    CHECK(cluster.process(preferred).reap(10s).value().code == 2);
+    CHECK(read_file(cluster.log(preferred)).find("priority") != std::string::npos);
+
+    std::ofstream(config) << "priority = 7\n";
+    cluster.start(preferred);
+    // On a busy machine the first transfer may fail, and the next comes a minute later.
+    REQUIRE_MESSAGE(wait_until([&] { return cluster.leader() == preferred; }, 120s),
+                    cluster.logs());
+    const std::string member = "member_" + std::to_string(preferred + 1);
+    CHECK(raft_field(cluster, preferred, member).find(",priority=7") != std::string::npos);
+}
+
 TEST_CASE("handover_to_one_that_answers") {
     Cluster cluster({});
     std::size_t leader = cluster.wait_for_leader();
