@@ -186,6 +186,41 @@ TEST_CASE("with snapshot_delta 0, the bound of the log counts from the request")
     CHECK(node.machine.refused == limit_entries - 1);
 }
 
+TEST_CASE("with snapshot_delta 0, a restart does not raise the bound of the log") {
+    constexpr std::uint64_t writes = 5 * limit_entries;
+    Alone<Saver> node;
+    node.machine.outcome = Saver::Outcome::fails;
+    node.request();
+    node.write(writes);
+    REQUIRE(node.machine.refused > 0);
+
+    for (int run = 0; run < 3; ++run) {
+        node.restart();
+        node.machine.outcome = Saver::Outcome::fails;
+        node.machine.refused = 0;
+        node.elect();
+        REQUIRE(node.unsaved_entries() > 4 * limit_entries);
+        node.request();
+        node.settle();
+        node.write(writes);
+        CHECK(node.machine.refused == writes);
+    }
+}
+
+TEST_CASE("with snapshot_delta 0, growth between a restart and the request does not count") {
+    Alone<Saver> node;
+    node.write(3 * limit_entries - 1);
+    node.restart();
+    node.machine.outcome = Saver::Outcome::fails;
+    node.elect();
+    node.write(40 * limit_entries);
+    node.request();
+    node.write(limit_entries);
+    CHECK(node.machine.refused == 0);
+    node.write(limit_entries);
+    CHECK(node.machine.refused == limit_entries - 1);
+}
+
 TEST_CASE("a leader refuses nothing for a snapshot that its machine defers") {
     Alone<Saver> node(1000);
     node.machine.defers = true;
