@@ -1,0 +1,36 @@
+// Measures how often the replicas of an idle simulated cluster wake up, and whether they still meet
+// their deadlines. idleness_impl.hpp defines it.
+#ifndef LITTLE_RAFT_NODE_IDLENESS_HPP
+#define LITTLE_RAFT_NODE_IDLENESS_HPP
+
+#include "scenario.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+struct IdleFigures {
+    /// Turns of the loop per second, after calls of each kind. A distant timer and watches wait.
+    struct Turns {
+        double of_leader = 0, of_follower = 0;
+        double of_outsider = 0;     ///< It waits to be added.
+        double without_leader = 0;  ///< The other members are down.
+    };
+    /// The longest delays beyond the due time.
+    struct Delays {
+        Duration of_timer = {};
+        Duration of_timer_after_clock_step = {};
+        Duration of_watch_timeout = {};
+        Duration of_call_timeout = {};  ///< On replicas that know no leader.
+    };
+
+    std::string broken_law = {};  ///< With its detail. The run has ended there.
+    std::string events = {};      ///< Of all replicas, while the healthy cluster was idle.
+    Turns turns = {};
+    Delays delays = {};
+    std::optional<Duration> silence_noticed_after = {};  ///< On a connection of the leader.
+};
+
+LITTLE_RAFT_NODE_TESTING_INLINE IdleFigures run_idle_cluster(Setup setup);
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_IDLENESS_HPP
