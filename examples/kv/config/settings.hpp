@@ -256,11 +256,10 @@ inline void add_raft(CLI::App& app, Settings& s) {
     add_number(app, "--lease-drift", s.lease_drift_ms,
                "Reads by lease: a leader answers without asking the others, as long as clocks "
                "drift apart by less than this many milliseconds in an election timeout");
-    add_number(
-        app, "--snapshot-every", s.server.raft.snapshot_delta,
-        "Writes between two snapshots. The first snapshot after a start may come sooner, and so "
-        "may one after large writes or long scripts. With the default, a large state also waits "
-        "for writes of a quarter of its size. 0: no snapshots")
+    add_number(app, "--snapshot-every", s.server.raft.snapshot_delta,
+               "Writes between two snapshots. A snapshot may come sooner after a start, after the "
+               "leader's snapshot, and after large writes or long scripts. With the default, a "
+               "large state also waits for writes of a quarter of its size. 0: no snapshots")
         ->capture_default_str();
     app.add_flag("--forward-writes", s.server.forwards_writes,
                  "Take writes also as a follower, and let requests wait through an election, "

@@ -26,6 +26,8 @@ inline constexpr const char* usage = R"(
   --lease-drift MS            reads by lease, if clocks drift less than this in an election timeout
   --priority N                up to 1000; the healthy voter with the highest priority leads (0)
   --snapshot-every N          entries of the log between two snapshots (10000); 0: never
+                              With 10000, a large state also waits until the log has a quarter of
+                              its size, and an on-disk machine waits for --log-bytes-max alone
   --log-bytes-max N           so much log causes a snapshot, too (67108864)
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back
