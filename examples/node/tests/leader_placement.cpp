@@ -14,8 +14,11 @@ using node::detail::PlacementNotice;
 /// Replica 1 leads two voters, and commits entries all the time.
 struct PlacingLeader {
     explicit PlacingLeader(std::uint64_t priority = 0) : rule(status, priority, {}, {}) {
+        status.id = {1};
+        status.commit_index = {1'000'000};
         for (std::uint64_t id = 1; id <= 3; ++id)
             status.progress.push_back({.id = {id}, .votes = true});
+        elect(1);
     }
 
     void hear(std::uint64_t id, std::uint64_t priority,
@@ -47,7 +50,7 @@ struct PlacingLeader {
     }
 
     static constexpr std::uint64_t entries_per_check = 1000;
-    Status status{.id = {1}, .term = {1}, .leader = ReplicaId{1}, .commit_index = {1'000'000}};
+    Status status;
     LeaderPlacement rule;
     node::detail::PlacementFacts facts;
     Time now = Time{} + 1h;
