@@ -66,13 +66,13 @@ TEST_CASE("snapshot_every") {
         }
     };
 
-    // Only the first snapshot of each replica is staggered.
+    // Each replica saves at its own entries, which are `count` apart.
     std::uint64_t due[] = {count, 42, 34};
     for (int round = 0; round < 6; ++round) {
         const auto next = static_cast<std::size_t>(std::min_element(due, due + 3) - due);
         write_up_to(due[next]);
         REQUIRE(wait_until([&] { return number(next, "snapshot_index") >= due[next]; }));
-        due[next] = number(next, "snapshot_index") + count;
+        due[next] += count;
     }
 }
 

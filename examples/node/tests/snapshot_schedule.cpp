@@ -45,10 +45,13 @@ struct Scheduled {
         return 0;
     }
 
-    void end_snapshot(SnapshotFacts::Origin origin = SnapshotFacts::Origin::saved) {
-        status.snapshot.index = status.last_applied;
+    void end_snapshot() { begin_at(status.last_applied.value); }
+
+    /// As if the last snapshot ended at this index, and nothing was applied since.
+    void begin_at(std::uint64_t index) {
+        status.last_applied = status.snapshot.index = {index};
         status.log_bytes_since_snapshot = 0;
-        facts = {facts.size, origin};
+        facts.replay_steps = 0;
     }
 
     Gaps next_gaps(std::size_t count) {
@@ -72,7 +75,7 @@ struct Scheduled {
 
 }  // namespace
 
-TEST_CASE("schedule_staggers_the_count_once") {
+TEST_CASE("schedule_staggers_the_count") {
     for (std::uint64_t id = 1; id <= 5; ++id) {
         Scheduled replica(every(500), id, 5);
         replica.facts.size = 1'000'000'000;
@@ -81,11 +84,58 @@ TEST_CASE("schedule_staggers_the_count_once") {
     }
 }
 
+TEST_CASE("schedule_keeps_its_entries_after_a_restart") {
+    for (const bool is_default : {false, true}) {
+        Scheduled restarted(every(50, is_default), 2, 5);
+        restarted.begin_at(45);
+        CHECK(restarted.next_gaps(3) == Gaps{50, 50, 50});
+    }
+}
+
 TEST_CASE("schedule_leaves_the_rhythm_of_a_leader_that_sent_a_snapshot") {
-    for (const auto& [id, first] : {std::pair{1u, 90u}, {2u, 84u}, {3u, 67u}}) {
+    for (const auto& [id, first] : {std::pair{1u, 16u}, {3u, 83u}}) {
         Scheduled replica(every(100), id);
-        replica.end_snapshot(SnapshotFacts::Origin::received);
+        replica.begin_at(284);  // The second replica saves there.
         CHECK(replica.next_gaps(2) == Gaps{first, 100});
+    }
+}
+
+TEST_CASE("schedule_returns_to_its_entries_after_a_late_snapshot") {
+    for (const bool is_default : {false, true}) {
+        Scheduled replica(every(100, is_default));
+        REQUIRE(replica.entries_until_request() == 100);
+        replica.begin_at(107);
+        CHECK(replica.next_gaps(2) == Gaps{93, 100});
+    }
+}
+
+TEST_CASE("schedule_returns_to_its_entries_after_large_entries") {
+    const auto gaps_after_a_burst = [](bool is_default) {
+        Scheduled replica(every(100, is_default));
+        replica.entry_bytes = 2500;
+        REQUIRE(replica.next_gaps(2) == Gaps{41, 41});
+        replica.entry_bytes = 1;
+        return replica.next_gaps(2);
+    };
+    CHECK(gaps_after_a_burst(false) == Gaps{18, 100});
+    CHECK(gaps_after_a_burst(true) == Gaps{118, 100});
+}
+
+TEST_CASE("schedule_by_default_adds_no_snapshot_to_those_for_bytes") {
+    Scheduled replica(every(100, /*is_default=*/true));
+    replica.entry_bytes = 1450;
+    CHECK(replica.next_gaps(100) == Gaps(100, 69));
+}
+
+TEST_CASE("schedule_takes_the_largest_count") {
+    for (const bool is_default : {false, true}) {
+        for (std::uint64_t id = 1; id <= 3; ++id) {
+            Scheduled replica(every(UINT64_MAX, is_default), id);
+            replica.entry_bytes = 0;
+            CHECK(replica.entries_until_request() == 0);
+            replica.begin_at(UINT64_MAX / 2);
+            CHECK(replica.entries_until_request() == 0);
+        }
     }
 }
 
@@ -110,12 +160,6 @@ TEST_CASE("schedule_bounds_the_bytes_of_the_log") {
     CHECK(first.why == "log_bytes_max is reached");
     first.facts.size = 700'000;
     CHECK(first.next_gaps(1) == Gaps{701});
-
-    Limits unbounded = every(10'000);
-    unbounded.log_bytes_max = 0;
-    Scheduled counting(unbounded);
-    counting.entry_bytes = 1000;
-    CHECK(counting.next_gaps(1) == Gaps{10'000});
 }
 
 TEST_CASE("schedule_ignores_the_size_of_a_database") {
@@ -196,6 +240,6 @@ TEST_CASE("schedule_of_nodes_follows_snapshot_every") {
         const auto next = static_cast<std::size_t>(std::min_element(due, due + 3) - due);
         write_up_to(due[next]);
         REQUIRE(eventually([&] { return status(next).snapshot.index.value >= due[next]; }));
-        due[next] = status(next).snapshot.index.value + count;
+        due[next] += count;
     }
 }

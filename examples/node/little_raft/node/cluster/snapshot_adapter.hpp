@@ -55,8 +55,7 @@ class SnapshotAdapter {
             const std::optional<std::uint64_t> size = machine().take_saved_size();
             if (!size) return;
             failures_.on_success();
-            facts_ = {*size, SnapshotFacts::Origin::saved,
-                      facts_.replay_steps - steps_being_saved_};
+            facts_ = {*size, facts_.replay_steps - steps_being_saved_};
             is_saved = true;
         });
         return is_saved ? std::optional(facts_.size) : std::nullopt;
@@ -75,8 +74,7 @@ class SnapshotAdapter {
     }
 
     void set_snapshot(const Snapshot& snapshot) {
-        using enum SnapshotFacts::Origin;
-        facts_ = {snapshot.data.size, has_started_ ? received : found_at_start};
+        facts_ = {snapshot.data.size};
         if (!has_started_) return machine().load_stored(storage_.open_snapshot());
         machine().give_up_save();
         failures_ = {};

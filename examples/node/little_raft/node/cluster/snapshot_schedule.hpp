@@ -23,10 +23,7 @@ void set_snapshot_every(Options<Machine>& raft, std::uint64_t entries, bool is_d
 
 /// What a machine knows about its snapshots, and a Replica's Status does not tell.
 struct SnapshotFacts {
-    enum class Origin { found_at_start, received, saved };
-
-    std::uint64_t size = 0;                  ///< Of the last snapshot, in bytes.
-    Origin origin = Origin::found_at_start;  ///< Of the last snapshot.
+    std::uint64_t size = 0;  ///< Of the last snapshot, in bytes.
     /// The work that a restart would repeat, beyond reading the log. A step takes about as long as
     /// saving four bytes.
     std::uint64_t replay_steps = 0;
@@ -34,6 +31,7 @@ struct SnapshotFacts {
 
 class SnapshotSchedule {
  public:
+    /// Precondition: log_bytes_max is not 0.
     template <class Machine>
     explicit SnapshotSchedule(const Options<Machine>& raft)
         : entries_max_(raft.snapshot_delta),
@@ -67,28 +65,48 @@ class SnapshotSchedule {
     static constexpr std::uint64_t replay_steps_max = 20'000'000;
     static constexpr std::uint64_t saved_bytes_per_step = 4;
     static constexpr std::uint64_t growth_while_waiting = 3;
+    static constexpr std::uint64_t gap_percent_min = 90;
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
-        const std::uint64_t entries = status.last_applied - status.snapshot.index;
-        if (entries == 0) return nullptr;
+        if (status.last_applied == status.snapshot.index) return nullptr;
         const std::uint64_t percent = staggered_percent(status);
         const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;
-        if (entries * 100 / percent_of_count(percent, facts) >= entries_max_)
+        if (is_count_reached(status, percent))
             if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
                 return "snapshot_delta is reached";
-        if (log_bytes_max_ > 0 && bytes > log_limit(facts)) return "log_bytes_max is reached";
+        if (bytes > log_limit(facts)) return "log_bytes_max is reached";
         const std::uint64_t steps = facts.replay_steps * 100 / percent;
         if (steps > std::max(replay_steps_max, cost_of_saving(facts) / saved_bytes_per_step))
             return "a restart would repeat too much work";
         return nullptr;
     }
 
+    /// A replica saves at fixed indexes: first at `percent` of entries_max_, and then after each
+    /// entries_max_. So the replicas stay apart, whatever has moved their last snapshots.
+    bool is_count_reached(const Status& status, std::uint64_t percent) const {
+        const std::uint64_t saved = status.snapshot.index.value;
+        const std::uint64_t entries = status.last_applied.value - saved;
+        const std::uint64_t first = entries_max_ - percent_of(entries_max_, 100 - percent);
+        const std::uint64_t distance =
+            saved < first ? first - saved : entries_max_ - (saved - first) % entries_max_;
+        if (entries < distance) return false;
+        // The default count skips an index that comes early, and so adds no snapshot to those of
+        // the other rules. It tolerates a last snapshot that was a round of applying late.
+        const bool is_early = saved > 0 && distance < percent_of(entries_max_, gap_percent_min);
+        const bool is_default = growth_percent_ > 0;
+        return !(is_default && is_early) || entries - distance >= entries_max_;
+    }
+
+    /// Rounds down, and does not overflow.
+    static std::uint64_t percent_of(std::uint64_t whole, std::uint64_t percent) {
+        return whole / 100 * percent + whole % 100 * percent / 100;
+    }
+
     /// This bounds the log's memory while the replica waits for its turn. Liveness: the Replica
     /// counts its log as full only after a request, so waiting never makes a leader refuse
     /// commands.
     bool is_overdue(const Status& status, const SnapshotFacts& facts) const {
-        return log_bytes_max_ > 0 &&
-               status.log_bytes_since_snapshot / growth_while_waiting > log_limit(facts);
+        return status.log_bytes_since_snapshot / growth_while_waiting > log_limit(facts);
     }
 
     /// In bytes. A checkpoint costs little however large its database is.
@@ -106,15 +124,6 @@ class SnapshotSchedule {
     static std::uint64_t staggered_percent(const Status& status) {
         const std::uint64_t rank = rank_by_id(status);
         return rank == 0 ? 100 : 100 - 50 * rank / status.progress.size();
-    }
-
-    /// The count of entries is staggered only once. The replicas then stay apart, and each saves
-    /// as often as its operator has asked.
-    static std::uint64_t percent_of_count(std::uint64_t staggered, const SnapshotFacts& facts) {
-        using enum SnapshotFacts::Origin;
-        constexpr std::uint64_t before_the_leader = 90;  // At 100%, both would always save at once.
-        if (facts.origin == saved) return 100;
-        return facts.origin == received ? std::min(staggered, before_the_leader) : staggered;
     }
 
     std::uint64_t entries_max_, growth_percent_, log_bytes_max_;
