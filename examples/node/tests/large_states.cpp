@@ -63,6 +63,15 @@ void write_until_the_log_is_cut(Node<M>& node, const typename M::Command& comman
     while (node.status().raft.first_log_index.value <= 1) node.submit(command).get();
 }
 
+/// Each answer submits the next command. So each command is an entry, and no other thread waits
+/// for it.
+void write_entries(Node<Rows>& node, int count, std::promise<void>& written) {
+    if (count == 0) return written.set_value();
+    node.submit("", [&node, count, &written](std::future<void>) {
+        write_entries(node, count - 1, written);
+    });
+}
+
 /// Only replica 0 takes snapshots.
 void learner_saves_nothing(std::size_t index, NodeOptions& made) {
     if (index > 0) made.snapshot_every = 0;
@@ -116,24 +125,35 @@ TEST_CASE("large_state_own_encoding_stays_on_the_loop") {
 }
 
 TEST_CASE("large_state_waits_for_the_log_to_grow") {
-    const auto snapshots_with = [](std::uint64_t snapshot_every) {
-        Scratch scratch;
-        std::atomic<int> begun = 0;
-        NodeOptions chosen = sole_voter(scratch);
-        {
-            Node<Rows> node(chosen, {std::vector<std::string>(100, std::string(200'000, 'x'))});
-            write_until_the_log_is_cut(node, "");
-        }
-        chosen.snapshot_every = snapshot_every;
-        chosen.on_event = [&](const node::Event& event) {
-            begun += event.text.starts_with("snapshot_begun");
-        };
-        Node<Rows> node(chosen);
-        for (int i = 0; i < 10'010; ++i) node.submit("").get();
-        return begun.load();
+    Scratch scratch;
+    NodeOptions chosen = sole_voter(scratch);
+    {
+        Node<Rows> node(chosen, {std::vector<std::string>(100, std::string(200'000, 'x'))});
+        for (std::uint64_t i = 0; i < chosen.snapshot_every; ++i) node.submit("").get();
+        REQUIRE(eventually([&] { return node.status().raft.first_log_index.value > 1; }));
+    }
+    std::atomic<int> begun = 0;
+    chosen.on_event = [&](const node::Event& event) {
+        begun += event.text.starts_with("snapshot_begun");
     };
-    CHECK(snapshots_with(NodeOptions().snapshot_every) == 0);
-    CHECK(snapshots_with(9'999) == 1);
+    chosen.snapshot_every = NodeOptions().snapshot_every;
+    {
+        std::promise<void> written;
+        Node<Rows> node(chosen);
+        std::future<void> all = written.get_future();
+        write_entries(node, 10'010, written);
+        all.get();
+        node.read([](const Rows&) {}).get();
+        const Status status = node.status().raft;
+        CHECK(status.last_applied - status.snapshot.index > chosen.snapshot_every);
+    }
+    CHECK(begun == 0);
+
+    // The same log is enough for any other count.
+    chosen.snapshot_every = 9'999;
+    Node<Rows> node(chosen);
+    REQUIRE(eventually([&] { return node.status().raft.snapshot.index.value >= 9'999; }));
+    CHECK(begun == 1);
 }
 
 TEST_CASE("large_state_leader_with_a_damaged_snapshot_hands_over") {
@@ -188,11 +208,13 @@ TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     leader.submit(row).get();
     write_until_the_log_is_cut(leader, "b");
     // No snapshot may replace the damaged file, so the entries of add() must not make one due.
+    // The leader saves at the multiples of snapshot_every.
     REQUIRE(eventually([&] {
         leader.submit("b").get();
-        const NodeStatus status = leader.status();
-        return status.snapshot_work.empty() &&
-               status.raft.last_applied - status.raft.snapshot.index < first.snapshot_every / 2;
+        const Status status = leader.status().raft;
+        const std::uint64_t every = first.snapshot_every;
+        return (status.last_applied.value + every / 2) / every ==
+               status.snapshot.index.value / every;
     }));
     std::fstream(first.directory + "/snapshot").seekp(1000).put('x');
 

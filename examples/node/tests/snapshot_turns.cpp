@@ -187,11 +187,17 @@ TEST_CASE("turns_do_not_fill_the_log_of_a_database") {
     NodeTestCluster<HeldJournal> nodes(cluster_of(1, small_leader_log), [&](std::size_t index) {
         return HeldJournal{{}, index == 0 ? &leaders : &followers};
     });
-    nodes.add_learner();
+    Node<HeldJournal>& learner = nodes[nodes.add_learner()];
     while (nodes[0].status().raft.snapshot.index == Index{}) nodes[0].submit(word).get();
 
     followers.are_held = true;
-    while (followers.begun == 0) nodes[0].submit("x").get();
+    // The learner keeps up, so that it makes a snapshot instead of receiving the leader's.
+    REQUIRE(eventually([&] {
+        if (followers.begun > 0) return true;
+        if (learner.status().raft.last_applied >= nodes[0].status().raft.last_log_index)
+            nodes[0].submit("x").get();
+        return false;
+    }));
     std::this_thread::sleep_for(4 * nodes.options(0).heartbeat);
     const Index before = nodes[0].status().raft.last_applied;
     int applied = 0;
