@@ -56,7 +56,7 @@ class MetricsCheck {
     void check_comment() {
         const std::string_view keyword = take_word();
         if (keyword != "HELP" && keyword != "TYPE") return;
-        const std::string name(take_word());
+        const std::string name = family_of(take_word());
         check_metric_name(name);
         if (keyword == "HELP") {
             expect(with_help_.insert(name).second, "the metric already has a HELP line");
@@ -69,18 +69,42 @@ class MetricsCheck {
         expect(rest_.empty() && (type == "counter" || type == "gauge" || type == "histogram" ||
                                  type == "summary" || type == "untyped"),
                "the type is not counter, gauge, histogram, summary or untyped");
+        types_[name] = type;
     }
 
     void check_sample() {
         const std::string name(take_until(" \t{"));
         check_metric_name(name);
-        with_type_or_sample_.insert(name);
+        const std::string family = family_of(name);
+        with_type_or_sample_.insert(family);
         Labels labels = take('{') ? take_labels() : Labels();
+        if (has_type(family, "histogram") && labels.contains("le"))
+            expect(is_number(labels["le"]), "the label le of a histogram is not a number");
+        if (has_type(family, "summary") && labels.contains("quantile"))
+            expect(is_number(labels["quantile"]),
+                   "the label quantile of a summary is not a number");
         expect(is_number(take_word()), "the value is not a number");
         expect(rest_.empty() || (is_timestamp(take_word()) && rest_.empty()),
                "only a timestamp in milliseconds may follow the value");
         expect(series_.emplace(name, std::move(labels)).second,
                "an earlier line has the same name and labels");
+    }
+
+    /// The histogram or summary that the name is a part of, or else the name itself.
+    std::string family_of(std::string_view name) const {
+        std::string whole(name);
+        const std::size_t split = whole.rfind('_');
+        if (split == whole.npos || with_type_or_sample_.contains(whole)) return whole;
+        const std::string base = whole.substr(0, split), suffix = whole.substr(split);
+        const bool is_total = suffix == "_sum" || suffix == "_count";
+        const bool is_part = (has_type(base, "histogram") && (is_total || suffix == "_bucket")) ||
+                             (has_type(base, "summary") && is_total);
+        return is_part ? base : whole;
+    }
+
+    bool has_type(const std::string& family, std::string_view type) const {
+        const auto found = types_.find(family);
+        return found != types_.end() && found->second == type;
     }
 
     Labels take_labels() {
@@ -172,6 +196,7 @@ class MetricsCheck {
     std::size_t line_number_ = 0;
     std::string_view rest_;
     std::set<std::string> with_help_, with_type_or_sample_;
+    std::map<std::string, std::string> types_;
     std::set<std::pair<std::string, Labels>> series_;
 };
 
