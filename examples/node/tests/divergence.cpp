@@ -47,9 +47,13 @@ NodeTestCluster<Biased> three_with(int third_bias, std::atomic<int>* errors = nu
 }  // namespace
 
 TEST_CASE("divergence_of_answers_is_reported") {
+    std::size_t leader = 0;
+    SUBCASE("a follower differs") { leader = 0; }
+    SUBCASE("the leader differs") { leader = 2; }
     for (const Biased::Command command : {Biased::answer, Biased::fail}) {
         std::atomic<int> errors = 0;
         auto nodes = three_with(7, &errors);
+        make_leader(nodes, leader);
         nodes[0].submit(Biased::quiet).get();
         nodes[2].submit(command).wait();
         const Index last =
@@ -69,6 +73,8 @@ TEST_CASE("divergence_of_answers_is_reported") {
 
 TEST_CASE("divergence_of_states_is_found_by_verify") {
     auto differing = three_with(7);
+    SUBCASE("a follower differs") { make_leader(differing, 0); }
+    SUBCASE("the leader differs") { make_leader(differing, 2); }
     differing[0].submit(Biased::quiet).get();
     const NodeVerification result = differing[1].verify().get();
     CHECK(result.same == std::vector<ReplicaId>{{1}, {2}});

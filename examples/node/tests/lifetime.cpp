@@ -185,6 +185,8 @@ TEST_CASE("node_keeps_no_answers_over_a_stop") {
     };
     Scratch scratch;
     NodeTestCluster<Echo> nodes(cluster_of(3));
+    SUBCASE("a follower stops") { make_leader(nodes, 0); }
+    SUBCASE("the leader stops") { make_leader(nodes, 2); }
     nodes[2].submit(std::string(100'000, 'x')).get();
     nodes.stop(2);
     nodes[0].backup(scratch.path + "/backup").get();

@@ -85,4 +85,13 @@ inline bool eventually(const std::function<bool()>& holds) {
     return true;
 }
 
+/// The first replica nearly always leads a new cluster. A transfer may fail on a busy machine.
+template <class M>
+void make_leader(NodeTestCluster<M>& nodes, std::size_t index) {
+    REQUIRE(eventually([&] {
+        nodes[index].transfer(nodes.options(index).id).wait();
+        return nodes.leader() == index;
+    }));
+}
+
 }  // namespace node_tests
