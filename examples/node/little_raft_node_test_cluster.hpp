@@ -11,6 +11,8 @@
 #ifndef LITTLE_RAFT_NODE_TEST_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_TEST_CLUSTER_HPP
 
+#include <array>
+
 #include "little_raft/node/testing/cluster_site.hpp"
 #include "little_raft_node.hpp"
 
@@ -19,8 +21,8 @@ namespace little_raft {
 /// Each replica has a temporary directory and a free port on 127.0.0.1. Replicas are named by their
 /// indexes, from 0 on; the id of a replica is its index + 1.
 ///
-/// One thread controls the cluster. Other threads may use a replica while that thread neither ends
-/// it nor adds a replica. A bad index throws std::out_of_range, other misuse std::logic_error, and
+/// One thread controls the cluster. Other threads may use a replica while that thread does not end
+/// it. A bad index throws std::out_of_range, other misuse std::logic_error, and
 /// a timeout std::runtime_error.
 template <class M>
 class NodeTestCluster {
@@ -35,8 +37,7 @@ class NodeTestCluster {
         : site_(std::move(settings)),
           make_([kept = std::make_shared<Make>(std::move(make))](std::size_t index) {
               return std::shared_ptr<M>(new M((*kept)(index)));
-          }),
-          nodes_(site_.size()) {
+          }) {
         for (std::size_t index = 0; index < size(); ++index) start(index);
         wait_for_beginning();
     }
@@ -51,7 +52,7 @@ class NodeTestCluster {
     }
 
     /// The count of replicas, including those that are stopped.
-    std::size_t size() const { return nodes_.size(); }
+    std::size_t size() const { return site_.size(); }
 
     /// The reference is valid until the replica is stopped, killed or restarted.
     Node<M>& operator[](std::size_t index) {
@@ -71,8 +72,8 @@ class NodeTestCluster {
         const Duration patience = timeout.value_or(site_.settings.timeout);
         const Time deadline = deadline_after(patience);
         do {
-            for (std::size_t index = 0; index < size(); ++index)
-                if (is_confirmed_leader(index, deadline)) return index;
+            const std::optional<Claim> claim = latest_claim();
+            if (claim && is_confirmed(*claim, deadline)) return claim->index;
         } while (pause_before(deadline));
         throw failure(
             fmt::format("no leader within {} ms", patience / std::chrono::milliseconds(1)));
@@ -134,7 +135,6 @@ class NodeTestCluster {
     /// Starts a new replica that waits for the test's own call of Node::add. Returns its index.
     std::size_t start_joining() {
         const std::size_t index = site_.add_joining();
-        nodes_.resize(index + 1);
         start(index);
         return index;
     }
@@ -147,6 +147,13 @@ class NodeTestCluster {
 
  private:
     static constexpr std::chrono::milliseconds poll_interval{1};
+
+    /// A replica says that it leads in a term.
+    struct Claim {
+        std::size_t index;
+        Term term;
+        bool operator==(const Claim&) const = default;
+    };
 
     static Time deadline_after(Duration timeout) {
         const Time now = Clock::now();
@@ -177,25 +184,48 @@ class NodeTestCluster {
     /// The first start and each new cluster version need all replicas.
     void wait_for_beginning() {
         const Time deadline = deadline_after(site_.settings.timeout);
-        for (const auto& replica : nodes_)
+        for (std::size_t index = 0; index < size(); ++index)
             for (;;) {
-                const NodeStatus status = replica->status();
+                const NodeStatus status = nodes_[index]->status();
                 if (!status.identity.empty() && status.cluster_version >= site_.cluster_version())
                     break;
                 if (status.stopped || !pause_before(deadline))
                     throw failure("the cluster has not begun");
             }
-        site_.has_begun = true;
     }
 
-    /// A deposed leader may not know it yet, but it cannot answer a read in its term.
-    bool is_confirmed_leader(std::size_t index, Time deadline) {
-        if (!nodes_[index] || site_.relay.is_isolated(index)) return false;
-        Node<M>& replica = *nodes_[index];
-        const Term term = replica.status().raft.term;
+    bool is_reachable(std::size_t index) const {
+        return index < size() && is_running(index) && !site_.relay.is_isolated(index);
+    }
+
+    bool has_reachable_majority(const std::vector<Member>& members) const {
+        std::ptrdiff_t surplus = 0;
+        for (const Member& member : members)
+            if (!member.learner) surplus += is_reachable(member.id.value - 1) ? 1 : -1;
+        return members.empty() || surplus > 0;
+    }
+
+    /// The claim with the highest term. Leaders of lower terms are deposed, but a blocked loop
+    /// keeps its replica from noticing that.
+    std::optional<Claim> latest_claim() const {
+        std::optional<Claim> latest;
+        for (std::size_t index = 0; index < size(); ++index) {
+            if (!is_reachable(index)) continue;
+            const Status status = nodes_[index]->status().raft;
+            if (status.role == Role::leader && (!latest || status.term > latest->term))
+                latest = Claim{index, status.term};
+        }
+        return latest;
+    }
+
+    /// A deposed leader may not know it yet, but it cannot answer a read in its term. A leader with
+    /// a lease answers without asking the voters, so they are counted here.
+    bool is_confirmed(const Claim& claim, Time deadline) {
+        Node<M>& replica = *nodes_[claim.index];
         const auto still_leads = [&] {
-            const Status now = replica.status().raft;
-            return now.role == Role::leader && now.term == term;
+            const Membership membership = replica.status().membership;
+            return latest_claim() == claim && has_reachable_majority(membership.members) &&
+                   has_reachable_majority(membership.outgoing);
         };
         if (!still_leads()) return false;
         std::promise<bool> promise;
@@ -230,6 +260,11 @@ class NodeTestCluster {
     std::runtime_error failure(const std::string& what) const {
         constexpr std::size_t lines_shown = 40;
         std::string text = "NodeTestCluster: " + what + "\n";
+        if (node::detail::test_cluster::is_short_of_descriptors())
+            text += fmt::format(
+                "The process is short of file descriptors; a cluster of {} needs about {}. Raise "
+                "the limit with `ulimit -n`.\n",
+                size(), size() * (5 * size() + 8));
         for (std::size_t index = 0; index < size(); ++index)
             text += fmt::format("[{}] {}{}\n", index, describe(index),
                                 site_.relay.is_isolated(index) ? ", and is isolated" : "");
@@ -248,7 +283,8 @@ class NodeTestCluster {
 
     node::detail::test_cluster::ClusterSite site_;
     std::function<std::shared_ptr<M>(std::size_t)> make_;
-    std::vector<std::unique_ptr<Node<M>>> nodes_;  // Null: stopped or killed.
+    // Null: stopped, killed or not added yet. No element moves, because other threads use them.
+    std::array<std::unique_ptr<Node<M>>, node::members_max> nodes_;
 };
 
 }  // namespace little_raft

@@ -142,6 +142,19 @@ TEST_CASE("routine_drops_are_shown_only_if_they_persist") {
           std::vector{info});
 }
 
+TEST_CASE("refused_votes_persist_also_with_long_election_timeouts") {
+    const auto last_level = [](Duration gap) {
+        node::Event::Level level = node::Event::critical;
+        node::RaftEventLog log({[&](const node::Event& line) { level = line.level; }});
+        log.set_election_timeout(60s);
+        for (int i = 0; i < 5; ++i)
+            log.add({"vote_refused", "a leader lives", {}, {}}, Time{} + i * gap);
+        return level;
+    };
+    CHECK(last_level(61s) == node::Event::info);
+    CHECK(last_level(120s) == node::Event::debug);
+}
+
 TEST_CASE("user_metrics_are_normalized") {
     using parts::MetricsCheck;
     CHECK(MetricsCheck::normalized("").empty());
@@ -193,6 +206,23 @@ TEST_CASE("invalid_user_metrics_are_refused") {
     for (const std::string& text :
          {std::string("# \xff"), std::string("# \0", 3), std::string((1 << 20) + 1, '#')})
         CHECK_THROWS_AS(parts::MetricsCheck::normalized(text), std::invalid_argument);
+}
+
+TEST_CASE("user_histograms_and_summaries_are_checked") {
+    const std::string types = "# TYPE h histogram\n# TYPE s summary\n";
+    for (const char* line :
+         {R"(h_bucket{le="x"} 1)", R"(h_bucket{le=""} 1)", R"(h_sum{le="x"} 1)",
+          R"(s{quantile="x"} 1)", R"(s_count{quantile="x"} 1)", "# TYPE h_count gauge"}) {
+        CAPTURE(line);
+        CHECK_THROWS_WITH(parts::MetricsCheck::normalized(types + line),
+                          doctest::Contains("line 3: "));
+    }
+    const std::string valid = types + R"(h_bucket{le="0.5",quantile="x"} 1
+s{quantile="0.99",le="x"} 1
+s_bucket{quantile="x"} 1
+other_bucket{le="x"} 1
+)";
+    CHECK(parts::MetricsCheck::normalized(valid) == valid);
 }
 
 TEST_CASE("user_metrics_share_a_slow_call") {

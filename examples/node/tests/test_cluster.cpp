@@ -1,5 +1,6 @@
 // NodeTestCluster itself.
 #include <fcntl.h>
+#include <sys/resource.h>
 
 #include "journal.hpp"
 
@@ -49,6 +50,24 @@ bool is_port_taken(const std::string& address) {
     return is_taken;
 }
 
+/// While it lives, the process can open only eight more file descriptors.
+class FewDescriptors {
+ public:
+    FewDescriptors() {
+        getrlimit(RLIMIT_NOFILE, &saved_);
+        std::array<int, 8> unused = {};
+        for (int& number : unused) number = dup(STDERR_FILENO);
+        for (const int number : unused) close(number);
+        const rlimit lowered = {static_cast<rlim_t>(unused.back()) + 1, saved_.rlim_max};
+        setrlimit(RLIMIT_NOFILE, &lowered);
+    }
+    FewDescriptors(const FewDescriptors&) = delete;
+    ~FewDescriptors() { setrlimit(RLIMIT_NOFILE, &saved_); }
+
+ private:
+    rlimit saved_ = {};
+};
+
 }  // namespace
 
 TEST_CASE("test_cluster_isolates_in_both_directions") {
@@ -91,6 +110,125 @@ TEST_CASE("test_cluster_returns_no_leader_without_a_majority") {
     for (const char* part :
          {"no leader within 50 ms", ", and is isolated", "is stopped", "is killed by the test"})
         CHECK_THROWS_WITH_AS(nodes.leader(50ms), doctest::Contains(part), std::runtime_error);
+}
+
+TEST_CASE("test_cluster_returns_no_leader_that_has_only_its_lease") {
+    NodeTestCluster<Words> nodes(cluster_of(3, [](std::size_t, NodeOptions& options) {
+        options.election_timeout = 10s;
+        options.lease_drift = 50ms;
+    }));
+    nodes.add_learner();
+    const std::size_t leader = nodes.leader();
+    nodes.kill((leader + 1) % 3);
+    CHECK(nodes.leader() == leader);
+    nodes.isolate((leader + 2) % 3);
+    CHECK_THROWS_WITH(nodes.leader(50ms), doctest::Contains("no leader"));
+}
+
+TEST_CASE("test_cluster_finds_the_successor_of_a_blocked_leader") {
+    std::promise<void> entered;
+    NodeTestCluster<Words> nodes(cluster_of(3));
+    std::promise<void> release;  // Its destructor ends the wait.
+    const std::size_t blocked = nodes.leader();
+    nodes[blocked].read_local([&entered, released = release.get_future().share()](const Words&) {
+        entered.set_value();
+        released.wait();
+    });
+    entered.get_future().wait();
+    CHECK(nodes.leader() != blocked);
+}
+
+TEST_CASE("test_cluster_begins_at_once_with_any_election_timeout") {
+    NodeTestCluster<Length> nodes(cluster_of(1, [](std::size_t, NodeOptions& options) {
+        const auto uptime = std::chrono::ceil<std::chrono::seconds>(Clock::now() - Time{});
+        options.election_timeout = uptime + 1h;
+    }));
+    CHECK(nodes[0].submit("abc").get() == 3);
+}
+
+TEST_CASE("test_cluster_is_unchanged_if_configure_throws") {
+    bool fails = false;
+    NodeTestCluster<Length> nodes(cluster_of(1, [&fails](std::size_t, NodeOptions&) {
+        if (fails) throw std::range_error("no certificate");
+    }));
+    fails = true;
+    CHECK_THROWS_AS(nodes.add(), std::range_error);
+    CHECK_THROWS_AS(nodes.start_joining(), std::range_error);
+    CHECK(nodes.size() == 1);
+    CHECK_THROWS_AS(nodes.is_running(1), std::out_of_range);
+    fails = false;
+    REQUIRE(nodes.add_learner() == 1);
+    CHECK(nodes[1].submit("abc").get() == 3);
+    nodes.isolate(1);
+    CHECK(error_of(nodes[1].read(&Length::sum, 50ms)) == NodeError::not_done);
+}
+
+TEST_CASE("test_cluster_adds_a_replica_while_another_is_in_use") {
+    NodeTestCluster<Length> nodes(cluster_of(1));
+    auto client = std::async(std::launch::async, [&nodes] {
+        std::size_t count = 0;
+        do {
+            nodes[0].submit("x").get();
+            ++count;
+        } while (nodes.size() == 1);
+        return count;
+    });
+    const std::size_t learner = nodes.add_learner(), count = client.get();
+    CHECK(nodes[learner].read(&Length::sum).get() == count);
+}
+
+TEST_CASE("test_cluster_names_a_shortage_of_descriptors") {
+    NodeTestCluster<Length> nodes(cluster_of(1));
+    nodes.kill(0);
+    CHECK_THROWS_WITH(nodes.leader(1ms), doctest::Contains("1 ms\n[0] is stopped"));
+    const FewDescriptors shortage;
+    CHECK_THROWS_WITH(nodes.leader(1ms), doctest::Contains("short of file descriptors"));
+}
+
+#ifdef __cpp_lib_jthread
+namespace {
+
+/// The service: each new leader enters its name.
+void start_service(Node<Words>& replica, const std::string& name) {
+    replica.while_leading([&replica, name](const std::stop_token&, const NodeLeadership& term) {
+        replica.submit(name, {.in_term = term}).get();
+    });
+}
+
+}  // namespace
+
+TEST_CASE("test_cluster_runs_leader_work") {
+    NodeTestCluster<Words> nodes;
+    for (std::size_t i = 0; i < nodes.size(); ++i) start_service(nodes[i], std::to_string(i));
+    const std::size_t killed = nodes.leader();
+    nodes.kill(killed);
+    const auto has_successor = [name = std::to_string(killed)](const Words& words) {
+        return words.all.size() > words.all.count(name);
+    };
+    CHECK_NOTHROW(nodes[nodes.leader()].read_when(has_successor, &Words::all, 60s).get());
+}
+#endif
+
+TEST_CASE("test_cluster_begins_with_a_backup") {
+    const Scratch scratch;
+    const std::string backup = scratch.path + "/backup";
+    NodeTestCluster<Length> original(cluster_of(1));
+    original[0].submit("abc").get();
+    original[0].backup(backup).get();
+
+    const auto restore = [&backup](std::size_t index, const NodeOptions& options) {
+        if (index > 0) return;
+        NodeOptions recovery = options;
+        recovery.restore = backup;
+        Node<Length>::recover(recovery);
+    };
+    NodeTestCluster<Length> nodes({.replicas = 1, .configure = restore});
+    const std::size_t added = nodes.add();
+    CHECK(nodes[added].read(&Length::sum, 60s).get() == 3);
+
+    nodes.kill(added);
+    nodes.options(added).restore = backup;
+    CHECK_THROWS_WITH(nodes.restart(added), doctest::Contains("Call Node::recover"));
 }
 
 TEST_CASE("test_cluster_kills_without_a_handover") {

@@ -83,6 +83,7 @@ class Driver {
             if (connections().has_urgent()) connections().flush();
         };
         connections().on_news = [this] { wake(); };
+        connections().event_log().set_election_timeout(options_.raft.election_timeout_range.max);
         view().on_leader = [this] { on_leader(); };
         connections().take_join_requests([this](ReplicaId id, const Address& address) {
             wake();
@@ -207,7 +208,7 @@ class Driver {
         constexpr std::chrono::microseconds repeat_within{200};
         const Time began = now();
         if (polled_at_ == Time{} && options_.test_hooks.campaigns_at_once)
-            replica_.poll(began - options_.raft.election_timeout_range.max);  // Starts the timer.
+            connections().begin_first_election();
         for (Time at = began;; at = now()) {
             const Time due = replica_.poll(at);
             polled_at_ = at;

@@ -40,13 +40,18 @@ class ClusterSite {
         for (const Member& member : members) add({.members = members, .address = member.address});
     }
 
-    /// Prepares a replica that waits to be added. Returns its index.
+    /// Prepares a replica that waits to be added. Returns its index. If `configure` throws, there
+    /// is no new replica.
     std::size_t add_joining() {
-        add({.join = true, .address = relay.add_replica().text()});
+        require(size() < members_max, "NodeTestCluster: a cluster has 1 to 100 replicas");
+        if (next_address_.empty()) next_address_ = relay.add_replica().text();
+        add({.join = true, .address = next_address_});
+        next_address_.clear();
         return size() - 1;
     }
 
-    std::size_t size() const { return replicas_.size(); }
+    /// Any thread may call this, and check_index().
+    std::size_t size() const { return size_; }
 
     void check_index(std::size_t index) const {
         if (index < size()) return;
@@ -69,8 +74,6 @@ class ClusterSite {
             [this, index](const std::string& address) { return relay.redirect(index, address); },
             is_new, is_new && index == 0};
         hooked.on_event = [this, index, hook = std::move(hooked.on_event)](const Event& event) {
-            // The shortened first election timeout looks like a late poll.
-            if (!has_begun && event.text.starts_with("poll_late")) return;
             log.add(index, event);
             if (hook) hook(event);
         };
@@ -89,7 +92,6 @@ class ClusterSite {
     const TemporaryDirectory directory{settings.parent_directory};
     ClusterLog log;
     Relay relay;
-    std::atomic<bool> has_begun = false;
 
  private:
     struct Slot {
@@ -110,7 +112,13 @@ class ClusterSite {
         assigned.secret = secret_;
         assigned.on_event = [](const Event&) {};
         replicas_.push_back({std::move(assigned)});
-        if (settings.configure) settings.configure(index, replicas_.back().options);
+        try {
+            if (settings.configure) settings.configure(index, replicas_.back().options);
+        } catch (...) {
+            replicas_.pop_back();
+            throw;
+        }
+        ++size_;
     }
 
     /// The relay depends on the addresses, and `program` would let a Node end the process.
@@ -127,10 +135,15 @@ class ClusterSite {
         require_same(now.bind.empty(), "bind");
         require_same(now.auto_join.empty(), "auto_join");
         require_same(now.program.empty(), "program");
+        require(!now.recovers(),
+                "NodeTestCluster: a replica cannot start with an option for a recovery. Call "
+                "Node::recover with a copy of the options");
     }
 
     const std::string secret_ = random_secret();
     std::deque<Slot> replicas_;
+    std::atomic<std::size_t> size_ = 0;
+    std::string next_address_;  // The relay has it already, after a failed add_joining().
 };
 
 }  // namespace little_raft::node::detail::test_cluster

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "../util/address.hpp"
 
@@ -38,6 +39,18 @@ class Descriptor {
 };
 
 inline constexpr int socket_flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
+
+/// Whether the process can open only a few more file descriptors.
+inline bool is_short_of_descriptors() {
+    constexpr std::size_t few = 16;
+    std::vector<Descriptor> probes;
+    while (probes.size() < few) {
+        const int probe = ::socket(AF_INET, SOCK_STREAM | socket_flags, 0);
+        if (probe < 0) return errno == EMFILE || errno == ENFILE;
+        probes.emplace_back(probe);
+    }
+    return false;
+}
 
 inline void enable_option(const Descriptor& socket, int level, int name) {
     const int on = 1;

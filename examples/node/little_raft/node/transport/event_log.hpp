@@ -18,9 +18,13 @@ class RaftEventLog {
  public:
     explicit RaftEventLog(Logger log) : log_(std::move(log)) {}
 
+    /// A replica that hears no leader asks for votes only once in each election timeout. The time
+    /// between two such requests must not count as a pause.
+    void set_election_timeout(Duration longest) { pause_ = std::max(pause_min, 2 * longest); }
+
     void add(const RaftEvent& event, Time now) {
         Seen& seen = seen_[{event.name, event.reason, event.peer}];
-        seen.streak.add(now);
+        seen.streak.add(now, pause_);
         if (now < seen.quiet_until) {
             ++seen.left_out;
             return;
@@ -38,12 +42,14 @@ class RaftEventLog {
     }
 
  private:
-    /// An event persists if it came in five different seconds, without a pause of ten seconds. A
-    /// burst counts once, because a single change of leader can make many messages stale.
+    static constexpr Duration pause_min = std::chrono::seconds(10);
+
+    /// An event persists if it came in five different seconds, without a pause. A burst counts
+    /// once, because a single change of leader can make many messages stale.
     class Streak {
      public:
-        void add(Time now) {
-            if (now >= counted_at_ + std::chrono::seconds(10)) seconds_ = 0;
+        void add(Time now, Duration pause) {
+            if (now >= counted_at_ + pause) seconds_ = 0;
             if (seconds_ > 0 && now < counted_at_ + std::chrono::seconds(1)) return;
             counted_at_ = now;
             ++seconds_;
@@ -83,6 +89,7 @@ class RaftEventLog {
     }
 
     Logger log_;
+    Duration pause_ = pause_min;
     std::map<std::tuple<std::string_view, std::string_view, std::optional<ReplicaId>>, Seen> seen_;
 };
 

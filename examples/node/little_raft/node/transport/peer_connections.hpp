@@ -159,6 +159,14 @@ class PeerConnections {
         received_.clear();
         received_.push_back({nobody, endpoint_.options.id, {term.value + 1}, TimeoutNow{}});
     }
+    /// Makes the first poll of a new replica start an election, unless another replica has begun
+    /// already. That poll receives a handover from a leader of term 1 that does not exist.
+    void begin_first_election() {
+        if (!received_.empty()) return;
+        received_.push_back({nobody, endpoint_.options.id, {1}, Append{}});
+        received_.push_back({nobody, endpoint_.options.id, {1}, TimeoutNow{}});
+    }
+    RaftEventLog& event_log() { return events_; }
     /// Whether each member is connected and of a version that knows of a cluster's identity.
     bool all_know_identities() const {
         return std::all_of(known_roster_.members().begin(), known_roster_.members().end(),

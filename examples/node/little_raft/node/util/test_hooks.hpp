@@ -17,7 +17,7 @@ struct TestHooks {
     /// Safety: this id has never had a disk. So the first start need not wait for a replica that
     /// could tell of a lost one.
     bool is_new = false;
-    /// The first election timeout is over as soon as the replica takes part.
+    /// The replica starts an election as soon as it takes part. Only for a new cluster.
     bool campaigns_at_once = false;
 };
 
