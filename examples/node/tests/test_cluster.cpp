@@ -294,7 +294,7 @@ TEST_CASE("test_cluster_runs_a_database_and_removes_its_files") {
 
 TEST_CASE("test_cluster_runs_a_machine_that_cannot_be_moved") {
     struct Pinned {
-        using NodeState = NodeStateOffLoop;
+        using NodeState [[maybe_unused]] = NodeStateOffLoop;
         using Command = int;
         explicit Pinned(int first) : sum(first) {}
         int apply(Command more) { return sum += more; }
