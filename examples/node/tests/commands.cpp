@@ -8,11 +8,13 @@ using namespace little_raft;
 using namespace little_raft::node;
 using namespace std::chrono_literals;
 
+constexpr std::size_t kept_answer_bytes_max = node::detail::Tuning().kept_answer_bytes_max;
+
 /// A machine that joins its commands. The test is its log and its clock.
 struct Side {
     Scratch scratch;
     DiskStorage<Proposal> storage{{scratch.path}, [] {}};
-    Commands commands{1000, 1s};
+    Commands commands{1000, 1s, random_number, {.first_window = 256}};
     std::string state, heard;
     Machine machine{
         {[this](auto bytes) { return Answer{state += bytes}; },
@@ -295,4 +297,55 @@ TEST_CASE("read_joins_no_earlier_round") {
     side.machine.apply_read({});
     CHECK(side.heard == ";");
     CHECK(side.machine.ask_for_reads());
+}
+
+TEST_CASE("commands_given_up_keep_their_room") {
+    for (bool is_lost : {false, true}) {
+        Pipelined side;
+        side.submit(std::string(1 << 20, 'x'));
+        const Proposal large = side.commands.next(side.now).value();
+        side.commands.expire(never, "");
+        side.submit("d");
+        const Proposal probe = side.commands.next(side.now).value();
+        CHECK(probe.get_size() == 0);
+        CHECK(!side.commands.next(side.now));
+        CHECK(side.next().get_size() == 0);  // The probe may be lost too.
+        side.apply(is_lost ? probe : large);
+        side.propose_and_apply();
+        CHECK(side.heard.ends_with(";d;"));
+    }
+}
+
+TEST_CASE("commands_with_large_answers_are_answered_and_not_kept") {
+    for (const std::uint64_t version : {2u, 3u}) {
+        Opened side;
+        side.apply({.command = node::detail::RaiseClusterVersion{version}});
+        side.state.assign(kept_answer_bytes_max / 2, 'x');
+        Side leader;
+        leader.copy(side);
+        for (int i = 0; i < 4; ++i) side.submit("b");
+        const Proposal batch = side.next();
+        for (Side* each : {&leader, static_cast<Side*>(&side)}) {
+            each->apply(batch);
+            const bool is_bounded =
+                each->machine.state().kept_answer_bytes() <= kept_answer_bytes_max;
+            CHECK(is_bounded == (version == 3));
+        }
+        CHECK(std::count(side.heard.begin(), side.heard.end(), 'a') == 5);
+        CHECK(side.commands.is_idle());
+    }
+}
+
+TEST_CASE("commands_whose_answers_a_snapshot_lacks_are_applied_once") {
+    Pipelined side;
+    side.apply({.command = node::detail::RaiseClusterVersion{3}});
+    side.state.assign(kept_answer_bytes_max * 2 / 5, 'x');
+    Side leader;
+    leader.copy(side);
+    for (const Proposal& batch : side.batches) leader.apply(batch);
+    side.copy(leader);
+    side.propose_and_apply();
+    CHECK(side.heard.starts_with("maybe;xx"));
+    CHECK(side.heard.ends_with("xabc;"));
+    CHECK(side.state.ends_with("xabc"));
 }

@@ -2,7 +2,6 @@
 #include "little_raft/node/cluster/snapshot_turns.hpp"
 
 #include "journal.hpp"
-#include "little_raft/node/engine/calls/proposer.hpp"
 
 namespace {
 
@@ -97,50 +96,6 @@ TEST_CASE("turns_starve_nobody") {
     turns.on({2}, {2}, status_of(1), start + 800ms);
     CHECK(turns.must_wait(start + 899ms));
     CHECK(!turns.must_wait(start + 900ms));
-}
-
-TEST_CASE("turns_piled_up_commands_leave_in_few_batches") {
-    node::Commands commands(1 << 20, 1s, [] { return 7; }, {.batch_bytes = 100});
-    commands.set_cluster_version(node::detail::version_of_ordered_batches);
-    const auto batches_after_adding = [&](int count) {
-        while (count-- > 0) commands.add({node::Call::submit, std::string(90, 'x'), {}, never});
-        while (commands.next(start)) ++count;
-        return count + 1;
-    };
-    const auto reply = [&](SessionOutcome outcome, std::uint64_t sequence) {
-        const node::Answers answers(1);
-        node::detail::SessionReply made{{1}, sequence, outcome};
-        made.answers = &answers;
-        commands.on_reply(made);
-    };
-    REQUIRE(batches_after_adding(5) == 1);  // It opens the session.
-    reply(SessionOutcome::opened, 7);
-    commands.set_held_by_save(true);
-    commands.set_held_by_save(false);
-    CHECK(batches_after_adding(0) == 4);
-    reply(SessionOutcome::applied, 1);
-    CHECK(batches_after_adding(0) == 1);
-    CHECK(batches_after_adding(3) == 3);
-}
-
-TEST_CASE("turns_commands_go_in_full_batches_during_a_save") {
-    constexpr std::size_t per_batch = 10, cost = sizeof(node::Call) + 1;
-    node::Commands commands(1 << 20, 1s, [] { return 7; }, {.batch_bytes = per_batch * cost});
-    commands.set_cluster_version(node::detail::version_of_ordered_batches);
-    const auto batches_of_single_commands = [&](std::size_t count) {
-        int batches = 0;
-        while (count-- > 0) {
-            commands.add({node::Call::submit, "x", {}, never});
-            while (commands.next(start)) ++batches;
-        }
-        return batches;
-    };
-    REQUIRE(batches_of_single_commands(1) == 1);  // It opens the session.
-    commands.on_reply({{1}, 7, SessionOutcome::opened});
-    commands.set_held_by_save(true);
-    CHECK(batches_of_single_commands(4) == 4);
-    CHECK(batches_of_single_commands(per_batch) == 0);
-    CHECK(batches_of_single_commands(20 * per_batch) == 20);
 }
 
 TEST_CASE("turns_between_nodes") {

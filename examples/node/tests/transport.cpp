@@ -1,6 +1,7 @@
 // Messages as bytes, and the connections that carry them.
 #include "little_raft/node/transport/transport.hpp"
 
+#include "little_raft/node/engine/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "subject.hpp"
 #include "support.hpp"
@@ -149,4 +150,27 @@ TEST_CASE("secret_beyond_loopback") {
     CHECK_THROWS_AS(node::transport_options({.bind = "::"}, {"[::1]:1"}), std::invalid_argument);
     CHECK(node::transport_options({.secret = "sixteen bytes or more"}, named).tls());
     CHECK(node::transport_options({}, {"[::1]:1"}).bind == "::1");
+}
+
+TEST_CASE("parts_work_under_their_earlier_names") {
+    Scratch scratch;
+    asio::io_context io;
+    const Member self{{1}, own_address(1)};
+    const NodeOptions options{self.id, scratch.path, {self}, false, self.address};
+    node::Machine::Storage storage(node::storage_options(options), [] {});
+    node::NodeTransport transport(io, node::transport_options(options, storage.start()));
+    node::Commands commands(1000, 1s);
+    node::Machine machine({}, storage, commands);
+    Replica replica(self.id, options.members, transport, machine, storage,
+                    node::raft_options(options));
+
+    node::Wishes wishes(transport, machine, replica.status(), 1s);
+    wishes.add({node::Call::transfer, {}, self, never});
+    CHECK(!wishes.advance({}));
+    CHECK(!wishes.is_idle());
+    CHECK(!wishes.best_heir({}));
+    node::Handover handover(self.id, transport, replica.status(), 1s);
+    CHECK(!handover.best_heir({}));
+    node::MemberChanges changes(self.id, transport, machine, replica.status(), 1s);
+    CHECK(!changes.advance({}));
 }

@@ -212,6 +212,11 @@ class AdminRequests {
     bool news_ = false;
 };
 
+/// As a base, it is constructed before the AdminRequests that uses it.
+struct OwnAdministration {
+    AdminRequests<SystemEnvironment>::Administration administration;
+};
+
 }  // namespace detail
 
 // The names of version 0.1.0.
@@ -221,23 +226,23 @@ using Note = detail::PeerMessage;
 using NodeTransport = Transport<Proposal, detail::StreamedSnapshot>;
 
 /// AdminRequests for a program without a Driver.
-class Wishes : detail::Administration<NodeTransport::View, Machine>,
-               public detail::AdminRequests<detail::SystemEnvironment> {
-    using Own = detail::Administration<NodeTransport::View, node::Machine>;
-
+class Wishes : detail::OwnAdministration, public detail::AdminRequests<detail::SystemEnvironment> {
  public:
     Wishes(NodeTransport& transport, node::Machine& machine, const Status& status,
            Duration election_timeout)
-        : Own(transport, machine, status, attempt_time, election_timeout, transport.logger()),
-          AdminRequests(transport, machine, status, election_timeout, *this,
+        : OwnAdministration{{transport, machine, status, attempt_time, election_timeout,
+                             transport.logger()}},
+          AdminRequests(transport, machine, status, election_timeout, administration,
                         [&transport](ReplicaId to, const Note& note) {
                             transport.send_note(to, to_bytes(note));
                         }) {}
 
-    std::optional<ReplicaId> best_heir(Time now) const { return transfer.best_target(now); }
+    std::optional<ReplicaId> best_heir(Time now) const {
+        return administration.transfer.best_target(now);
+    }
     bool advance(Time now) {
         const bool for_requests = AdminRequests::advance(now);
-        return Own::advance(now) || for_requests;
+        return administration.advance(now) || for_requests;
     }
 };
 

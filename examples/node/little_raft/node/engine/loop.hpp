@@ -72,7 +72,8 @@ class BasicLoop {
                   Env::now() + options_.election_timeout,
                   [&monitor](const NodeError* error, auto) {
                       if (!error) monitor.on_read();
-                  }});
+                  }},
+                 Env::now());
         };
         driver_.report_to(monitor, {[this](Report& report) { complete(report); }, begin_read});
     }
@@ -132,8 +133,8 @@ class BasicLoop {
         machine_.advance();
         announce_save(now);
         inbox_.take_each(
-            [this](PendingCommand& command, std::string_view bytes) { take(command, bytes); },
-            [this](Call& call) { take(std::move(call)); });
+            [&](PendingCommand& command, std::string_view bytes) { take(command, bytes, now); },
+            [&](Call& call) { take(std::move(call), now); });
         ask_leader(now);
     }
 
@@ -194,20 +195,20 @@ class BasicLoop {
 
     // ----- Calls ---------------------------------------------------------------------------------
 
-    void take(PendingCommand& command, std::string_view bytes) {
+    void take(PendingCommand& command, std::string_view bytes, Time now) {
         if (driver_.is_stopping()) return fail(command.ended, NodeError::not_done, stops);
-        calls_.add_command(command, bytes);
+        calls_.add_command(command, bytes, now);
     }
 
-    void take(Call&& call) {
+    void take(Call&& call, Time now) {
         if (driver_.is_stopping()) return call.fail(NodeError::not_done, stops);
-        if (call.is_shed) return call.fail(NodeError::not_done, too_many_calls);
+        if (call.is_shed) return calls_.refuse(call, "too many calls wait");
         switch (call.kind) {
             case Call::submit:
                 return proposer_.add(std::move(call));
             case Call::read:
             case Call::read_local:
-                return calls_.add_read(std::move(call));
+                return calls_.add_read(std::move(call), now);
             case Call::add:
             case Call::remove:
             case Call::transfer:

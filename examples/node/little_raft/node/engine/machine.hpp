@@ -44,6 +44,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
               [&proposer](const SessionReply& reply) { proposer.on_reply(reply); }, Env::tuning(),
               log_) {
         proposer_.set_needs_time(state_.service().needs_time());
+        state_.on_early_answers = std::bind_front(&Proposer::on_early_answers, &proposer);
     }
     BasicMachine(const BasicMachine&) = delete;
 
@@ -117,17 +118,22 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     /// See ReadQueue.
     std::size_t read_count() const { return reads_.size(); }
+    ReadQueue<Env>& reads() { return reads_; }
+    /// Those that found too many others, since the start.
+    std::uint64_t refused_watches() const { return refused_watches_; }
     void add_read(Call call) { reads_.add(std::move(call)); }
     bool has_reads() const { return reads_.size() > 0; }
     bool ask_for_reads() { return reads_.maybe_begin_round(); }
     void expire_reads(Time now, const std::string& why) { reads_.expire(now, why); }
     void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
     Time first_watch_deadline() const { return watches_.first_deadline(); }
-    /// Serves local reads and watches, after a poll. Returns when it wants to be called again.
+    /// Serves the reads that are ready, and watches, after a poll. Returns when it wants to be
+    /// called again.
     Time serve_at_rest(Index applied) {
         if (!is_at_rest()) return never;
-        reads_.serve_local();
-        return watches_.advance(applied);
+        serve_reads();
+        const Time for_watches = watches_.advance(applied);
+        return reads_.has_ready() ? Time{} : for_watches;
     }
 
     /// Precondition: it is at rest, and has timers.
@@ -174,10 +180,13 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
         if (std::holds_alternative<VerifyState>(proposal.command)) return take_digest(proposal);
-        const Time pause_at = Env::now() + step_time;
+        const Time pause_at = Env::now() + slice_time;
+        const bool has_paused = state_.is_inside_entry();
         bool is_done = true;
         attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
         if (proposal.client == ClientId{}) on_cluster_state();
+        // Liveness: under a load of long entries, hardly any poll ends at rest.
+        if (has_paused && is_done) serve_at_rest(state_.position().index);
         return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }
     void register_transition_state(const Proposal::Id& id, TransitionState state) {
@@ -187,15 +196,14 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     std::vector<Read> get_pending_reads() { return std::vector<Read>(reads_.take_round() ? 1 : 0); }
     void apply_read(const Read&) {
         if (!error_.empty() || files_.is_in_doubt()) return reads_.abandon_round();
-        reads_.serve_round([this](Call watch) { watches_.add(std::move(watch)); });
+        reads_.confirm_round();
+        serve_reads();
     }
     void abandon_read(const Read&) { reads_.abandon_round(); }
 
     bool is_raft_state_busy() const { return jobs_.is_busy(); }
 
  private:
-    static constexpr std::chrono::milliseconds step_time{2};
-
     // ----- What the adapter calls ----------------------------------------------------------------
 
     void begin_save(std::shared_ptr<typename Storage::Draft> draft, auto install) {
@@ -222,6 +230,14 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     }
 
     // ---------------------------------------------------------------------------------------------
+
+    void serve_reads() {
+        reads_.serve([this](Call watch) {
+            if (!watches_.is_full()) return watches_.add(std::move(watch));
+            ++refused_watches_;
+            watch.fail(NodeError::not_done, "not done: too many watches wait");
+        });
+    }
 
     /// The entry of a timer stays before all timers that a recovery has skipped. So it fires none
     /// of those, whatever the commands before that entry do.
@@ -270,8 +286,9 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     ReplicatedState state_;
     ClusterState& cluster_ = state_.cluster;
     ProposalQueue proposals_;
-    ReadQueue reads_;
+    ReadQueue<Env> reads_;
     Watches<Env> watches_;
+    std::uint64_t refused_watches_ = 0;
     bool proposed_identity_ = false;
     std::string error_;
     Files files_{state_, storage_, log_};

@@ -38,6 +38,10 @@ struct Tuning {
     /// Idempotency keys. Safety: these decide what the log means, so they can never change.
     std::size_t keys_max = 250'000;
     std::chrono::microseconds key_age_min = std::chrono::minutes(1);
+    /// Of the answers that one session keeps, and again of the batch that is being applied.
+    std::size_t kept_answer_bytes_max = std::size_t{8} << 20;
+    /// The commands that a replica proposes before it has measured anything; see FlightWindow.
+    std::size_t first_window = 16;
 };
 
 }  // namespace detail

@@ -30,15 +30,30 @@ class Calls {
     /// Since the start.
     std::uint64_t commands_taken() const { return commands_taken_; }
 
-    void add_command(PendingCommand& command, std::string_view bytes) {
+    void add_command(PendingCommand& command, std::string_view bytes, Time now) {
         ++commands_taken_;
-        proposer_.add(std::move(command), bytes);
+        proposer_.add(std::move(command), bytes, now);
     }
 
-    void add_read(Call&& call) {
+    void add_read(Call&& call, Time now) {
         if (machine_.read_count() * call.size() > call_bytes_max(context_.options))
-            return call.fail(NodeError::not_done, "not done: too many reads wait");
+            return refuse(call, "too many reads wait");
+        if (!machine_.reads().admits(call.deadline, now)) return refuse(call, overloaded);
         machine_.add_read(std::move(call));
+    }
+
+    /// For a call that comes on top of too much work.
+    void refuse(Call& call, const char* why) {
+        ++refusals_;
+        call.fail(NodeError::not_done, std::string("not done: ") + why);
+    }
+    /// The calls that were refused for their load, since the start.
+    std::uint64_t refusals() const {
+        return refusals_ + proposer_.refusals() + machine_.refused_watches();
+    }
+    /// For how long a new command or read would wait behind others, whichever is longer.
+    Duration expected_wait() const {
+        return std::max(proposer_.expected_wait(), machine_.reads().expected_wait());
     }
 
     /// Sends what waits, if the leader can be reached. True: there is news for this replica.
@@ -100,7 +115,7 @@ class Calls {
     AnswerExchange answer_exchange_{machine_.state().runner().keys, status_.id,
                                     context_.options.election_timeout, context_.send};
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
-    std::uint64_t commands_taken_ = 0;
+    std::uint64_t commands_taken_ = 0, refusals_ = 0;
 };
 
 }  // namespace little_raft::node::detail

@@ -5,6 +5,10 @@
 // session applies each only after its predecessor. So commands take effect once, and in the order
 // in which they were submitted. In the first cluster version, one batch is in flight at a time.
 //
+// FlightWindow bounds the work in flight, and Admission refuses what would wait too long. A batch
+// whose calls have all expired is given up. It is not repeated, but may still be in the log. So it
+// keeps its room until it, or an entry behind it, is applied.
+//
 // A session keeps answers in the state of every replica, until a later proposal says that they have
 // arrived. If they are large and no batch follows, a proposal without commands says so.
 #ifndef LITTLE_RAFT_NODE_PROPOSER_HPP
@@ -15,6 +19,7 @@
 
 #include "../../util/crypto.hpp"
 #include "../state/session_table.hpp"
+#include "admission.hpp"
 #include "answer_exchange.hpp"
 #include "waiting_commands.hpp"
 
@@ -33,6 +38,12 @@ class Proposer {
           tuning_(tuning) {}
 
     bool is_idle() const { return waiting_.empty() && in_flight_.empty(); }
+
+    /// The commands that were refused for their load, since the start.
+    std::uint64_t refusals() const { return refusals_; }
+    /// For how long a new command would wait before it is proposed. Zero if that is short or
+    /// unknown.
+    Duration expected_wait() const { return admission_.time_for(waiting_.work()); }
 
     /// Whether the state holds large answers for this process.
     bool has_kept_answers() const { return has_kept_answers_; }
@@ -63,11 +74,15 @@ class Proposer {
     }
 
     /// The bytes are in the command, or else beside it.
-    void add(PendingCommand&& command, std::string_view small_command) {
+    void add(PendingCommand&& command, std::string_view small_command, Time now = {}) {
         if (command.size > command_bytes_max)
             return fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
         if (!waiting_.empty() && waiting_.cost() + command.cost() > bytes_max_)
-            return fail(command.ended, NodeError::not_done, "not done: too many commands wait");
+            return refuse(command, "too many commands wait");
+        call_timeout_ = command.deadline - now;
+        if (admission_.knows_speed() && !waiting_.empty() &&
+            !admission_.admits(waiting_.work(), call_timeout_ - window_.latency()))
+            return refuse(command, overloaded);
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
         waiting_.add(std::move(command), small_command);
     }
@@ -78,15 +93,18 @@ class Proposer {
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
     std::optional<Proposal> next(Time now) {
+        if (window_.has_measurement()) end_round(now);
+        if (waiting_.empty()) end_backlog();
         if (!is_idle()) busy_at_ = now;
         if (session_ == ClientId{} || is_idle()) return next_for_session(now);
+        if (in_flight_.empty() && !has_room()) return probe_given_up(now);
         if (proposed_ > 0 && repeat_at_ && now >= *repeat_at_) {
             back_off(now);
             if (proposed_ > 1) return probe();
             proposed_ = 0;
         }
         if (!repeat_at_) back_off(now);
-        if (proposed_ == in_flight_.size() && !maybe_make_batch()) return std::nullopt;
+        if (proposed_ == in_flight_.size() && !maybe_make_batch(now)) return std::nullopt;
         const Flight& flight = in_flight_[proposed_++];
         // Safety: once this is applied, no batch before the first in flight can be, so one that
         // was given up never overtakes it.
@@ -100,12 +118,9 @@ class Proposer {
         return proposal;
     }
 
-    /// While a long save holds the state, nothing is answered here. Commands then go in full
-    /// batches, so that many fit in flight, and the others apply them meanwhile. What still piles
-    /// up leaves a few batches at a time, and so does not hold up the commands of other replicas.
+    /// While a long save holds the state, nothing is answered here. That is no sign of overload.
     void set_held_by_save(bool is_held) {
-        is_held_ = is_held;
-        drains_ |= is_held;
+        if (is_held) end_backlog();
     }
 
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
@@ -125,6 +140,7 @@ class Proposer {
         if (reply.outcome == SessionOutcome::opened) {
             if (session_ != ClientId{} || reply.sequence != nonce_) return;
             session_ = reply.client;
+            window_.on_settled(0, 0);
             return propose_at_once();
         }
         if (reply.outcome == SessionOutcome::closed) {
@@ -132,7 +148,11 @@ class Proposer {
             to_close_ = {};
             return propose_at_once();
         }
+        if (reply.outcome == SessionOutcome::applied)
+            window_.on_applied(reply.client.value,
+                               work_of(reply.answers->size(), reply.command_bytes));
         if (reply.client != session_) return;
+        if (!given_up_.empty()) settle_given_up(reply.sequence);
         has_kept_answers_ = reply.keeps_large_answers;
         if (has_kept_answers_) to_close_ = session_;
         if (reply.outcome == SessionOutcome::expired) return on_expired();
@@ -140,14 +160,25 @@ class Proposer {
         if (reply.answers) on_answers(reply.sequence, *reply.answers);
     }
 
+    /// The first answers of a batch that is being applied. The state drops them afterwards.
+    void on_early_answers(ClientId client, std::uint64_t sequence, const Answers& answers) {
+        if (client != session_ || in_flight_.empty() || in_flight_.front().sequence != sequence)
+            return;
+        in_flight_.front().may_be_applied = true;
+        auto& commands = in_flight_.front().group.commands;
+        for (std::size_t i = 0; i < std::min(answers.size(), commands.size()); ++i)
+            if (commands[i].ended) deliver(answers[i], commands[i].ended);
+    }
+
     /// Ends the calls whose deadline is `now` or earlier.
     void expire(Time now, const std::string& why) {
         for (Flight& flight : in_flight_) flight.expire(now, why);
         while (!in_flight_.empty() && in_flight_.front().is_given_up()) {
-            forget_first_batch();
+            given_up_.push_back(take_first_batch());
             if (proposed_ > 0) repeat_at_ = Time{};  // If it was lost, the others were refused.
         }
         waiting_.expire(now, "not done: " + why);
+        if (waiting_.empty()) end_backlog();
     }
 
  private:
@@ -171,8 +202,19 @@ class Proposer {
         }
     };
 
+    /// What a batch takes while it is in flight.
+    struct Room {
+        std::uint64_t sequence, work;
+        std::size_t bytes;
+    };
+
     static constexpr std::chrono::milliseconds release_after{100};
-    static constexpr std::size_t draining_batches_max = 4;
+
+    void refuse(PendingCommand& command, const char* why) {
+        ++refusals_;
+        has_refused_ = true;
+        fail(command.ended, NodeError::not_done, std::string("not done: ") + why);
+    }
 
     void restart_timer() {
         repeat_at_.reset();
@@ -191,6 +233,7 @@ class Proposer {
         back_off(now);
         if (closes) return Proposal{to_close_, 0, 0, CloseSession{}};
         if (is_idle()) return release_before(sequence_ + 1);
+        window_.on_opening(now);
         return Proposal{{}, nonce_, 0, OpenSession{tuning_.sessions_max, 1}};
     }
 
@@ -209,16 +252,67 @@ class Proposer {
         if (!in_flight_.empty() && in_flight_.front().sequence <= probed_up_to_) propose_at_once();
     }
 
-    bool maybe_make_batch() {
-        drains_ &= is_held_ || !waiting_.empty();
-        const bool holds_back = drains_ && in_flight_.size() >= draining_batches_max &&
-                                !(is_held_ && waiting_.has_full_group());
-        const bool has_room = pipelines_ && !holds_back &&
-                              in_flight_.size() < tuning_.in_flight_max &&
-                              in_flight_bytes_ < tuning_.in_flight_bytes_max;
-        if (waiting_.empty() || (!in_flight_.empty() && !has_room)) return false;
+    /// Batches that were given up fill the window. They may be lost, and the probe finds that out.
+    std::optional<Proposal> probe_given_up(Time now) {
+        if (now < repeat_at_) return std::nullopt;
+        back_off(now);
+        return release_before(sequence_ + 1);
+    }
+    /// The log has applied an entry of this session with this sequence.
+    void settle_given_up(std::uint64_t sequence) {
+        for (; !given_up_.empty() && given_up_.front().sequence <= sequence; given_up_.pop_front())
+            settle(given_up_.front());
+        if (in_flight_.empty()) restart_timer();
+    }
+    void settle(const Room& room) {
+        in_flight_bytes_ -= room.bytes;
+        window_.on_settled(room.sequence, room.work);
+        admission_.on_done(room.work);
+    }
+
+    void end_round(Time now) {
+        if (window_.take_measurement(now, call_timeout_)) admission_.reset();
+        if (!waiting_.empty()) admission_.on_backlog(now);
+    }
+
+    /// A little room does not count, or the batches would get ever smaller.
+    bool has_room() const {
+        const bool may_follow = pipelines_ && in_flight_.size() < tuning_.in_flight_max;
+        return (in_flight_.empty() || may_follow) &&
+               in_flight_bytes_ < tuning_.in_flight_bytes_max &&
+               window_.room() > std::min(waiting_.work(), window_.size() / 8);
+    }
+
+    void end_backlog() {
+        admission_.reset();
+        has_refused_ = false;
+    }
+
+    /// A command that would be answered after its deadline could only end as unknown. A burst that
+    /// just fits its timeout must pass, so there is no margin before the first refusal.
+    void refuse_late_commands(Time now) {
+        Duration needed = window_.latency();
+        if (has_refused_)
+            needed = std::max(needed, std::min(window_.latency_bound(), call_timeout_ / 4 * 3));
+        const std::size_t count = waiting_.count();
+        waiting_.expire(now + needed, std::string("not done: ") + overloaded);
+        refusals_ += count - waiting_.count();
+        has_refused_ |= count > waiting_.count();
+    }
+
+    bool maybe_make_batch(Time now) {
+        if (waiting_.empty() || !has_room()) return false;
+        window_.prepare(now);
+        const bool has_backlog = waiting_.work() > window_.room();
+        // Liveness: a batch goes into an empty window, and so corrects a latency that is too high.
+        if (admission_.knows_speed() || (has_backlog && !window_.is_empty()))
+            refuse_late_commands(now);
+        if (waiting_.empty()) return false;
         if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
-        CommandGroup group = waiting_.take_first();
+        // Answers come at the end of a batch, so several batches keep the cluster busy.
+        const std::uint64_t share = has_backlog && pipelines_ ? window_.size() / 4 : UINT64_MAX;
+        CommandGroup group = waiting_.take_first(std::min(window_.room(), share));
+        window_.on_proposed(sequence_ + 1, group.work(), group.commands.size(), now);
         SharedBytes commands = group.take_batch();
         in_flight_bytes_ += group.cost;
         in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
@@ -236,7 +330,7 @@ class Proposer {
         if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
         if (exchange_ && waits_for_look_up(flight, answers)) return;
         for (std::size_t i = 0; i < answers.size(); ++i) deliver(answers[i], commands[i].ended);
-        forget_first_batch();
+        settle(take_first_batch());
     }
 
     bool waits_for_look_up(Flight& flight, const Answers& answers) {
@@ -261,11 +355,13 @@ class Proposer {
         succeed(ended, answer.bytes);
     }
 
-    void forget_first_batch() {
-        in_flight_bytes_ -= in_flight_.front().group.cost;
+    Room take_first_batch() {
+        const Flight& flight = in_flight_.front();
+        const Room room{flight.sequence, flight.group.work(), flight.group.cost};
         in_flight_.pop_front();
         if (proposed_ > 0) --proposed_;
         restart_timer();
+        return room;
     }
 
     /// Safety: a batch goes into a new session only if it was certainly not applied in the old one.
@@ -275,8 +371,9 @@ class Proposer {
         while (std::any_of(in_flight_.begin(), in_flight_.end(),
                            std::mem_fn(&Flight::may_be_applied))) {
             in_flight_.front().expire(never, "this replica was away for too long");
-            forget_first_batch();
+            settle(take_first_batch());
         }
+        settle_given_up(sequence_);
         propose_at_once();
     }
 
@@ -285,16 +382,22 @@ class Proposer {
     std::function<std::uint64_t()> draw_nonce_;
     Tuning tuning_;
     AnswerExchange* exchange_ = nullptr;
-    bool is_held_ = false, drains_ = false;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     WaitingCommands waiting_{tuning_.batch_bytes};
-    std::deque<Flight> in_flight_;  // With consecutive sequences, up to sequence_.
-    std::size_t in_flight_bytes_ = 0;
-    std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
+    std::deque<Flight> in_flight_;     // With consecutive sequences, up to sequence_.
+    std::deque<Room> given_up_;        // Before those in flight.
+    std::size_t in_flight_bytes_ = 0;  // Of both.
+    std::size_t proposed_ = 0;         // So many of those in flight are on their way to the leader.
     std::uint64_t probed_up_to_ = 0;
     std::optional<Time> repeat_at_;
     int repeats_ = 0;
+
+    FlightWindow window_{tuning_.first_window};
+    Admission admission_;
+    Duration call_timeout_ = Duration::max();  // Of the latest command.
+    std::uint64_t refusals_ = 0;
+    bool has_refused_ = false;  // Since no command waited.
 
     ClientId session_, to_close_;
     std::uint64_t nonce_ = draw_nonce_(), sequence_ = 0;

@@ -3,25 +3,31 @@
 #define LITTLE_RAFT_NODE_READ_QUEUE_HPP
 
 #include "../../api/request.hpp"
+#include "admission.hpp"
+#include "time_slice.hpp"
 
 namespace little_raft::node::detail {
 
+template <class Host>
 class ReadQueue {
  public:
-    std::size_t size() const { return waiting_.size() + in_round_.size() + local_.size(); }
-    void add(Call call) {
-        (call.kind == Call::read_local ? local_ : waiting_).push_back(std::move(call));
+    std::size_t size() const { return waiting_.size() + in_round_.size() + ready_count(); }
+    bool has_ready() const { return ready_count() > 0; }
+    /// For how long a new read would wait behind the others. Zero if that is short or unknown.
+    Duration expected_wait() const { return admission_.time_for(size()); }
+    bool admits(Time deadline, Time now) {
+        return !admission_.knows_speed() || admission_.admits(size() + 1, deadline - now);
     }
 
-    /// These need no round.
-    void serve_local() {
-        for (Call& call : std::exchange(local_, {})) call.succeed();
+    /// A local read needs no round.
+    void add(Call call) {
+        (call.kind == Call::read_local ? ready_ : waiting_).push_back(std::move(call));
     }
 
     /// Called while a leader is known. True: the replica has a new round to take.
     bool maybe_begin_round() {
         if (round_ != Round::none || (waiting_.empty() && in_round_.empty())) return false;
-        for (Call& call : std::exchange(waiting_, {})) in_round_.push_back(std::move(call));
+        move_all(waiting_, in_round_);
         round_ = Round::wanted;
         return true;
     }
@@ -31,29 +37,63 @@ class ReadQueue {
         round_ = Round::under_way;
         return true;
     }
-    /// `keep_watching(call)` takes those whose condition does not hold.
-    void serve_round(const auto& keep_watching) {
+    /// Its reads may see the present state, or any later state.
+    void confirm_round() {
         round_ = Round::none;
-        for (Call& call : std::exchange(in_round_, {}))
-            call.holds() ? call.succeed() : keep_watching(std::move(call));
+        move_all(in_round_, ready_);
     }
     /// Its reads go into the next one.
     void abandon_round() { round_ = Round::none; }
 
+    /// Serves the reads that are ready, for one slice of time. `keep_watching(call)` takes those
+    /// whose condition does not hold.
+    void serve(const auto& keep_watching) {
+        if (!has_ready()) return;
+        TimeSlice<Host> slice;
+        const std::size_t first = served_;
+        do {
+            Call& call = ready_[served_++];
+            call.holds() ? call.succeed() : keep_watching(std::move(call));
+        } while (has_ready() && !slice.is_over());
+        if (!has_ready()) return forget_served();
+        admission_.on_done(served_ - first);
+        admission_.on_backlog(Host::now());
+    }
+
     void expire(Time now, const std::string& why) {
-        for (auto* calls : {&in_round_, &waiting_, &local_}) {
+        if (size() == 0) return;
+        forget_served();
+        for (auto* calls : {&ready_, &in_round_, &waiting_}) {
             fail_overdue(*calls, now, NodeError::not_done, "not done: " + why);
             std::erase_if(*calls, std::mem_fn(&Call::has_ended));
         }
+        forget_served();
     }
 
  private:
     enum class Round { none, wanted, under_way };
 
+    static void move_all(std::vector<Call>& from, std::vector<Call>& to) {
+        if (to.empty()) return to.swap(from);
+        for (Call& call : std::exchange(from, {})) to.push_back(std::move(call));
+    }
+
+    std::size_t ready_count() const { return ready_.size() - served_; }
+
+    void forget_served() {
+        ready_.erase(ready_.begin(), ready_.begin() + static_cast<std::ptrdiff_t>(served_));
+        served_ = 0;
+        if (!ready_.empty()) return;
+        ready_ = std::vector<Call>();  // The memory of a burst is given back.
+        admission_.reset();
+    }
+
     // Safety: a read joins no round that began before it came.
     std::vector<Call> waiting_, in_round_;
-    std::vector<Call> local_;
+    std::vector<Call> ready_;
+    std::size_t served_ = 0;  // At the front of ready_.
     Round round_ = Round::none;
+    Admission admission_;
 };
 
 }  // namespace little_raft::node::detail

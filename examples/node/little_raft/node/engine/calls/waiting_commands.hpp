@@ -7,6 +7,7 @@
 
 #include "../../api/request.hpp"
 #include "../state/proposal.hpp"
+#include "flight_window.hpp"
 
 namespace little_raft::node::detail {
 
@@ -21,12 +22,19 @@ struct PendingCommand {
     std::size_t cost() const { return sizeof(Call) + size; }
 };
 
+/// See work_of() and PendingCommand::cost().
+inline std::uint64_t work_of_cost(std::size_t commands, std::size_t cost) {
+    return work_of(commands, cost - commands * sizeof(Call));
+}
+
 struct CommandGroup {
     std::vector<PendingCommand> commands = {};
     std::string small_commands = {};
     std::size_t cost = 0;
     Time first_deadline = never;
     bool has_conditions = false;  ///< One of its commands has.
+
+    std::uint64_t work() const { return work_of_cost(commands.size(), cost); }
 
     /// As Batch::commands. Afterwards the group has no bytes.
     SharedBytes take_batch() {
@@ -52,6 +60,12 @@ struct CommandGroup {
         commands.push_back(std::move(command));
     }
 
+    /// For a command that visit() has found in another group.
+    void take_over(PendingCommand& command, std::string_view bytes) {
+        const bool is_small = !command.own_bytes;
+        add(std::move(command), is_small ? bytes : std::string_view());
+    }
+
     /// Calls `use(command, bytes)` for each.
     void visit(const auto& use) {
         std::string_view small = small_commands;
@@ -72,7 +86,8 @@ class WaitingCommands {
 
     bool empty() const { return groups_.empty(); }
     std::size_t cost() const { return cost_; }
-    bool has_full_group() const { return groups_.size() > 1; }
+    std::size_t count() const { return count_; }
+    std::uint64_t work() const { return work_of_cost(count_, cost_); }
 
     void add(PendingCommand&& command, std::string_view small_command) {
         // A command with conditions may have to wait for the cluster version. Those before it need
@@ -81,15 +96,19 @@ class WaitingCommands {
             (command.has_conditions && !groups_.back().has_conditions))
             groups_.emplace_back().commands.reserve(last_group_size_);
         cost_ += command.cost();
+        ++count_;
         groups_.back().add(std::move(command), small_command);
     }
 
     /// Precondition of these two: !empty().
     bool first_has_conditions() const { return groups_.front().has_conditions; }
-    CommandGroup take_first() {
+    /// Takes at least one command, and otherwise no more than `work_max`.
+    CommandGroup take_first(std::uint64_t work_max) {
+        if (groups_.front().work() > work_max) split_first(work_max);
         CommandGroup group = std::move(groups_.front());
         groups_.pop_front();
         cost_ -= group.cost;
+        count_ -= group.commands.size();
         last_group_size_ = group.commands.size();
         return group;
     }
@@ -106,16 +125,29 @@ class WaitingCommands {
     }
 
  private:
+    void split_first(std::uint64_t work_max) {
+        CommandGroup head, rest;
+        rest.commands.reserve(groups_.front().commands.size());
+        std::uint64_t work = 0;
+        groups_.front().visit([&](PendingCommand& command, std::string_view bytes) {
+            work += work_of(1, command.size);
+            (head.commands.empty() || work <= work_max ? head : rest).take_over(command, bytes);
+        });
+        groups_.pop_front();
+        if (!rest.commands.empty()) groups_.push_front(std::move(rest));
+        groups_.push_front(std::move(head));
+    }
+
     void end_if(const auto& has_any, const auto& ends, const std::string& why) {
         for (CommandGroup& group : groups_) {
             if (!has_any(group)) continue;
             CommandGroup kept;
             group.visit([&](PendingCommand& command, std::string_view bytes) {
                 if (ends(command)) return fail(command.ended, NodeError::not_done, why);
-                const bool is_small = !command.own_bytes;
-                kept.add(std::move(command), is_small ? bytes : std::string_view());
+                kept.take_over(command, bytes);
             });
             cost_ -= group.cost - kept.cost;
+            count_ -= group.commands.size() - kept.commands.size();
             group = std::move(kept);
         }
         std::erase_if(groups_, [](const CommandGroup& group) { return group.commands.empty(); });
@@ -123,7 +155,7 @@ class WaitingCommands {
 
     std::size_t group_cost_max_;
     std::deque<CommandGroup> groups_;
-    std::size_t cost_ = 0;
+    std::size_t cost_ = 0, count_ = 0;
     std::size_t last_group_size_ = 0;  // The next one is likely the same.
 };
 

@@ -30,10 +30,14 @@ class ReplicatedState {
     ReplicatedState(Service service, OnReply on_reply, const Tuning& tuning = {}, Logger log = {})
         : service_(std::move(service)),
           on_reply_(std::move(on_reply)),
+          kept_answer_bytes_max_(tuning.kept_answer_bytes_max),
           runner_(service_, tuning),
           log_(std::move(log)) {}
 
     ClusterState cluster;
+    /// Gets the answers so far of the batch that is being applied, before their bytes are dropped.
+    std::function<void(ClientId, std::uint64_t sequence, const Answers&)> on_early_answers =
+        [](ClientId, std::uint64_t, const Answers&) {};
 
     const Service& service() const { return service_; }
     CommandRunner& runner() { return runner_; }
@@ -59,16 +63,14 @@ class ReplicatedState {
         for (std::string_view rest = commands.substr(batch_->bytes_applied); !rest.empty();) {
             const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
             batch_->answers.push_back(runner_.run(id, BatchItem::take_first(rest)));
+            batch_->answer_bytes += batch_->answers.back().bytes.size();
+            if (batch_->answer_bytes > kept_answer_bytes_max_) drop_answers_so_far(entry);
             if (!rest.empty() && should_pause()) {
                 batch_->bytes_applied = commands.size() - rest.size();
                 return false;
             }
         }
-        Answers answers = std::move(batch_->answers);
-        batch_.reset();
-        if (!answers.empty()) runner_.end_entry();
-        if (!cluster.skipped_timers.empty()) forget_removed_timers();
-        if (entry.client != ClientId{}) on_reply_(sessions_.record(entry, std::move(answers)));
+        end_batch(entry);
         return true;
     }
 
@@ -111,6 +113,7 @@ class ReplicatedState {
     struct BatchUnderWay {
         std::size_t bytes_applied = 0;
         Answers answers = {};
+        std::size_t answer_bytes = 0;  // Since they were last dropped.
     };
 
     static void require_known(std::uint64_t version) {
@@ -154,6 +157,30 @@ class ReplicatedState {
         return true;
     }
 
+    void end_batch(const Proposal& entry) {
+        // The batches in flight stay within the bound if each is below its share.
+        const bool is_large =
+            batch_->answer_bytes > kept_answer_bytes_max_ / Tuning().in_flight_max;
+        Answers answers = std::move(batch_->answers);
+        batch_.reset();
+        if (!answers.empty()) runner_.end_entry();
+        if (!cluster.skipped_timers.empty()) forget_removed_timers();
+        if (entry.client == ClientId{}) return;
+        on_reply_(sessions_.record(entry, std::move(answers)));
+        if (is_large && may_drop_answers()) sessions_.trim(entry.client, kept_answer_bytes_max_);
+    }
+
+    /// Safety: version 0.1.0 would take a dropped answer for an empty result.
+    bool may_drop_answers() const { return cluster.version >= version_of_services; }
+
+    /// The submitter has taken them, unless it gets this batch within a snapshot.
+    void drop_answers_so_far(const Proposal& entry) {
+        if (!may_drop_answers()) return;
+        on_early_answers(entry.client, entry.sequence, batch_->answers);
+        for (Answer& answer : batch_->answers) drop_bytes(answer);
+        batch_->answer_bytes = 0;
+    }
+
     void run_timer(std::chrono::microseconds time) {
         runner_.begin_entry(position_, time);
         const Answer answer = runner_.run_timer();
@@ -182,6 +209,7 @@ class ReplicatedState {
 
     Service service_;
     OnReply on_reply_;
+    std::size_t kept_answer_bytes_max_;
     CommandRunner runner_;
     Logger log_;
     SessionTable sessions_;

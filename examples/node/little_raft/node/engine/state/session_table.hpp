@@ -21,12 +21,20 @@ struct SessionReply {
     SessionOutcome outcome = SessionOutcome::closed;
     const Answers* answers = nullptr;  ///< If it is `applied` or `repeated`. Valid during the call.
     bool keeps_large_answers = false;  ///< The session, after this entry.
+    std::size_t command_bytes = 0;     ///< Of the batch.
 };
 
 inline std::size_t bytes_in(const Answers& answers) {
     std::size_t bytes = 0;
     for (const Answer& answer : answers) bytes += answer.bytes.size();
     return bytes;
+}
+
+/// Frees the answer's memory. A small answer stays, since nothing would be gained.
+inline void drop_bytes(Answer& answer) {
+    if (answer.is_gone || answer.bytes.size() <= sizeof(Answer)) return;
+    Answer gone{.bytes = {}, .is_gone = true};
+    std::swap(answer, gone);
 }
 
 class SessionTable {
@@ -60,6 +68,16 @@ class SessionTable {
         session.answers.push_back({batch.sequence, std::move(answers)});
         session.answers_max = std::max<std::uint64_t>(session.answers_max, session.answers.size());
         return reply(session, batch, SessionOutcome::applied, &session.answers.back().answer);
+    }
+
+    /// Drops the oldest answers beyond `bytes_max`. Safety: the count of kept batches stays,
+    /// because it decides which batch applies next.
+    void trim(ClientId client, std::size_t bytes_max) {
+        auto& batches = table_.use(client)->answers;
+        std::size_t bytes = 0;
+        for (auto batch = batches.rbegin(); batch != batches.rend(); ++batch)
+            for (auto answer = batch->answer.rbegin(); answer != batch->answer.rend(); ++answer)
+                if ((bytes += answer->bytes.size()) > bytes_max) drop_bytes(*answer);
     }
 
     /// Of the answers that all sessions keep. It copies the table, so only tests call it.
@@ -132,7 +150,9 @@ class SessionTable {
 
     static SessionReply reply(const Session<Answers>& session, const Proposal& batch,
                               SessionOutcome outcome, const Answers* answers = nullptr) {
-        return {batch.client, batch.sequence, outcome, answers, keeps_large_answers(session)};
+        return {
+            batch.client,           batch.sequence, outcome, answers, keeps_large_answers(session),
+            batch.commands().size()};
     }
 
     static Session<Answers> read_session(session_detail::Reader& in) {

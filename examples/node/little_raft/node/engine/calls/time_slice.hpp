@@ -1,0 +1,30 @@
+// Limits how long the loop runs users' functions in a row, so that heartbeats go on.
+#ifndef LITTLE_RAFT_NODE_TIME_SLICE_HPP
+#define LITTLE_RAFT_NODE_TIME_SLICE_HPP
+
+#include "little_raft.hpp"
+
+namespace little_raft::node::detail {
+
+inline constexpr std::chrono::milliseconds slice_time{2};
+
+template <class Host>
+class TimeSlice {
+ public:
+    const Time began = Host::now();
+
+    /// Called after each function. A cheap function costs less than reading the clock, so the clock
+    /// is read after 1, 2, 4, 8 and 16 calls, and then after every 16 calls.
+    bool is_over() {
+        if (++calls_ < next_check_) return false;
+        next_check_ += std::min(next_check_, 16u);
+        return Host::now() >= began + slice_time;
+    }
+
+ private:
+    unsigned calls_ = 0, next_check_ = 1;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_TIME_SLICE_HPP
