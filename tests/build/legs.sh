@@ -205,7 +205,8 @@ leg_node-soak() {
     local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000}
     build_type=Release configure
     build_targets node_soak
-    "$build_dir/tests/node/simulation/node_soak" "$seed" 1000000 1500
+    "$build_dir/tests/node/simulation/node_soak" "$seed" 1000000 1200
+    "$build_dir/tests/node/simulation/node_soak" --load "$seed" 1000000 300
     "$build_dir/tests/node/simulation/node_soak" --options "$seed" 1000000 300
     compiler=clang++ sanitize=address,undefined build_and_test node_simulation
 }

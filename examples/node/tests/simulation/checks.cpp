@@ -254,13 +254,7 @@ TEST_CASE("schedules_with_drawn_options") {
 }
 
 TEST_CASE("schedules_with_a_load") {
-    for (std::uint64_t seed = 1; seed <= 6; ++seed) {
-        Schedule schedule = draw_loaded_schedule(seed);
-        schedule.loads.front().set_rate(20, schedule.loads.front().lasts);
-        std::erase_if(schedule.steps,
-                      [](const Step& step) { return step.kind >= Step::long_save; });
-        CHECK(require_lawful(schedule).answers > 50);
-    }
+    for (std::uint64_t seed = 1; seed <= 25; ++seed) require_lawful(draw_loaded_schedule(seed));
 }
 
 TEST_CASE("notices_a_cluster_that_is_too_slow") {

@@ -8,7 +8,7 @@ namespace {
 using namespace little_raft;
 using namespace node::detail::simulation;
 
-constexpr std::size_t leader = 0;  // See Load::replicas.
+constexpr std::size_t leader = Load::leader, follower = Load::follower;
 
 /// 2,000 such calls per second are the capacity.
 Load costly(Load::Kind kind = Load::commands) { return {.kind = kind, .cost = 500us}; }
@@ -39,6 +39,34 @@ void check_all_answered(const Scenario& scenario) {
     INFO(to_text(figures));
     for (const LoadFigures& load : figures.loads) CHECK(load.answered == load.calls);
     CHECK(figures.elections == 0);
+}
+
+/// Beside the first load, with 20 calls per second.
+void add_light_load(Scenario& scenario, Load::Kind kind, std::vector<std::size_t> replicas) {
+    Load light{.kind = kind, .replicas = std::move(replicas)};
+    light.set_rate(20, scenario.loads[0].lasts);
+    scenario.loads.push_back(light);
+}
+
+void check_copes(const Scenario& scenario) {
+    const Figures figures = run(scenario);
+    const LoadFigures& load = figures.loads[0];
+    INFO(to_text(figures));
+    CHECK(load.share_of_capacity() >= 0.7);
+    CHECK(load.share_unknown() < 0.02);
+    CHECK(figures.elections == 0);
+    const double backlog_seconds = static_cast<double>(figures.peak_backlog) / load.capacity;
+    CHECK(backlog_seconds < 1.5 * to_seconds(scenario.loads[0].timeout));
+    CHECK(figures.command_afterwards < 1s);
+    CHECK(figures.read_afterwards < 1s);
+}
+
+/// With the load on the leader, on a follower, and on all replicas.
+void check_copes_everywhere(Scenario scenario) {
+    for (const auto& replicas : std::vector<std::vector<std::size_t>>{{leader}, {follower}, {}}) {
+        scenario.loads[0].replicas = replicas;
+        check_copes(scenario);
+    }
 }
 
 }  // namespace
@@ -79,4 +107,64 @@ TEST_CASE("a_burst_that_fits_its_timeout_is_not_refused") {
         burst.replicas = {replica};
         check_all_answered({{burst}});
     }
+}
+
+TEST_CASE("overload_of_the_machine") {
+    for (const Load::Kind kind : {Load::commands, Load::keyed_commands})
+        check_copes_everywhere(scenario_of(costly(kind), 10));
+}
+
+TEST_CASE("overload_of_the_disk") { check_copes_everywhere(limited_by(&Bandwidths::disk, 10)); }
+
+TEST_CASE("overload_of_the_link") { check_copes_everywhere(limited_by(&Bandwidths::link, 10)); }
+
+TEST_CASE("overload_by_reads_and_watches") {
+    for (const Load::Kind kind : {Load::reads, Load::watches}) {
+        Scenario scenario = scenario_of(costly(kind), 10);
+        scenario.loads[0].replicas = {leader};
+        add_light_load(scenario, Load::commands, {follower});
+        check_copes(scenario);
+    }
+}
+
+TEST_CASE("a_busy_replica_starves_nobody") {
+    for (const auto& [busy, other] : {std::pair(leader, follower), {follower, leader}}) {
+        Scenario scenario = scenario_of(costly(), 10);
+        scenario.loads[0].replicas = {busy};
+        add_light_load(scenario, Load::commands, {other});
+        add_light_load(scenario, Load::reads, {});
+        const Figures figures = run(scenario);
+        INFO(to_text(figures));
+        for (const LoadFigures& light : {figures.loads[1], figures.loads[2]})
+            CHECK(light.answered >= light.calls * 9 / 10);
+    }
+}
+
+TEST_CASE("throughput_returns_after_a_long_save") {
+    // A commit takes 250 ms, so this load needs more than four batches in flight.
+    Scenario scenario{{{.command_bytes = 1'000, .timeout = 10s}}};
+    scenario.loads[0].set_rate(500, 30s);
+    scenario.first_save_takes = 1500ms;
+    Setup& setup = scenario.setup;
+    setup.initial_members = 1;
+    setup.disk_latency = 250ms;
+    setup.election_timeout = 2s;
+    setup.log_bytes_max = 2'000'000;
+    setup.tuning.batch_bytes = 25'000;
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    REQUIRE(figures.saves > 0);
+    CHECK(figures.loads[0].answered == figures.loads[0].calls);
+    CHECK(figures.loads[0].slowest_by_second.back() < 1500ms);
+}
+
+TEST_CASE("large_answers_are_not_all_kept") {
+    Load burst = costly();
+    burst.calls = 1'000;
+    burst.answer_bytes = 50'000;
+    burst.replicas = {follower};
+    const Figures figures = run({{burst}});
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].answered == burst.calls);
+    CHECK(figures.peak_kept_answer_bytes < burst.calls * burst.answer_bytes / 2);
 }
