@@ -41,7 +41,8 @@ class BasicLoop {
         types_->record();
         log_.info("replica {} of cluster '{}' is at {}, with its data in {}", options_.id.value,
                   options_.cluster, connections_.address().text(), options_.directory);
-        if (!options_.members.empty())
+        const bool is_in_test_cluster = options_.test_hooks.redirect != nullptr;
+        if (!options_.members.empty() && !is_in_test_cluster)
             warn_of_second_cluster(log_, options_.members.size(), "--members");
         publish();
     }
