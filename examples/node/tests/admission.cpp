@@ -64,14 +64,14 @@ TEST_CASE("window_bounds_the_work_in_time") {
         for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, per_command);
         for (int round = 0; round < 20; ++round) {
             const Duration latency = cluster.round_trip(1ms, per_command);
-            CHECK(latency > 100ms);
-            CHECK(latency < 300ms);
+            CHECK(latency > 150ms);
+            CHECK(latency < 450ms);
         }
     }
 }
 
 TEST_CASE("window_grows_again_when_the_idle_latency_has_risen") {
-    for (const Duration idle : {190ms, 210ms, 400ms, 3000ms}) {
+    for (const Duration idle : {290ms, 310ms, 600ms, 3000ms}) {
         FullWindow cluster;
         for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, 1ms);
         for (int round = 0; round < 30; ++round) cluster.round_trip(idle, 1ms);

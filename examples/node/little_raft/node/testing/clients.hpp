@@ -40,7 +40,8 @@ class Clients {
                      const std::function<void(const NodeError*)>& on_end,
                      const Conditions& conditions) {
         if (!takes_calls(at)) return;
-        command.number = world_.ledger.on_submit(at.run()->number, conditions);
+        command.number =
+            world_.ledger.on_submit(at.run()->number, conditions, command.answer_bytes);
         Call submit{Call::submit, to_bytes(command)};
         submit.has_conditions = !conditions.key.empty() || conditions.in_term;
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));

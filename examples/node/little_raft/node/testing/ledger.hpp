@@ -58,8 +58,9 @@ class Ledger {
         peak_backlog_ = 0;
     }
 
-    std::uint64_t on_submit(std::uint64_t process, Conditions conditions) {
-        commands_.push_back({process, std::move(conditions), order_.size()});
+    std::uint64_t on_submit(std::uint64_t process, Conditions conditions,
+                            std::size_t answer_bytes) {
+        commands_.push_back({process, std::move(conditions), order_.size(), answer_bytes});
         return commands_.size() - 1;
     }
 
@@ -159,6 +160,7 @@ class Ledger {
         std::uint64_t process;
         Conditions conditions;
         std::size_t applied_before;  // When it was submitted.
+        std::size_t answer_bytes;
         std::optional<std::size_t> position = {};
         bool is_denied = false;  // As not_done or refused.
     };
@@ -243,6 +245,7 @@ class Ledger {
         auto detail = [&] { return fmt::format("the answer to command {} is gone", number); };
         verdict_.require(command.position || keys_.contains(key), "a gone answer was applied",
                          detail);
+        if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
         const std::vector<std::string> kept = keys_kept_on(Process::current->volume);
         verdict_.require(
             setup_.keeping == Keeping::database && std::count(kept.begin(), kept.end(), key) == 0,

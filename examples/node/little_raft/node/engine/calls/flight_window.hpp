@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 
 #include "little_raft.hpp"
 
@@ -71,8 +72,9 @@ class FlightWindow {
         timeout_ = timeout;
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
         const bool was_late = latency_ > limit();
-        const bool shows_idle_latency = (timed.is_single && total <= few * timed.in_flight) ||
-                                        (was_late && stays_late_with_less(total));
+        const bool is_nearly_idle = timed.is_single && total <= few * timed.in_flight;
+        const bool shows_idle_latency = is_nearly_idle || ignores_load(total);
+        total_ = total;
         idle_latency_ = shows_idle_latency ? latency_ : std::min(idle_latency_, latency_);
         // Each step also moves halfway to an equal share. So a busy replica starves no
         // other replica.
@@ -85,7 +87,7 @@ class FlightWindow {
     /// After a pause, the window has this size at most.
     static constexpr std::uint64_t resting_size = work_of(256, 0);
     /// The time that a batch may queue. Calls with short timeouts lower it.
-    static constexpr std::chrono::milliseconds delay_min{30}, delay_max{200};
+    static constexpr std::chrono::milliseconds delay_min{30}, delay_max{300};
     /// A window above resting_size lasts this long without a load that confirms it.
     static constexpr std::chrono::seconds memory{1};
     /// Each step is at least this large, which shows whether the latency follows the load.
@@ -101,10 +103,6 @@ class FlightWindow {
         // The work of all replicas that was applied since then, and a bit for each of its sessions.
         std::uint64_t applied = 0, sessions = 0;
     };
-    struct Late {
-        std::uint64_t total;
-        Duration latency;
-    };
 
     static double divide(Duration time, Duration by) {
         return static_cast<double>(time.count()) /
@@ -116,17 +114,28 @@ class FlightWindow {
 
     /// A batch that just misses a sync takes twice the idle latency. Short timeouts allow less.
     Duration limit() const {
-        const Duration delay = std::clamp<Duration>(timeout_ / 8, delay_min, delay_max);
-        return std::clamp(timeout_ / 3, idle_latency_ * 3 / 2 + delay, idle_latency_ * 2 + delay);
+        const Duration delay = std::clamp<Duration>(timeout_ / 4, delay_min, delay_max);
+        return std::clamp(timeout_ / 3, idle_latency_ + delay, idle_latency_ * 2 + delay);
     }
 
-    /// Liveness: if half the load takes as long, the time is not spent in a queue. A disk or a link
-    /// has become slower, and a smaller window would only waste its bandwidth.
-    bool stays_late_with_less(std::uint64_t total) {
-        if (first_late_ && total > first_late_->total / 2) return false;
-        const bool stays = first_late_ && latency_ >= first_late_->latency * 3 / 4;
-        first_late_ = {total, latency_};
-        return stays;
+    /// Liveness: if the latency stays while the load doubles or halves, that time is not spent in a
+    /// queue. A disk or a link has become slower, and a small window would waste its bandwidth.
+    /// Noise can look the same, so the idle latency sinks slowly while the latency follows the
+    /// load.
+    bool ignores_load(std::uint64_t total) {
+        const std::uint64_t before = std::max<std::uint64_t>(total_, 1);
+        const double change = std::log2(static_cast<double>(total) / static_cast<double>(before));
+        if (std::abs(change) < 0.125) return false;
+        const double response = std::log2(divide(std::max(latency_, Duration{1}), latency_before_));
+        if (std::abs(response) > std::abs(change) / 3) {
+            idle_latency_ -= idle_latency_ / 32;
+            ignored_doublings_ = 0;
+            return false;
+        }
+        ignored_doublings_ += std::abs(change);
+        if (ignored_doublings_ < 1) return false;
+        ignored_doublings_ = 0;
+        return true;
     }
 
     void resize(std::uint64_t load, Time now) {
@@ -141,7 +150,6 @@ class FlightWindow {
             const std::uint64_t bolder = scale(load, std::min(by_queue, growth_max));
             fitting = std::clamp(bolder, fitting, resting_size);
         }
-        if (!is_late) first_late_.reset();
         if (!is_late && fitting < size_ && now <= confirmed_at_ + memory) return;
         size_ = is_late ? fitting : std::max(fitting, std::min(size_, resting_size));
         confirmed_at_ = now;
@@ -153,7 +161,8 @@ class FlightWindow {
     bool has_measurement_ = false;
     Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {};
     Duration timeout_ = Duration::max();
-    std::optional<Late> first_late_;  // In the present series of late batches.
+    std::uint64_t total_ = 0;  // The load of the last measurement.
+    double ignored_doublings_ = 0;
 };
 
 }  // namespace little_raft::node::detail
