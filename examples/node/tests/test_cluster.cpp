@@ -146,6 +146,11 @@ TEST_CASE("test_cluster_begins_at_once_with_any_election_timeout") {
     CHECK(nodes[0].submit("abc").get() == 3);
 }
 
+TEST_CASE("test_cluster_does_not_warn_of_a_second_cluster") {
+    const NodeTestCluster<Length> nodes(cluster_of(1));
+    CHECK(count_in(nodes.log(), "founds a second") == 0);
+}
+
 TEST_CASE("test_cluster_is_unchanged_if_configure_throws") {
     bool fails = false;
     NodeTestCluster<Length> nodes(cluster_of(1, [&fails](std::size_t, NodeOptions&) {
