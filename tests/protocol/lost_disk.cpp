@@ -124,6 +124,7 @@ void lose_disk_of_3(Tellers& group) {
 
 // ----- How it is noticed -------------------------------------------------------------------------
 
+// Deviation: lost disks.
 TEST_CASE("a leader notices that what was acknowledged is gone, and tells once") {
     Teller node = leading();
     node.poll({empty_handed(node, 2, beat(node, 2))});

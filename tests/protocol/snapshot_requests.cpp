@@ -221,14 +221,41 @@ TEST_CASE("with snapshot_delta 0, growth between a restart and the request does 
     CHECK(node.machine.refused == limit_entries - 1);
 }
 
-TEST_CASE("a leader refuses nothing for a snapshot that its machine defers") {
-    Alone<Saver> node(1000);
+TEST_CASE("no snapshot begins while the machine defers, even when the log is full") {
+    std::uint64_t snapshot_delta = 0;
+    SUBCASE("the snapshot is requested") {}
+    SUBCASE("the snapshot is due by the options") { snapshot_delta = 1000; }
+    Alone<Saver> node(snapshot_delta);
     node.machine.defers = true;
-    node.write(8 * limit_entries - 1);
-    CHECK(node.machine.begun.empty());
-    for (std::uint64_t i = 0; i < 40 * limit_entries; ++i) {
-        node.write(1);
-        CHECK(node.unsaved_entries() <= 8 * limit_entries);
-    }
+    if (snapshot_delta == 0) node.request();
+    node.write(16 * limit_entries);
     CHECK(node.machine.refused == 0);
+    node.write(limit_entries);
+    CHECK(node.machine.refused == limit_entries);
+    CHECK(node.machine.begun.empty());
+
+    node.machine.defers = false;
+    node.settle();
+    CHECK(node.machine.begun.size() == 1);
+    node.write(limit_entries);
+    CHECK(node.machine.refused == limit_entries);
+}
+
+TEST_CASE("a user who waits until each request is met gets one snapshot for each interval") {
+    constexpr std::uint64_t interval = 20;
+    Alone<Saver> node;
+    auto& replica = node.boot();
+    const lr::Status& s = replica.status();
+    Index asked;
+    while (s.last_applied < Index{3 * interval + interval / 2}) {
+        // Each save lasts for five writes.
+        const bool has_ended = s.last_applied >= asked + 5;
+        node.machine.outcome = has_ended ? Saver::Outcome::succeeds : Saver::Outcome::hangs;
+        node.write(1);
+        const bool due = node.unsaved_entries() >= interval;
+        if (s.snapshot.index >= asked && due) asked = replica.request_snapshot();
+        node.poll();
+    }
+    CHECK(node.machine.begun.size() == 3);
+    CHECK(node.saved_up_to() == Index{3 * interval});
 }

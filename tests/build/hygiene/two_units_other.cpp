@@ -13,6 +13,10 @@
 #define OUT
 #define ERROR 0
 
+// A user's globals may have the names of the header's internal functions.
+extern int to_wire, to_read_id, find_peer, is_possible, has_lost_disk, mark_as_lost, clock_stands,
+    fault_in, assert_invariants;
+
 #include "minimal.hpp"
 
 int poll_other();

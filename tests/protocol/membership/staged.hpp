@@ -69,6 +69,7 @@ TEST_CASE("a change that waits for a learner corrects its address") {
     CHECK(node.wire.told.back().membership.members.back().address == "corrected");
 }
 
+// Deviation: terms of removed replicas.
 TEST_CASE("a removed replica that responds with a later term does not depose the leader") {
     MemberNode node = leading();
     ask(node, of({1, 2}));
