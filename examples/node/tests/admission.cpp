@@ -26,7 +26,7 @@ struct FullWindow {
     }
     std::uint64_t size() const { return window.size() / work_of(1, 0); }
 
-    FlightWindow window{16};
+    FlightWindow window{16, 500ms};
     std::uint64_t sequence = 0;
     Time now = Time(1h);
 };

@@ -25,7 +25,10 @@ inline constexpr std::uint64_t work_of(std::uint64_t commands, std::uint64_t byt
 
 class FlightWindow {
  public:
-    explicit FlightWindow(std::size_t first_commands) : size_(work_of(first_commands, 0)) {}
+    /// A long election timeout says that the cluster is slow, so its batches may queue for longer.
+    FlightWindow(std::size_t first_commands, Duration election_timeout)
+        : delay_max_(std::max<Duration>(usual_delay_max, election_timeout / 2)),
+          size_(work_of(first_commands, 0)) {}
 
     std::uint64_t size() const { return size_; }
     std::uint64_t room() const { return size_ - std::min(size_, in_flight_); }
@@ -87,7 +90,7 @@ class FlightWindow {
     /// After a pause, the window has this size at most.
     static constexpr std::uint64_t resting_size = work_of(256, 0);
     /// The time that a batch may queue. Calls with short timeouts lower it.
-    static constexpr std::chrono::milliseconds delay_min{30}, delay_max{300};
+    static constexpr std::chrono::milliseconds delay_min{30}, usual_delay_max{300};
     /// A window above resting_size lasts this long without a load that confirms it.
     static constexpr std::chrono::seconds memory{1};
     /// Each step is at least this large, which shows whether the latency follows the load.
@@ -114,7 +117,7 @@ class FlightWindow {
 
     /// A batch that just misses a sync takes twice the idle latency. Short timeouts allow less.
     Duration limit() const {
-        const Duration delay = std::clamp<Duration>(timeout_ / 4, delay_min, delay_max);
+        const Duration delay = std::clamp<Duration>(timeout_ / 4, delay_min, delay_max_);
         return std::clamp(timeout_ / 3, idle_latency_ + delay, idle_latency_ * 2 + delay);
     }
 
@@ -155,6 +158,7 @@ class FlightWindow {
         confirmed_at_ = now;
     }
 
+    Duration delay_max_;
     std::uint64_t size_, in_flight_ = 0;
     Time confirmed_at_ = {};
     std::optional<Timed> timed_;

@@ -393,7 +393,7 @@ class Proposer {
     std::optional<Time> repeat_at_;
     int repeats_ = 0;
 
-    FlightWindow window_{tuning_.first_window};
+    FlightWindow window_{tuning_.first_window, timeout_};
     Admission admission_;
     Duration call_timeout_ = Duration::max();  // Of the latest command.
     std::uint64_t refusals_ = 0;

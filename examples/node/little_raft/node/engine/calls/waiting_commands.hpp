@@ -60,10 +60,26 @@ struct CommandGroup {
         commands.push_back(std::move(command));
     }
 
-    /// For a command that visit() has found in another group.
-    void take_over(PendingCommand& command, std::string_view bytes) {
-        const bool is_small = !command.own_bytes;
-        add(std::move(command), is_small ? bytes : std::string_view());
+    /// Takes at least one command from the front, and otherwise no more than `work_max`. Both
+    /// groups keep first_deadline and has_conditions, although that command is in only one of them.
+    CommandGroup split(std::uint64_t work_max) {
+        CommandGroup head{.first_deadline = first_deadline, .has_conditions = has_conditions};
+        std::size_t small_bytes = 0;
+        std::uint64_t work = 0;
+        auto end = commands.begin();
+        for (; end != commands.end(); ++end) {
+            work += work_of(1, end->size);
+            if (work > work_max && end != commands.begin()) break;
+            head.cost += end->cost();
+            if (!end->own_bytes) small_bytes += end->size;
+        }
+        head.commands.assign(std::make_move_iterator(commands.begin()),
+                             std::make_move_iterator(end));
+        head.small_commands.assign(small_commands, 0, small_bytes);
+        commands.erase(commands.begin(), end);
+        small_commands.erase(0, small_bytes);
+        cost -= head.cost;
+        return head;
     }
 
     /// Calls `use(command, bytes)` for each.
@@ -104,9 +120,10 @@ class WaitingCommands {
     bool first_has_conditions() const { return groups_.front().has_conditions; }
     /// Takes at least one command, and otherwise no more than `work_max`.
     CommandGroup take_first(std::uint64_t work_max) {
-        if (groups_.front().work() > work_max) split_first(work_max);
-        CommandGroup group = std::move(groups_.front());
-        groups_.pop_front();
+        CommandGroup& first = groups_.front();
+        CommandGroup group =
+            first.work() > work_max ? first.split(work_max) : std::exchange(first, {});
+        if (first.commands.empty()) groups_.pop_front();
         cost_ -= group.cost;
         count_ -= group.commands.size();
         last_group_size_ = group.commands.size();
@@ -125,26 +142,14 @@ class WaitingCommands {
     }
 
  private:
-    void split_first(std::uint64_t work_max) {
-        CommandGroup head, rest;
-        rest.commands.reserve(groups_.front().commands.size());
-        std::uint64_t work = 0;
-        groups_.front().visit([&](PendingCommand& command, std::string_view bytes) {
-            work += work_of(1, command.size);
-            (head.commands.empty() || work <= work_max ? head : rest).take_over(command, bytes);
-        });
-        groups_.pop_front();
-        if (!rest.commands.empty()) groups_.push_front(std::move(rest));
-        groups_.push_front(std::move(head));
-    }
-
     void end_if(const auto& has_any, const auto& ends, const std::string& why) {
         for (CommandGroup& group : groups_) {
             if (!has_any(group)) continue;
             CommandGroup kept;
             group.visit([&](PendingCommand& command, std::string_view bytes) {
                 if (ends(command)) return fail(command.ended, NodeError::not_done, why);
-                kept.take_over(command, bytes);
+                const bool is_small = !command.own_bytes;
+                kept.add(std::move(command), is_small ? bytes : std::string_view());
             });
             cost_ -= group.cost - kept.cost;
             count_ -= group.commands.size() - kept.commands.size();
