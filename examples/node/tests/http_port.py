@@ -5,11 +5,12 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import resource
 import socket
 import time
 
-from admin_socket import insist, wait_until_ready
+from admin_socket import admin, insist, status_of, wait_until_ready
 from harness import PORT, TIMEOUT, beside, wait_until
 from processes import ends, main
 from rotation import DAY, FILES, issue, make_authority, put_in_force
@@ -70,6 +71,37 @@ def test_http_metrics(c):
     for name in "sync", "commit":
         assert slow[f"{name}_seconds_sum"] - after[f"{name}_seconds_sum"] > 0.5
         assert slow[f'{name}_seconds_bucket{{le="0.5"}}'] < slow[f"{name}_seconds_count"]
+
+
+def flood(c, what):
+    """Returns when replica 1 refuses calls, and has measured their wait."""
+    before = metrics(c, 1)["overload_refusals_total"]
+    assert c[1].ask("flood " + what) == "ok"
+    wait_until(lambda: metrics(c, 1)["overload_refusals_total"] > before, "calls are refused")
+    wait_until(lambda: metrics(c, 1)["expected_wait_seconds"] > 0.1, "calls wait")
+
+
+def test_overload_is_shown_and_admin_works(c):
+    c.election_timeout = "1000"
+    start(c, 1, c.members([1])).insist("append word")
+    assert status_of(1)["overload"] == {"refusals": 0, "expected_wait": 0} and "overload" not in c[1].log
+    flood(c, "commands")
+    c[1].says("warning overloaded: this replica refuses calls")
+    assert re.search(r"^expected wait \d+ ms, refused .* [1-9]\d*$", admin("data1", "status", status=None).stdout, re.MULTILINE)
+    wait_until(lambda: any(sample["refusals"] for sample in json.loads(get(c, 1, "/history")[1])), "the plot has refusals")
+    wait_until(lambda: get(c, 1, "/ready")[0] == 200, "it is ready")
+    insist(1, "backup", "backup")
+    insist(1, "verify")
+    c[1].ask("flood nothing")
+    c[1].says("info the overload has ended")
+    wait_until(lambda: status_of(1)["overload"]["expected_wait"] == 0, "nothing waits")
+
+
+def test_overloaded_replica_becomes_ready(c):
+    start(c, 1, c.members([1, 2])).ask("status")
+    flood(c, "reads")
+    start(c, 2, c.members([1, 2]))
+    wait_until(lambda: get(c, 1, "/ready")[0] == 200, "it is ready")
 
 
 def user_metrics(c, how, is_up):

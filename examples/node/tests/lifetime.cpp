@@ -163,8 +163,10 @@ TEST_CASE("node_bounds_waiting_calls") {
             while (!has_passed) io.run_one();
         };
         std::future<std::size_t> last;
+        std::uint64_t refused = 0;
         for (int calls = 1; calls <= 150'000; ++calls) {
             last = alone.read(&Length::sum);
+            refused += last.wait_for(0s) == std::future_status::ready;
             if (loop_runs && calls % 50'000 == 0) take_turn();
         }
         REQUIRE((last.wait_for(0s) == std::future_status::ready));
@@ -175,7 +177,33 @@ TEST_CASE("node_bounds_waiting_calls") {
                    [&](auto) { on_the_loop = io.get_executor().running_in_this_thread(); });
         take_turn();
         CHECK(on_the_loop);
+        take_turn();  // The status is at most one tick old.
+        if (!loop_runs) CHECK(alone.status().overload_refusals == refused + 2);
+        CHECK(alone.status().overload_refusals > refused);
     }
+}
+
+TEST_CASE("node_delivers_large_answers_and_keeps_few") {
+    constexpr std::size_t answer_bytes = std::size_t{2} << 20;
+    struct Repeat {
+        using Command = char;
+        std::string apply(char letter) { return std::string(letter ? answer_bytes : 0, letter); }
+    };
+    Scratch scratch;
+    asio::io_context io;
+    Node<Repeat> alone(io, sole_voter(scratch));
+    const auto get = [&io](auto future) {
+        while (future.wait_for(0s) != std::future_status::ready) io.run_one();
+        return future.get();
+    };
+    get(alone.submit(0, {.key = "waits for cluster version 3"}));
+    const std::string letters = "abcdefghijkl";
+    std::vector<std::future<std::string>> answers;
+    for (const char letter : letters) answers.push_back(alone.submit(letter));
+    for (std::size_t i = 0; i < letters.size(); ++i)
+        CHECK((get(std::move(answers[i])) == std::string(answer_bytes, letters[i])));
+    get(alone.backup(scratch.path + "/backup"));
+    CHECK(fs::file_size(scratch.path + "/backup") < 5 * answer_bytes);
 }
 
 TEST_CASE("node_keeps_no_answers_over_a_stop") {

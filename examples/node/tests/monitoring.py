@@ -10,7 +10,7 @@ from admin_socket import admin, insist
 from browser import Browser
 from harness import TIMEOUT, wait_until
 from history import Workload
-from http_port import HTTP_PORT, get, metrics, start, start_all, user_metrics
+from http_port import HTTP_PORT, flood, get, metrics, start, start_all, user_metrics
 from processes import main
 from rotation import issue, make_authority
 
@@ -31,7 +31,7 @@ CLIENT_EXPIRY = "kv_client_certificate_expiry_timestamp_seconds"
 # The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
-           CLIENT_EXPIRY: f"{8 * 86400}x20"}
+           "overload_refusals_total": "0x20", CLIENT_EXPIRY: f"{8 * 86400}x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
 # What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
@@ -47,6 +47,8 @@ SITUATIONS = {
     "leaders change": ([{"term": "40+1x20"}] * 3, ["LeaderKeepsChanging"]),
     "diverged": ([{"diverged_members": "0x5 2x14"}, {}, {}], ["ReplicasDiverged"]),
     "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
+    "overload": ([{"overload_refusals_total": "0x3 100+100x16"}, {}, {}], ["ReplicaOverloaded"]),
+    "one burst is refused": ([{"overload_refusals_total": "0x8 5000x11"}, {}, {}], []),
     "certificate": ([{"certificate_expiry_timestamp_seconds": f"{6 * 86400}x20"}, {}, {}], ["CertificateExpires"]),
     "certificate for clients": ([{CLIENT_EXPIRY: f"{6 * 86400}x20"}, {}, {}], ["ClientCertificateExpires"]),
 }
@@ -100,6 +102,12 @@ def test_status_page(c):
         with Workload(c):
             wait_until(lambda: has_line("rate") and has_line("latency"), "both plots have a line")
         assert "word-" not in browser.text("body")
+
+        shows("#figures", "Expected wait")
+        flood(c, "reads")
+        wait_until(lambda: re.search(r"Refused calls\s+[1-9]", browser.text("#figures")), "the page counts refusals")
+        shows("#rate-legend", "calls refused: ")
+        c[1].ask("flood nothing")
 
         backgrounds = set()
         for scheme in "light", "dark":

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "little_raft/node/cluster/monitor.hpp"
+#include "little_raft/node/engine/overload_log.hpp"
 #include "little_raft/node/operations/metrics.hpp"
 #include "little_raft/node/operations/status.hpp"
 #include "little_raft/node/operations/user_metrics.hpp"
@@ -120,6 +121,51 @@ TEST_CASE("report_events") {
     const std::string json = parts::status_json(report).text();
     CHECK(json.find("private") == json.npos);
     CHECK(json.ends_with(R"("text":"\u0022\u005cx0a\u005cxff"}]})"));
+}
+
+TEST_CASE("report_shows_overload") {
+    parts::Report report = healthy();
+    const auto shows = [&report](const char* part) {
+        std::string text = parts::metrics_text(report, "x_") + parts::status_json(report).text();
+        for (const std::string& line : parts::status_table(report)) text += line + "\n";
+        return text.find(part) != text.npos;
+    };
+    CHECK((shows(R"("overload":null)") && !shows("x_overload") && !shows("expected")));
+    report.overload.emplace();
+    CHECK((shows("\nx_overload_refusals_total 0\n") && !shows("expected wait")));
+    report.overload = {7, 1500ms};
+    CHECK(shows("_total counter\nx_overload_refusals_total 7\n"));
+    CHECK(shows("_seconds gauge\nx_expected_wait_seconds 1.5\n"));
+    CHECK(shows(R"("overload":{"refusals":7,"expected_wait":1.500000})"));
+    CHECK(shows("expected wait 1500 ms, refused for overload since the start 7\n"));
+    CHECK(parts::why_not_ready(report).empty());
+}
+
+/// The events of a minute in which a call is refused in each of these seconds.
+std::vector<std::string> overload_events(const std::set<int>& seconds, Duration wait) {
+    std::vector<std::string> lines;
+    int second = 0;
+    parts::OverloadLog log({[&](const node::Event& event) {
+        const char* level = event.level == node::Event::warning ? "warning" : "info";
+        lines.push_back(fmt::format("{} {} {}", second, level, event.text));
+    }});
+    for (parts::OverloadReport load{0, wait}; second < 60; ++second) {
+        load.refusals += seconds.count(second);
+        log.advance(load, Time{} + second * 1s);
+    }
+    return lines;
+}
+
+TEST_CASE("overload_is_logged_at_its_begin_and_end") {
+    const std::string begins =
+        " warning overloaded: this replica refuses calls as not done; the expected wait is ";
+    const std::string ends = " info the overload has ended; refused calls: ";
+    CHECK(overload_events({}, 1s).empty());
+    CHECK(overload_events({0, 1, 5, 9, 13}, 950ms) ==
+          std::vector{"0" + begins + "950 ms", "18" + ends + "5"});
+    CHECK(overload_events({1, 7, 8}, 0s) ==
+          std::vector{"1" + begins + "not measured", "6" + ends + "1",
+                      "11" + begins + "not measured", "16" + ends + "2"});
 }
 
 /// The levels of the lines for an event that comes `count` times, `gap` apart.

@@ -5,6 +5,7 @@
 //                       and differs between replicas for process-id
 //     TAG block         waits for the node on its loop
 //     TAG flags         the values of this program's own options
+//     TAG flood WHAT    offers ten times the capacity in commands or in reads, or nothing
 //     TAG metrics HOW   sets a hook for metrics: words, throws, invalid, or held, which waits while
 //                       there is a file named hold
 //     TAG throw         makes a callback throw
@@ -25,11 +26,14 @@
 
 namespace {
 
+constexpr std::chrono::milliseconds slow_call_takes{10};
+
 struct Words {
     using Command = std::string;
     std::string apply(const Command& word) {
         if (word == "too-large") throw std::bad_alloc();
         if (word == "crash") std::raise(SIGKILL);
+        if (word == "slow") std::this_thread::sleep_for(slow_call_takes);
         words.push_back(word == "process-id" ? std::to_string(getpid()) : word);
         return length();
     }
@@ -67,6 +71,20 @@ void export_metrics(little_raft::Node<Words>& node, const std::string& how) {
             std::this_thread::sleep_for(std::chrono::milliseconds(5));
         if (node.status().stopped) fmt::print(stderr, "the hook outlasts the replica\n");
         return std::string("released 1");
+    });
+}
+
+/// Lasts until the result is destroyed or replaced.
+std::jthread flood(little_raft::Node<Words>& node, const std::string& what) {
+    if (what == "nothing") return {};
+    return std::jthread([&node, what](const std::stop_token& stop) {
+        const auto look = [](const Words& state) {
+            std::this_thread::sleep_for(slow_call_takes);
+            return state.length();
+        };
+        for (; !stop.stop_requested(); std::this_thread::sleep_for(slow_call_takes))
+            for (int i = 0; i < 10; ++i)
+                what == "commands" ? node.submit("slow") : node.read_local(look);
     });
 }
 
@@ -150,12 +168,17 @@ int main(int argc, char** argv) {
     if (inet_pton(AF_INET, options.bind.c_str(), &source.sin_addr) == 1)
         source.sin_family = AF_INET;
     little_raft::Node<Words>& node = global_node.emplace(options);
+    std::jthread load;
     for (std::string tag, line; std::cin >> tag >> std::ws && std::getline(std::cin, line);) {
         if (line == "exit") return 0;
-        if (line == "flags")
+        if (line == "flags") {
             reply(tag, fmt::format("{} {} {}", greeting, port, is_loud));
-        else
+        } else if (line.starts_with("flood ")) {
+            load = flood(node, line.substr(6));
+            reply(tag, "ok");
+        } else {
             carry_out(node, tag, line);
+        }
     }
     return node.wait();
 }

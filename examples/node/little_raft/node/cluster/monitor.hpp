@@ -128,6 +128,9 @@ class Monitor {
                             timings.sync.mean_since(before.timings.sync),
                             timings.commit.mean_since(before.timings.commit),
                             timings.apply.mean_since(before.timings.apply)});
+        if (report.overload && before.overload)
+            history_.back().refusals_per_second =
+                rate(report.overload->refusals - before.overload->refusals);
         if (history_.size() > samples_max) history_.pop_front();
     }
 

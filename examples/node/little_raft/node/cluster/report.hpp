@@ -37,6 +37,14 @@ struct Sample {
     std::chrono::system_clock::time_point time;
     double commands_per_second = 0, entries_per_second = 0;
     std::optional<double> sync = {}, commit = {}, apply = {};
+    std::optional<double> refusals_per_second = {};
+};
+
+struct OverloadReport {
+    std::uint64_t refusals = 0;   ///< Calls that were refused for their load, since the start.
+    Duration expected_wait = {};  ///< Of a new call, behind other calls. Zero: short or unknown.
+
+    bool operator==(const OverloadReport&) const = default;
 };
 
 /// What the hook of Node::export_metrics has given.
@@ -66,8 +74,9 @@ struct Report {
 
     // From the program.
     std::set<ReplicaId> diverged_from = {};
-    std::uint64_t commands = 0;    ///< Those that were submitted to this replica.
-    std::string own_metrics = {};  ///< In Prometheus' format.
+    std::uint64_t commands = 0;                   ///< Those that were submitted to this replica.
+    std::string own_metrics = {};                 ///< In Prometheus' format.
+    std::optional<OverloadReport> overload = {};  ///< Empty if the program does not measure it.
 
     // From the Monitor.
     bool has_caught_up = false;  ///< At some time since the start.

@@ -8,6 +8,7 @@
 #include "calls/inbox.hpp"
 #include "checks/checks.hpp"
 #include "leadership.hpp"
+#include "overload_log.hpp"
 #include "setup.hpp"
 #include "snapshots/backups.hpp"
 
@@ -54,7 +55,10 @@ class BasicLoop {
     /// From any thread, like the next two.
     void ask(Call&& call) {
         const Inbox::Put put = inbox_.put(call);
-        if (put == Inbox::Put::full) call.fail(NodeError::not_done, too_many_calls);
+        if (put == Inbox::Put::full) {
+            ++inbox_refusals_;
+            call.fail(NodeError::not_done, too_many_calls);
+        }
         if (put == Inbox::Put::closed)
             call.fail(NodeError::not_done, "not done: this replica has stopped");
     }
@@ -66,17 +70,8 @@ class BasicLoop {
 
     /// Called before the first turn. The monitor outlives this.
     void report_to(Monitor& monitor) {
-        auto begin_read = [this, &monitor] {
-            take({Call::read,
-                  {},
-                  {},
-                  Env::now() + options_.election_timeout,
-                  [&monitor](const NodeError* error, auto) {
-                      if (!error) monitor.on_read();
-                  }},
-                 Env::now());
-        };
-        driver_.report_to(monitor, {[this](Report& report) { complete(report); }, begin_read});
+        driver_.report_to(monitor, {[this](Report& report) { complete(report); },
+                                    [this, &monitor] { read_for_readiness(monitor); }});
     }
     const Logger& logger() const { return log_; }
     /// For the simulation.
@@ -150,6 +145,7 @@ class BasicLoop {
             checks_.advance(now);
             refuse_gated(now);
             expire(now, why_late());
+            publish_overload(now);
             expire_at_ = now + tick;
         }
         calls_.look_up_answers(now);
@@ -223,6 +219,18 @@ class BasicLoop {
             case Call::stop:
                 driver_.begin_to_stop();
         }
+    }
+
+    /// An overloaded replica must become ready, too. So this read is never refused, and it has time
+    /// to wait behind the other reads and the commands in flight.
+    void read_for_readiness(Monitor& monitor) {
+        if (driver_.is_stopping()) return;
+        constexpr std::chrono::milliseconds for_commands{500};
+        const Duration for_reads = 2 * machine_.reads().expected_wait();
+        const Time deadline = Env::now() + options_.election_timeout + for_commands + for_reads;
+        machine_.add_read({Call::read, {}, {}, deadline, [&monitor](const NodeError* error, auto) {
+                               if (!error) monitor.on_read();
+                           }});
     }
 
     /// True: there is news for this replica.
@@ -305,9 +313,23 @@ class BasicLoop {
         backups_.list_snapshot_work(published_.snapshot_work);
     }
 
+    OverloadReport overload() const {
+        return {calls_.refusals() + inbox_refusals_, calls_.expected_wait()};
+    }
+
+    /// Once in each tick, because publish() must stay cheap.
+    void publish_overload(Time now) {
+        const OverloadReport present = overload();
+        overload_log_.advance(present, now);
+        std::lock_guard lock(mutex_);
+        published_.overload_refusals = present.refusals;
+        published_.expected_wait = present.expected_wait;
+    }
+
     void complete(Report& report) const {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = calls_.commands_taken();
+        report.overload = overload();
         for (const NodeDivergence& one : checks_.divergences())
             report.diverged_from.insert(one.other);
         for (const NodeSnapshotWork& work : published_.snapshot_work)
@@ -321,6 +343,8 @@ class BasicLoop {
         published_.fault = fault;
         published_.raft.role = Role::follower;
         published_.raft.leader.reset();
+        published_.overload_refusals = overload().refusals;
+        published_.expected_wait = {};
     }
 
     Context& io_;
@@ -331,6 +355,7 @@ class BasicLoop {
     // Handlers watch it, because a user's loop may call them when this is gone.
     const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
     Inbox inbox_{call_bytes_max(options_), [this] { driver_.wake(); }};
+    std::atomic<std::uint64_t> inbox_refusals_ = 0;  // They happen in the callers' threads.
 
     Service service_;  // Until the machine takes it.
     std::optional<StoredTypes<Disk>> types_;
@@ -364,6 +389,7 @@ class BasicLoop {
     Leadership<Env> leadership_{machine_, status_, log_};
     Checks<Env> checks_{context_, storage_.directory(),
                         [this](Proposal proposal) { calls_.propose(std::move(proposal)); }};
+    OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};
 

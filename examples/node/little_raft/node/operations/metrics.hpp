@@ -119,12 +119,20 @@ inline void write_time_metrics(MetricsText& out, const Report& report) {
                   report.timings.apply);
 }
 
+inline void write_overload_metrics(MetricsText& out, const OverloadReport& overload) {
+    out.counter("overload_refusals_total", "Calls that were refused because of too much load.",
+                overload.refusals);
+    out.gauge("expected_wait_seconds", "How long a new call would wait behind other calls.",
+              Seconds(overload.expected_wait).count());
+}
+
 inline std::string metrics_text(const Report& report, std::string prefix) {
     MetricsText out(std::move(prefix));
     write_raft_metrics(out, report);
     write_member_metrics(out, report);
     write_snapshot_metrics(out, report);
     write_time_metrics(out, report);
+    if (report.overload) write_overload_metrics(out, *report.overload);
     if (report.certificate_expiry)
         out.gauge("certificate_expiry_timestamp_seconds",
                   "When this replica's certificate or its authority expires.",

@@ -60,6 +60,10 @@ inline std::vector<std::string> status_table(const Report& report) {
                     raft.snapshot.index.value)};
     if (!report.diverged_from.empty())
         lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
+    if (report.overload && *report.overload != OverloadReport{})
+        lines.push_back(fmt::format("expected wait {} ms, refused for overload since the start {}",
+                                    report.overload->expected_wait / std::chrono::milliseconds(1),
+                                    report.overload->refusals));
     if (report.changes_members) lines.push_back("a change of the members is under way");
     for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
     add_member_rows(report, lines);
@@ -97,6 +101,12 @@ inline Json event_json(const RecentEvent& event) {
         {{"time", time_json(event.time)}, {"level", levels[event.level]}, {"text", event.text}});
 }
 
+inline std::optional<Json> overload_json(const std::optional<OverloadReport>& overload) {
+    if (!overload) return std::nullopt;
+    return Json::object({{"refusals", overload->refusals},
+                         {"expected_wait", Seconds(overload->expected_wait).count()}});
+}
+
 inline Json status_json(const Report& report) {
     const Status& raft = report.raft;
     const std::string problem = why_not_ready(report);
@@ -115,6 +125,7 @@ inline Json status_json(const Report& report) {
                          {"applied_index", raft.last_applied.value},
                          {"snapshot_index", raft.snapshot.index.value},
                          {"diverged_from", Json::array(report.diverged_from, id_json)},
+                         {"overload", overload_json(report.overload)},
                          {"members_change", report.changes_members},
                          {"members", Json::array(report.members, member_of_report)},
                          {"snapshots", Json::array(report.snapshots, snapshot_json)},
@@ -126,6 +137,7 @@ inline Json history_json(const Report& report) {
         return Json::object({{"time", time_json(sample.time)},
                              {"commands", sample.commands_per_second},
                              {"entries", sample.entries_per_second},
+                             {"refusals", sample.refusals_per_second},
                              {"sync", sample.sync},
                              {"commit", sample.commit},
                              {"apply", sample.apply}});

@@ -111,8 +111,9 @@ inline constexpr std::string_view script = R"js("use strict";
  *            leader: number | null, log_index: number, commit_index: number,
  *            applied_index: number, snapshot_index: number, members_change: boolean,
  *            diverged_from: number[], members: Member[], snapshots: Snapshot[],
+ *            overload: {refusals: number, expected_wait: number} | null,
  *            events: LoggedEvent[]}} Status
- * @typedef {"commands" | "entries" | "sync" | "commit" | "apply"} Quantity
+ * @typedef {"commands" | "entries" | "refusals" | "sync" | "commit" | "apply"} Quantity
  * @typedef {{time: number} & Record<Quantity, number | null>} Sample
  */
 
@@ -173,6 +174,9 @@ function showFigures(status) {
     ["Applied", whole(status.applied_index)],
     ["Snapshot", status.snapshot_index ? whole(status.snapshot_index) : "none"],
   ];
+  if (status.overload)
+    figures.push(["Refused calls", whole(status.overload.refusals)],
+                 ["Expected wait", `${whole(Math.round(1000 * status.overload.expected_wait))} ms`]);
   fill("figures", figures.map(([name, value]) =>
     element("div", "", element("dt", "", name), element("dd", "", value))));
 }
@@ -264,7 +268,10 @@ function show(status, history) {
   showFigures(status);
   showMembers(status);
   showEvents(status.events);
-  plot("rate", history, 1, [["commands", "commands submitted here"], ["entries", "entries applied"]]);
+  /** @type {[Quantity, string][]} */
+  const rates = [["commands", "commands submitted here"], ["entries", "entries applied"]];
+  if (status.overload) rates.push(["refusals", "calls refused"]);
+  plot("rate", history, 1, rates);
   plot("latency", history, 1000, [["commit", "commit"], ["sync", "sync"], ["apply", "apply"]]);
 }
 

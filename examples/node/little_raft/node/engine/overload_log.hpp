@@ -1,0 +1,53 @@
+// Tells the operator when a replica begins to refuse calls for their load, and when that has ended.
+#ifndef LITTLE_RAFT_NODE_OVERLOAD_LOG_HPP
+#define LITTLE_RAFT_NODE_OVERLOAD_LOG_HPP
+
+#include "../cluster/report.hpp"
+
+namespace little_raft::node::detail {
+
+class OverloadLog {
+ public:
+    explicit OverloadLog(Logger log) : log_(std::move(log)) {}
+
+    /// Called at least once a second.
+    void advance(const OverloadReport& load, Time now) {
+        if (load.refusals != refusals_) {
+            refusals_ = load.refusals;
+            refused_at_ = now;
+        }
+        if (refusals_ == refusals_before_ || now < quiet_until_) return;
+        if (!has_warned_) return tell_begin(load.expected_wait, now);
+        if (now >= refused_at_ + pause) tell_end(now);
+    }
+
+ private:
+    /// The least time between two events. An overload has ended after this time without a refusal.
+    static constexpr std::chrono::seconds pause{5};
+
+    void tell_begin(Duration wait, Time now) {
+        const auto milliseconds = wait / std::chrono::milliseconds(1);
+        log_.warn(
+            "overloaded: this replica refuses calls as not done; the expected wait is {}",
+            milliseconds > 0 ? fmt::format("{} ms", milliseconds) : std::string("not measured"));
+        has_warned_ = true;
+        quiet_until_ = now + pause;
+    }
+
+    void tell_end(Time now) {
+        log_.info("the overload has ended; refused calls: {}", refusals_ - refusals_before_);
+        has_warned_ = false;
+        refusals_before_ = refusals_;
+        quiet_until_ = now + pause;
+    }
+
+    Logger log_;
+    std::uint64_t refusals_ = 0;
+    std::uint64_t refusals_before_ = 0;  // Those of overloads that have ended.
+    Time refused_at_ = {}, quiet_until_ = Time::min();
+    bool has_warned_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_OVERLOAD_LOG_HPP
