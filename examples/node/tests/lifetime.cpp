@@ -172,6 +172,7 @@ TEST_CASE("node_bounds_waiting_calls") {
         REQUIRE((last.wait_for(0s) == std::future_status::ready));
         CHECK_THROWS_WITH(last.get(),
                           doctest::Contains(loop_runs ? "too many reads" : "too many calls"));
+        CHECK((alone.transfer({2}).wait_for(0s) == std::future_status::timeout));
         bool on_the_loop = false;
         alone.read(&Length::sum,
                    [&](auto) { on_the_loop = io.get_executor().running_in_this_thread(); });

@@ -225,9 +225,10 @@ class BasicLoop {
     /// to wait behind the other reads and the commands in flight.
     void read_for_readiness(Monitor& monitor) {
         if (driver_.is_stopping()) return;
-        constexpr std::chrono::milliseconds for_commands{500};
+        const Duration for_commands =
+            std::max<Duration>(4 * options_.election_timeout, std::chrono::seconds(1));
         const Duration for_reads = 2 * machine_.reads().expected_wait();
-        const Time deadline = Env::now() + options_.election_timeout + for_commands + for_reads;
+        const Time deadline = Env::now() + for_commands + for_reads;
         machine_.add_read({Call::read, {}, {}, deadline, [&monitor](const NodeError* error, auto) {
                                if (!error) monitor.on_read();
                            }});

@@ -21,7 +21,7 @@ class Inbox {
     Put put(Call& call) {
         std::lock_guard lock(mutex_);
         if (is_closed_) return Put::closed;
-        if (call.kind != Call::stop && bytes_ > bytes_max_) {
+        if (bytes_ > bytes_max_ && may_be_refused(call.kind)) {
             if (!call.calls_back) return Put::full;
             call.is_shed = true;
             std::string().swap(call.bytes);
@@ -90,6 +90,12 @@ class Inbox {
     static constexpr std::size_t small_command_bytes_max = 2048;
     /// The memory of a larger burst is given back.
     static constexpr std::size_t kept_calls_max = 8192, kept_bytes_max = std::size_t{1} << 20;
+
+    /// An operator's calls must get through an overload.
+    static bool may_be_refused(Call::Kind kind) {
+        return kind == Call::submit || kind == Call::read || kind == Call::read_local ||
+               kind == Call::log_error;
+    }
 
     void put_command(Call& call) {
         // Safety: if push_back threw, the bytes left behind would be taken for the next command's.
