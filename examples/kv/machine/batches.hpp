@@ -21,6 +21,8 @@ class Batches {
     }
 
     const BatchWork& work() const { return work_; }
+    /// Called after run_logged().
+    bool has_run_script() const { return first_script_ != 0; }
 
     /// For an entry of the log. Unless its reply is needed, a read-only script is only cached.
     /// Safety: within a transaction it does run, since its steps decide about the other commands.

@@ -10,6 +10,7 @@
 #include "little_raft/node/cluster/snapshot_adapter.hpp"
 #include "loader.hpp"
 #include "saver.hpp"
+#include "write_cost.hpp"
 
 namespace kv {
 
@@ -151,6 +152,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     /// See Batches.
     bool prepare_scripts() { return batches_.prepare_scripts(storage_.cluster_version()); }
     const BatchWork& batch_work() const { return batches_.work(); }
+    const WriteCost& write_cost() const { return write_cost_; }
 
     // ----- What the library calls ----------------------------------------------------------------
 
@@ -265,7 +267,20 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         if (words_.empty()) return;
         if (words_[0] == identity_word) return take_identity();
         if (words_[0] == clock_word) return store_.set_clock(*time);
-        if (auto batch = Batch::parse(words_)) return run_logged(*batch, command);
+        run_and_time(command);
+    }
+
+    /// Scripts count as free here, because BatchWork bounds them.
+    void run_and_time(const Command& command) {
+        const auto began = std::chrono::steady_clock::now();
+        const auto batch = Batch::parse(words_);
+        batch ? run_logged(*batch, command) : run_single(command);
+        const bool is_free = batch && batches_.has_run_script();
+        write_cost_.add(is_free ? std::chrono::nanoseconds{}
+                                : std::chrono::steady_clock::now() - began);
+    }
+
+    void run_single(const Command& command) {
         const CommandSpec* spec = find_command(words_[0], command.version);
         if (spec && spec->name == "watch") return watch();
         bool known = spec && spec->kind == Kind::write && fits(*spec, words_.size());
@@ -320,6 +335,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     TakesBack takes_read_back_;
     Store store_;
     Batches batches_{store_};
+    WriteCost write_cost_;
     Saver saver_{"saves a snapshot"};
     Loader loader_{store_, loop().wake};
     std::vector<Command> writes_;

@@ -46,14 +46,23 @@ class Connections {
     std::size_t count() const { return clients_.size(); }
 
     /// Those whose next request had to wait and no longer has to.
+    ///
+    /// Liveness: a client that was served goes to the back, so that long pipelines take turns.
     void resume_waiting() {
         if (waiting_.empty()) return;
+        std::vector<std::shared_ptr<Client>> served;
         for (const auto& client : std::exchange(waiting_, {})) {
             if (!client->is_open) continue;
             client->waits = false;
+            const std::size_t bytes_before = client->in.size();
             take_requests_kept(client);
+            if (client->waits && client->in.size() < bytes_before) {
+                waiting_.pop_back();  // take_requests() has just put it there.
+                served.push_back(client);
+            }
             go_on(client);
         }
+        waiting_.insert(waiting_.end(), served.begin(), served.end());
     }
 
     void mark_dirty(const std::shared_ptr<Client>& client) {

@@ -67,9 +67,11 @@ class Writes {
     /// Whether a write has to wait for those that are under way. The client may be null.
     bool is_crowded(const Waiters& under_way, const Client* client, const WriteNeeds& needs) const {
         // A client with a long pipeline leaves room for others.
-        std::size_t weight_max = BatchWork::weight_in_flight_max;
-        if (client && client->writes > 0) weight_max /= 2;
-        if (needs.runs_script() && under_way.script_weight >= weight_max) return true;
+        const std::size_t factor = client && client->writes > 0 ? 2 : 1;
+        if (needs.runs_script() &&
+            factor * under_way.script_weight >= BatchWork::weight_in_flight_max)
+            return true;
+        if (server_.machine.write_cost().is_enough(factor * under_way.waiters.size())) return true;
         return (client && client->reads > 0) || under_way.has_enough(server_.options.raft);
     }
 
