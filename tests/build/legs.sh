@@ -34,7 +34,7 @@ leg_budget() {
 
 leg_ratchet() { tests/bench/ratchet; }
 leg_node-ratchet() { tests/bench/node/ratchet; }
-leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5; }
+leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5 && tests/bench/node/overload --loads 0.5 10 100 --seconds 4; }
 leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
 leg_tests() { test_product; }

@@ -1,61 +1,36 @@
-// One replica of canonical raft 0.15 with its libuv backend, which makes its own load; see
-// load.hpp. The last argument is the number of entries between snapshots, and of those kept behind
-// one.
-extern "C" {
-#include <raft.h>
-#include <raft/uv.h>
-}
+// One replica of canonical raft, which makes its own load; see load.hpp.
+#include "canonical.hpp"
 
-#include <csignal>
-#include <cstring>
 #include <deque>
 #include <optional>
 #include <utility>
 
-#include "load.hpp"
-
 namespace {
 
 using namespace bench;
+using namespace bench::canonical;
 
-/// The library's callbacks are plain functions, and a process has one replica.
 struct {
-    raft_uv_transport transport{};
-    raft_io io{};
-    raft_fsm machine{};
-    raft server{};
-    std::uint64_t sum = 0;  // The replicated state.
-
     std::optional<Load> load;
     std::deque<Clock::time_point> began;  // Of all outstanding requests, oldest first.
     unsigned unsent = 0;                  // So many of the newest wait for the end of the turn.
-} replica;
-
-void check(int status, const std::string& what) {
-    if (status != 0)
-        throw std::runtime_error(what + ": " + raft_strerror(status) + "; " +
-                                 replica.server.errmsg);
-}
-
-raft_buffer copy_of(const void* bytes, std::size_t size) {
-    return {std::memcpy(raft_malloc(size), bytes, size), size};
-}
+} client;
 
 // ----- The load ----------------------------------------------------------------------------------
 
 void request(Clock::time_point now) {
-    replica.began.push_back(now);
-    ++replica.unsent;
+    client.began.push_back(now);
+    ++client.unsent;
 }
 
 void on_response() {
-    const Clock::time_point began = replica.began.front();
-    replica.began.pop_front();
-    if (replica.load->record(began)) {
-        request(replica.load->now());
-    } else if (replica.load->has_ended()) {
-        replica.load->print();
-        replica.load.reset();
+    const Clock::time_point began = client.began.front();
+    client.began.pop_front();
+    if (client.load->record(began)) {
+        request(client.load->now());
+    } else if (client.load->has_ended()) {
+        client.load->print();
+        client.load.reset();
     }
 }
 
@@ -63,7 +38,7 @@ void on_response() {
 void send_writes(unsigned count) {
     std::vector<raft_buffer> commands(count);
     for (raft_buffer& command : commands)
-        command = copy_of(replica.load->payload.data(), replica.load->payload.size());
+        command = copy_of(client.load->payload.data(), client.load->payload.size());
     using Request = struct raft_apply;
     const auto done = [](Request* sent, int status, void*) {
         delete sent;
@@ -89,9 +64,9 @@ void send_reads(unsigned count) {
 
 /// All requests of one turn of the loop share a call, and with it a message and a sync.
 void on_end_of_turn(uv_prepare_t*) {
-    const unsigned count = std::exchange(replica.unsent, 0);
+    const unsigned count = std::exchange(client.unsent, 0);
     if (count == 0) return;
-    if (replica.load->reads)
+    if (client.load->reads)
         send_reads(count);
     else
         send_writes(count);
@@ -103,7 +78,7 @@ void on_order(uv_poll_t*, int, int) {
     if (order == "leads") {
         respond(raft_state(&replica.server) == RAFT_LEADER);
     } else if (order == "load") {
-        const Load& load = replica.load.emplace(std::cin);
+        const Load& load = client.load.emplace(std::cin);
         for (std::size_t i = 0; i < load.outstanding; ++i) request(load.now());
     } else {
         throw std::invalid_argument("unknown order: " + order);
@@ -115,20 +90,7 @@ void on_order(uv_poll_t*, int, int) {
 int apply(raft_fsm*, const raft_buffer* command, void** result) {
     replica.sum += command->len;
     *result = &replica.sum;
-    if (replica.load) on_response();
-    return 0;
-}
-
-int snapshot(raft_fsm*, raft_buffer** buffers, unsigned* count) {
-    *buffers = static_cast<raft_buffer*>(raft_malloc(sizeof(raft_buffer)));
-    **buffers = copy_of(&replica.sum, sizeof(replica.sum));
-    *count = 1;
-    return 0;
-}
-
-int restore(raft_fsm*, raft_buffer* buffer) {
-    std::memcpy(&replica.sum, buffer->base, sizeof(replica.sum));
-    raft_free(buffer->base);
+    if (client.load) on_response();
     return 0;
 }
 
@@ -181,9 +143,8 @@ void start(uv_loop_t* loop, const Arguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    std::signal(SIGPIPE, SIG_IGN);
     uv_loop_t* loop = uv_default_loop();
-    start(loop, {argc, argv});
+    start(loop, {argc, argv}, apply);
 
     uv_prepare_t end_of_turn;
     uv_prepare_init(loop, &end_of_turn);

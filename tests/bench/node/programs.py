@@ -47,9 +47,9 @@ def large() -> Path:
     return node(ROOT, "large", ("-lrocksdb",))
 
 
-def canonical() -> Path:
+def canonical(name: str = "canonical") -> Path:
     need("g++", "deb:libraft-dev", "deb:libuv1-dev")
-    return build(OUT / "canonical", [HERE / "canonical.cpp"], [], ["-lraft", "-luv"])
+    return build(OUT / name, [HERE / f"{name}.cpp"], [], ["-lraft", "-luv"])
 
 
 def limit() -> Path:

@@ -37,9 +37,16 @@ class Replica:
         self.timeout = timeout
 
     def ask(self, order: str) -> Any:
-        assert self.process.stdin and self.process.stdout
+        self.send(order)
+        return self.response_to(order)
+
+    def send(self, order: str) -> None:
+        assert self.process.stdin
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.write(order.encode() + b"\n")
+
+    def response_to(self, order: str) -> Any:
+        assert self.process.stdout
         if not select.select([self.process.stdout], [], [], self.timeout)[0]:
             raise Failure(f"no response to '{order}' in {self.timeout:.0f} s")
         line = self.process.stdout.readline()
