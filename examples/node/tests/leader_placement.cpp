@@ -13,7 +13,9 @@ using node::detail::PlacementNotice;
 
 /// Replica 1 leads two voters, and commits entries all the time.
 struct PlacingLeader {
-    explicit PlacingLeader(std::uint64_t priority = 0) : rule(status, priority, {}, {}) {
+    explicit PlacingLeader(std::uint64_t priority = 0)
+        : rule(status, priority, {},
+               {[this](const auto& event) { log.emplace_back(event.text); }}) {
         status.id = {1};
         status.commit_index = {1'000'000};
         for (std::uint64_t id = 1; id <= 3; ++id)
@@ -49,7 +51,14 @@ struct PlacingLeader {
         return rule.notice().condition;
     }
 
+    auto count_logged(std::string_view words) const {
+        return std::count_if(log.begin(), log.end(), [words](const std::string& line) {
+            return line.find(words) != line.npos;
+        });
+    }
+
     static constexpr std::uint64_t entries_per_check = 1000;
+    std::vector<std::string> log;
     Status status;
     LeaderPlacement rule;
     node::detail::PlacementFacts facts;
@@ -157,6 +166,80 @@ TEST_CASE("placement_is_suspended_for_the_term_of_a_manual_transfer") {
     CHECK(leader.run_for(6s) == 2);
 }
 
+TEST_CASE("placement_is_suspended_by_a_transfer_to_the_leader") {
+    PlacingLeader leader;
+    SUBCASE("that knows a priority") { leader.hear(2, 1); }
+    SUBCASE("that knows no priority yet") {}
+    leader.rule.on_manual_transfer({1}, leader.now);
+    leader.hear(2, 1);
+    CHECK(leader.run_for(60s) == 0);
+    CHECK(leader.count_logged("priorities are suspended") == 1);
+    leader.elect(1);
+    CHECK(leader.run_for(6s) == 2);
+}
+
+TEST_CASE("placement_is_suspended_before_any_priority_is_known") {
+    PlacingLeader earlier, later;
+    earlier.rule.on_manual_transfer({2}, earlier.now);
+    later.status.id = {2};
+    later.rule.hear({1}, earlier.rule.notice(), later.now);
+    later.elect(2);
+    CHECK_FALSE(later.rule.is_due(later.now));
+    later.rule.hear({1}, std::nullopt, later.now);  // The earlier leader has restarted.
+    later.hear(3, 1);
+    CHECK(later.run_for(60s) == 0);
+}
+
+TEST_CASE("placement_rests_again_after_a_manual_transfer_that_failed") {
+    PlacingLeader leader;
+    leader.rule.on_manual_transfer({3}, leader.now);
+    CHECK(leader.rule.is_due(leader.now + 3s));
+    leader.run_for(3s);
+    CHECK(leader.rule.notice().chosen == ReplicaId{});
+    CHECK_FALSE(leader.rule.is_due(leader.now + 1h));
+}
+
+TEST_CASE("placement_needs_a_target_with_as_many_connections") {
+    PlacingLeader leader(1);
+    leader.facts.connected_voters = 3;
+    PlacementNotice notice{
+        .priority = 2, .condition = PlacementNotice::ready, .connected_voters = 2};
+    leader.rule.hear({2}, notice, leader.now);
+    CHECK(leader.run_for(120s) == 0);
+    CHECK(leader.rule.rank_as_successor({2}, leader.now) == 0);
+    CHECK(leader.rule.notice().connected_voters == 3);
+    SUBCASE("the target gains a connection") { notice.connected_voters = 3; }
+    SUBCASE("the leader loses a connection") { leader.facts.connected_voters = 2; }
+    leader.rule.hear({2}, notice, leader.now);
+    CHECK(leader.run_for(1s) == 2);
+}
+
+TEST_CASE("placement_warns_of_a_target_that_has_not_taken_over") {
+    PlacingLeader leader;
+    leader.hear(2, 1);
+    REQUIRE(leader.run_for(6s) == 2);
+    SUBCASE("in the same term") {}
+    SUBCASE("because another replica has won") { leader.elect(3); }
+    SUBCASE("but not if it has") { leader.elect(2); }
+    leader.run_for(10s);
+    CHECK(leader.count_logged("has not taken over") ==
+          (leader.status.leader == ReplicaId{2} ? 0 : 1));
+}
+
+TEST_CASE("placement_logs_each_backoff_that_holds_a_transfer_back") {
+    PlacingLeader leader;
+    leader.hear(2, 1);
+    for (int round = 0; round < 2; ++round) {
+        REQUIRE(leader.run_for(30s) == 2);
+        leader.hear(2, 1, PlacementNotice::unfit);
+        leader.run_for(10s);
+        CHECK(leader.count_logged("waits for its backoff") == round);
+        leader.hear(2, 1);
+        CHECK(leader.run_for(30s) == 0);
+        CHECK(leader.count_logged("waits for its backoff") == round + 1);
+    }
+}
+
 TEST_CASE("placement_forgets_a_manual_transfer_that_failed") {
     PlacingLeader leader(1);
     leader.rule.on_manual_transfer({3}, leader.now);
@@ -208,7 +291,7 @@ TEST_CASE("placement_yields_one_campaign_to_a_preferred_voter") {
 
 TEST_CASE("placement_notice_follows_the_fields_of_earlier_versions") {
     using node::Introduction;
-    PlacementNotice notice{1000, PlacementNotice::busy, {3}, {7}, {{{2}, {6}, 61}}};
+    PlacementNotice notice{1000, PlacementNotice::busy, {3}, {7}, {{{2}, {6}, 61}}, 5};
     const std::string text = Introduction{.placement = notice}.text();
     CHECK(text.starts_with(Introduction{}.text()));
     CHECK(Introduction::parse(text).value().placement == notice);

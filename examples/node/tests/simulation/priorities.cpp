@@ -166,6 +166,25 @@ TEST_CASE("manual_transfer_suspends_priorities_until_an_election") {
     cluster.require_leader({first}, 15s);
 }
 
+TEST_CASE("manual_transfer_suspends_priorities_while_the_preferred_replica_is_down") {
+    const Placed cluster({1, 0, 0});
+    cluster.require_leader({first}, 15s);
+    cluster->run_for(70s);
+    cluster.disturb(Step::kill, first, 20s);
+    cluster.require_leader({second, far}, 5s);
+    SUBCASE("to the leader") { cluster->transfer(cluster->leader()); }
+    SUBCASE("by a leader that has heard no priority") {
+        cluster.disturb(Step::kill, second, 200ms);
+        cluster.disturb(Step::kill, far, 200ms);
+        cluster->run_for(8s);
+        cluster.require_leader({second, far}, 3s);
+        const ReplicaId chosen = cluster->leader() == second ? far : second;
+        cluster->transfer(chosen);
+        cluster.require_leader({chosen}, 3s);
+    }
+    cluster.require_leader_stays(60s);
+}
+
 TEST_CASE("stopping_leader_hands_over_by_priority") {
     const Placed cluster({2, 0, 1});
     cluster.require_leader({first}, 15s);

@@ -311,6 +311,7 @@ class Driver {
         };
         administration_.transfer.on_transfer = [this](ReplicaId to, Time at) {
             placement_.on_manual_transfer(to, at);
+            if (to != options_.id) connections().announce(placement_.notice());
         };
     }
 
@@ -320,17 +321,25 @@ class Driver {
         const bool saves_work =
             saves.in_a_row() == 0 && saves.age(Env::now()) < std::chrono::minutes(1);
         const std::optional<ReplicaId> target = placement_.check(
-            {.can_lead = takes_part() && !is_stopping() && saves_work,
+            {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority(),
              .is_state_busy = machine_.is_raft_state_busy(),
              .sync_wait = storage_.waited(),
              .has_requests = !administration_.is_idle(),
-             .forbids_transfer = is_stopping() || !view().membership().outgoing.empty()},
+             .forbids_transfer = is_stopping() || !view().membership().outgoing.empty(),
+             .connected_voters = count_connected_voters()},
             now());
         connections().announce(placement_.notice());
         connections().withholds_pre_votes = placement_.yields_first_campaign(
             [this](ReplicaId id) { return view().is_connected(id); });
         if (target) view().transfer_to(*target);
         return target.has_value();
+    }
+
+    std::uint64_t count_connected_voters() const {
+        std::uint64_t count = 0;
+        for (const Progress& peer : status().progress)
+            if (peer.votes && (peer.id == options_.id || view().is_connected(peer.id))) ++count;
+        return count;
     }
 
     /// For a leader whose snapshots fail.

@@ -30,11 +30,13 @@ class CommitLag {
 
 /// What a Replica's Status does not tell.
 struct PlacementFacts {
-    bool can_lead = true;        ///< It takes part, does not stop, and its snapshots work.
+    /// It takes part, does not stop, is connected to a majority, and its snapshots work.
+    bool can_lead = true;
     bool is_state_busy = false;  ///< See PlacementNotice::busy.
     Duration sync_wait = {};     ///< The age of the sync that is under way.
     bool has_requests = false;   ///< An operator's change of the members or transfer is under way.
-    bool forbids_transfer = false;  ///< The replica stops, or its membership is joint.
+    bool forbids_transfer = false;       ///< The replica stops, or its membership is joint.
+    std::uint64_t connected_voters = 0;  ///< This replica included.
 };
 
 class LeaderPlacement {
@@ -56,15 +58,19 @@ class LeaderPlacement {
           notice_{priority},
           is_active_(priority > 0) {}
 
-    /// Whether check() should be called. That is never so until a replica has a priority.
-    bool is_due(Time now) const { return is_active_ && now >= check_at_; }
-    /// For all other replicas. It changes in check().
+    /// Whether check() should be called. Until a replica has a priority, it is called only once
+    /// after each manual transfer.
+    bool is_due(Time now) const {
+        return is_active_ ? now >= check_at_ : attempt_ && now >= attempt_->deadline;
+    }
+    /// For all other replicas. It changes in check() and on_manual_transfer().
     const PlacementNotice& notice() const { return notice_; }
 
     /// Called with each introduction of another replica.
     void hear(ReplicaId from, const std::optional<PlacementNotice>& notice, Time now) {
+        follow_choice();  // The previous notice may be the only record of the choice.
         if (!notice) return void(peers_.erase(from));
-        is_active_ |= notice->priority > 0 || notice->chosen == status_.id;
+        is_active_ |= notice->priority > 0;
         Peer& peer = peers_[from];
         peer.notice = *notice;
         if (notice->condition == PlacementNotice::unfit) peer.healthy_since = never;
@@ -74,13 +80,17 @@ class LeaderPlacement {
         }
     }
 
-    /// This leader begins a transfer that an operator has asked for.
+    /// This leader begins a transfer that an operator has asked for. The target may be this
+    /// leader. The choice counts even if no priority is known yet.
     void on_manual_transfer(ReplicaId to, Time now) {
-        if (!is_active_) return;
+        check_soon();
+        if (to == status_.id) {
+            chosen_for_ = status_.term;
+            return;
+        }
         attempt_ = {to, status_.term, now + attempt_time_, /*is_manual=*/true};
         notice_.chosen = to;
         notice_.chosen_in = status_.term;
-        check_soon();
     }
 
     /// This leader gives way because it is sick.
@@ -99,6 +109,10 @@ class LeaderPlacement {
         follow_attempt(now);
         follow_term(facts, now);
         notice_.condition = own_condition(facts, now);
+        connected_voters_ = facts.connected_voters;
+        if (notice_.priority > 0) notice_.connected_voters = connected_voters_;
+        follow_choice();
+        maybe_suspend();
         watch_followers(now);
         const std::optional<ReplicaId> target = choose_target(facts, now);
         if (target) begin_attempt(*target, now);
@@ -110,7 +124,7 @@ class LeaderPlacement {
     std::uint64_t rank_as_successor(ReplicaId id, Time now) const {
         const auto found = peers_.find(id);
         const bool counts =
-            found != peers_.end() && found->second.is_ready() && !backoffs_.must_wait(id, now);
+            found != peers_.end() && can_take_over(found->second) && !backoffs_.must_wait(id, now);
         return counts ? found->second.notice.priority : 0;
     }
 
@@ -132,10 +146,7 @@ class LeaderPlacement {
         // As this replica has seen it while it leads.
         CommitLag lag;
         Time healthy_since = never;
-
-        bool is_ready() const {
-            return healthy_since != never && notice.condition == PlacementNotice::ready;
-        }
+        bool is_backoff_logged = false;
     };
     struct Attempt {
         ReplicaId to;
@@ -176,17 +187,28 @@ class LeaderPlacement {
 
     // ----- As the leader -------------------------------------------------------------------------
 
+    /// Looks for the previous leader's notice that an operator has chosen this leader.
+    void follow_choice() {
+        if (!leads()) return;
+        for (const auto& [id, peer] : peers_)
+            if (peer.notice.chosen == status_.id &&
+                peer.notice.chosen_in.value + 1 == status_.term.value)
+                chosen_for_ = status_.term;
+    }
+
+    void maybe_suspend() {
+        if (!is_active_ || is_suspended_ || !leads() || chosen_for_ != status_.term) return;
+        is_suspended_ = true;
+        log_.info("term {}: priorities are suspended, because an operator has chosen this leader",
+                  status_.term.value);
+    }
+
     void watch_followers(Time now) {
         if (!leads()) return;
         for (auto& [id, peer] : peers_) {
             peer.healthy_since =
                 is_healthy(id, peer, now) ? std::min(peer.healthy_since, now) : never;
-            const bool has_chosen_this = peer.notice.chosen == status_.id &&
-                                         peer.notice.chosen_in.value + 1 == status_.term.value;
-            if (has_chosen_this && !std::exchange(is_suspended_, true))
-                log_.info(
-                    "term {}: priorities are suspended, because an operator has chosen this leader",
-                    status_.term.value);
+            if (!backoffs_.must_wait(id, now)) peer.is_backoff_logged = false;
         }
     }
 
@@ -198,6 +220,16 @@ class LeaderPlacement {
                !progress->lost && lag <= lag_max_ && progress->responded + lag_max_ >= now;
     }
 
+    /// A target with fewer connections could lose the election, or leave a voter without a leader.
+    bool can_take_over(const Peer& peer) const {
+        return peer.healthy_since != never && peer.notice.condition == PlacementNotice::ready &&
+               peer.notice.connected_voters >= connected_voters_;
+    }
+
+    bool is_eligible(const Peer& peer, Time now) const {
+        return can_take_over(peer) && now >= peer.healthy_since + steady_time;
+    }
+
     std::optional<ReplicaId> choose_target(const PlacementFacts& facts, Time now) {
         if (!leads() || is_suspended_ || attempt_ || facts.forbids_transfer || !votes(status_.id))
             return std::nullopt;
@@ -206,17 +238,30 @@ class LeaderPlacement {
         for (const auto& [id, peer] : peers_) {
             if (peer.healthy_since == never || backoffs_.must_wait(id, now)) continue;
             highest_healthy = std::max(highest_healthy, peer.notice.priority);
-            if (!peer.is_ready() || now < peer.healthy_since + steady_time ||
-                peer.notice.priority <= best_priority)
-                continue;
+            if (!is_eligible(peer, now) || peer.notice.priority <= best_priority) continue;
             best = id;
             best_priority = peer.notice.priority;
         }
         if (highest_healthy <= notice_.priority) due_since_ = never;
-        if (!best) return std::nullopt;
+        if (!best) {
+            log_backoffs(now);
+            return std::nullopt;
+        }
         due_since_ = std::min(due_since_, now);
         const bool defers = facts.has_requests || highest_healthy > best_priority;
         return defers && now < due_since_ + deferral_max ? std::nullopt : best;
+    }
+
+    /// Logs once for each backoff that alone holds a transfer back.
+    void log_backoffs(Time now) {
+        for (auto& [id, peer] : peers_) {
+            const bool is_held_back = peer.notice.priority > notice_.priority &&
+                                      is_eligible(peer, now) && backoffs_.must_wait(id, now);
+            if (is_held_back && !std::exchange(peer.is_backoff_logged, true))
+                log_.info(
+                    "term {}: the transfer to replica {} waits for its backoff, a minute at most",
+                    status_.term.value, id.value);
+        }
     }
 
     /// The backoff begins now, because this leader may not live to see how the attempt ends.
@@ -236,12 +281,12 @@ class LeaderPlacement {
         // This replica has not failed as a leader, so it may be needed again at once.
         if (has_succeeded && notice_.priority > 0 && now >= sick_until_)
             backoffs_.cancel(status_.id, status_.term, now);
+        if (!has_succeeded && !attempt.is_manual)
+            log_.warn("replica {} has not taken over; its priority counts again in a minute",
+                      attempt.to.value);
         if (status_.term != attempt.term) return;
         notice_.chosen = {};
         notice_.chosen_in = {};
-        if (!attempt.is_manual)
-            log_.warn("replica {} has not taken over; its priority counts again in a minute",
-                      attempt.to.value);
     }
 
     const Status& status_;
@@ -261,6 +306,8 @@ class LeaderPlacement {
     std::optional<Term> leads_in_;
     std::optional<Attempt> attempt_;
     Time due_since_ = never;
+    std::uint64_t connected_voters_ = 0;
+    std::optional<Term> chosen_for_;  // The term for which an operator has chosen this leader.
     bool is_suspended_ = false;
 };
 

@@ -25,7 +25,7 @@ class LeaderTransfer {
 
     bool is_idle() const { return !asked_; }
 
-    /// Called when the replica is told to hand over.
+    /// Called when the replica is told to hand over, or to stay the leader.
     std::function<void(ReplicaId to, Time now)> on_transfer = [](ReplicaId, Time) {};
 
     /// Called on a leader. It is done when the other replica is asked to lead.

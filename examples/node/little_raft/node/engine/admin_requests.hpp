@@ -71,8 +71,11 @@ class AdminRequests {
         };
         const auto& [id, address, learner] = request.member;
         news_ = true;
-        if (request.kind == Call::transfer)
-            return id == status_.id ? reply({}) : leader_.transfer.begin(id, now, reply);
+        if (request.kind == Call::transfer) {
+            if (id != status_.id) return leader_.transfer.begin(id, now, reply);
+            leader_.transfer.on_transfer(id, now);
+            return reply({});
+        }
         if (!is_settled()) return reply({Outcome::try_again});
         const Member* member = view_.find_member(id);
         if (request.kind == Call::remove)
@@ -137,6 +140,8 @@ class AdminRequests {
                 passed->call.fail(NodeError::unknown,
                                   "outcome unknown: a later call removes that replica");
             if (passed && needs_earlier_addition(own)) break;
+            // A leader must hear that an operator has chosen it, because of the priorities.
+            if (!own.sent && names_leader(own.call)) maybe_send(own, now);
             maybe_end(own);
             if (own.call.has_ended()) continue;
             maybe_send(own, now);
@@ -163,10 +168,14 @@ class AdminRequests {
                });
     }
 
+    bool names_leader(const Call& call) const {
+        return call.kind == Call::transfer && status_.leader == call.member.id;
+    }
+
     void maybe_end(Own& own) {
         Call& call = own.call;
         const bool transfers = call.kind == Call::transfer;
-        if (transfers ? status_.leader == call.member.id : own.accepted) return call.succeed();
+        if (transfers ? names_leader(call) : own.accepted) return call.succeed();
         // A replica that removes itself may get no reply.
         if (call.kind == Call::remove && is_removed(call.member.id)) return call.succeed();
         if (!own.reply || own.reply->kind != Outcome::refused) {

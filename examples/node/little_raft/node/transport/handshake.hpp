@@ -133,6 +133,7 @@ struct Introduction {
             .number(notice.backoffs.size());
         for (const auto& [id, term, seconds_left] : notice.backoffs)
             Writer(out).number(id.value).number(term.value).number(seconds_left);
+        Writer(out).number(notice.connected_voters);
     }
     static detail::PlacementNotice read_placement(Reader& reader) {
         using Notice = detail::PlacementNotice;
@@ -143,6 +144,7 @@ struct Introduction {
         notice.chosen_in = {reader.number()};
         for (auto left = reader.number_below(Notice::backoffs_max + 1); left > 0; --left)
             notice.backoffs.push_back({{reader.number()}, {reader.number()}, reader.number()});
+        notice.connected_voters = reader.number();
         return notice;
     }
 };

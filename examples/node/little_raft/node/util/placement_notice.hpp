@@ -31,6 +31,8 @@ struct PlacementNotice {
     ReplicaId chosen = {};  ///< The target of an operator's transfer, ...
     Term chosen_in = {};    ///< ... which this replica began as the leader of this term.
     std::vector<Backoff> backoffs = {};
+    /// The voters that it is connected to, itself included. 0 if its priority is 0.
+    std::uint64_t connected_voters = 0;
 
     bool operator==(const PlacementNotice&) const = default;
 };
