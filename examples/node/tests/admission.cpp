@@ -19,6 +19,7 @@ struct FullWindow {
         const std::uint64_t commands = std::max<std::uint64_t>(size(), 1);
         window.on_proposed(++sequence, work_of(commands, 0), commands, now);
         const Duration latency = std::max(idle, per_command * static_cast<int>(commands));
+        window.on_apply_step(commands, per_command * static_cast<int>(commands));
         window.on_applied(1, work_of(commands, 0));
         window.on_settled(sequence, work_of(commands, 0));
         window.take_measurement(now += latency, 10s);
@@ -85,7 +86,14 @@ TEST_CASE("window_shrinks_after_a_pause") {
     cluster.window.prepare(cluster.now + 10ms);
     CHECK(cluster.size() > 10'000);
     cluster.window.prepare(cluster.now + 2s);
-    CHECK(cluster.size() == 256);
+    CHECK(cluster.size() < 32);
+}
+
+TEST_CASE("window_shrinks_as_soon_as_commands_become_costly") {
+    FullWindow cluster;
+    for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, 10us);
+    for (int step = 0; step < 50; ++step) cluster.window.on_apply_step(2, 2ms);
+    CHECK(cluster.size() < 2'000);
 }
 
 TEST_CASE("admission_waits_until_the_speed_is_steady") {

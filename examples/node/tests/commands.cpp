@@ -316,6 +316,22 @@ TEST_CASE("commands_given_up_keep_their_room") {
     }
 }
 
+TEST_CASE("commands_pass_after_a_slow_time_and_a_lost_batch") {
+    Opened side;
+    side.apply({.command = node::detail::RaiseClusterVersion{2}});
+    for (const char* command : {"b", "lost"}) {
+        side.step();  // Each takes a minute.
+        side.submit(command);
+    }
+    side.next();
+    side.commands.expire(never, "");
+    Call brief = side.call(Call::submit, "c");
+    brief.deadline = side.now + 1s;
+    side.commands.add(std::move(brief));
+    side.apply(side.commands.next(side.now).value());
+    CHECK(side.heard == "a;ab;maybe;abc;");
+}
+
 TEST_CASE("commands_with_large_answers_are_answered_and_not_kept") {
     for (const std::uint64_t version : {2u, 3u}) {
         Opened side;

@@ -109,6 +109,33 @@ TEST_CASE("a_burst_that_fits_its_timeout_is_not_refused") {
     }
 }
 
+TEST_CASE("an_impatient_call_does_not_slow_a_burst") {
+    Load burst = costly(), impatient = costly();
+    burst.calls = 3'000;
+    impatient.calls = 1;
+    impatient.timeout = 100ms;
+    burst.replicas = impatient.replicas = {leader};
+    CHECK(run({{burst, impatient}}).loads[0].answered == burst.calls);
+}
+
+TEST_CASE("a_distant_replica_takes_a_burst_of_cheap_commands") {
+    Scenario scenario{{{.calls = 10'000, .replicas = {follower}, .cost = 1us}}};
+    scenario.setup.link_latency = 100ms;
+    check_all_answered(scenario);
+}
+
+TEST_CASE("overload_after_cheap_commands") {
+    Scenario scenario = scenario_of(costly(), 10);
+    scenario.loads[0].replicas = {leader};
+    scenario.loads.insert(scenario.loads.begin(),
+                          {.calls = 10'000, .replicas = {leader}, .cost = 1us});
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[1].share_of_capacity() >= 0.7);
+    CHECK(figures.loads[1].share_unknown() < 0.02);
+    CHECK(figures.command_afterwards < 1s);
+}
+
 TEST_CASE("overload_of_the_machine") {
     for (const Load::Kind kind : {Load::commands, Load::keyed_commands})
         check_copes_everywhere(scenario_of(costly(kind), 10));

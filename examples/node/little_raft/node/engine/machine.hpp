@@ -180,13 +180,21 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
         if (std::holds_alternative<VerifyState>(proposal.command)) return take_digest(proposal);
-        const Time pause_at = Env::now() + slice_time;
-        const bool has_paused = state_.is_inside_entry();
+        const Time began = Env::now();
+        std::uint64_t commands = 1;
+        const auto should_pause = [&] {
+            if (Env::now() >= began + slice_time) return true;
+            ++commands;
+            return false;
+        };
         bool is_done = true;
-        attempt([&] { is_done = state_.apply(proposal, [&] { return Env::now() >= pause_at; }); });
+        attempt([&] { is_done = state_.apply(proposal, should_pause); });
         if (proposal.client == ClientId{}) on_cluster_state();
-        // Liveness: under a load of long entries, hardly any poll ends at rest.
-        if (has_paused && is_done) serve_at_rest(state_.position().index);
+        if (!proposal.commands().empty()) {
+            const Duration took = Env::now() - began;
+            proposer_.on_apply_step(commands, took);
+            reads_.on_apply_step(took);
+        }
         return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }
     void register_transition_state(const Proposal::Id& id, TransitionState state) {

@@ -7,6 +7,9 @@
 // The window follows the latency of one batch in each round trip. It grows while the latency is
 // within a limit, and shrinks otherwise. The limit is the latency of an idle cluster and some time
 // for queueing. All replicas queue in one log, so they see the same delay and share the bound.
+//
+// A latency is known only afterwards. The cost of apply is known at once, so that also bounds the
+// commands in flight.
 #ifndef LITTLE_RAFT_NODE_FLIGHT_WINDOW_HPP
 #define LITTLE_RAFT_NODE_FLIGHT_WINDOW_HPP
 
@@ -14,7 +17,7 @@
 #include <bit>
 #include <cmath>
 
-#include "little_raft.hpp"
+#include "apply_cost.hpp"
 
 namespace little_raft::node::detail {
 
@@ -28,6 +31,7 @@ class FlightWindow {
     /// A long election timeout says that the cluster is slow, so its batches may queue for longer.
     FlightWindow(std::size_t first_commands, Duration election_timeout)
         : delay_max_(std::max<Duration>(usual_delay_max, election_timeout / 2)),
+          first_commands_(first_commands),
           size_(work_of(first_commands, 0)) {}
 
     std::uint64_t size() const { return size_; }
@@ -35,25 +39,31 @@ class FlightWindow {
     bool is_empty() const { return in_flight_ == 0; }
     /// The shorter of the last two measurements, so that a single stall does not count.
     Duration latency() const { return std::min(latency_, latency_before_); }
-
     /// A batch hardly takes longer, even after the window has grown.
-    Duration latency_bound() const { return std::max(latency_, limit()) * 3 / 2; }
+    Duration latency_bound() const { return std::max(latency_, limit_) * 3 / 2; }
 
     /// Called before a batch is made. The commands after a pause may cost more than those before.
     void prepare(Time now) {
-        if (is_empty() && now > confirmed_at_ + memory) size_ = std::min(size_, resting_size);
+        if (is_empty() && now > confirmed_at_ + memory) size_ = std::min(size_, resting_size());
     }
 
     /// The batch that fills the window is measured: the last batch of the turn.
     void on_proposed(std::uint64_t sequence, std::uint64_t work, std::size_t commands, Time now) {
         const bool is_single = is_empty() && commands == 1;
         in_flight_ += work;
+        work_per_command_ = work / commands;
         if (!timed_ || timed_->sent == now) timed_ = {sequence, now, in_flight_, is_single};
     }
     /// The entry that opens a session gives the first measurement.
     void on_opening(Time now) { timed_ = {0, now, work_of(1, 0), true}; }
 
-    /// A batch of any replica.
+    /// After each part of a batch of any replica.
+    void on_apply_step(std::uint64_t commands, Duration took) {
+        cost_.add(commands, took);
+        if (timed_) timed_->apply_time += took;
+        if (took >= long_step) size_ = std::min(size_, what_apply_does_within(limit_ * 5 / 4));
+    }
+    /// After a whole batch of any replica.
     void on_applied(std::uint64_t session, std::uint64_t work) {
         if (!timed_) return;
         timed_->applied += work;
@@ -72,39 +82,37 @@ class FlightWindow {
         const Timed timed = *std::exchange(timed_, std::nullopt);
         has_measurement_ = false;
         latency_before_ = std::exchange(latency_, now - timed.sent);
-        timeout_ = timeout;
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
-        const bool was_late = latency_ > limit();
-        const bool is_nearly_idle = timed.is_single && total <= few * timed.in_flight;
-        const bool shows_idle_latency = is_nearly_idle || ignores_load(total);
+        const bool was_late = latency_ > limit_;
+        const bool shows_idle_latency = is_nearly_idle(timed, total) || ignores_load(total);
         total_ = total;
         idle_latency_ = shows_idle_latency ? latency_ : std::min(idle_latency_, latency_);
-        // Each step also moves halfway to an equal share. So a busy replica starves no
-        // other replica.
+        set_limit(timeout);
+        // Each step also moves halfway to an equal share. So a busy replica starves no other
+        // replica.
         const auto replicas = static_cast<unsigned>(std::max(std::popcount(timed.sessions), 1));
         resize((timed.in_flight + total / replicas) / 2, now);
         return was_late && shows_idle_latency;
     }
 
  private:
-    /// After a pause, the window has this size at most.
-    static constexpr std::uint64_t resting_size = work_of(256, 0);
     /// The time that a batch may queue. Calls with short timeouts lower it.
-    static constexpr std::chrono::milliseconds delay_min{30}, usual_delay_max{300};
-    /// A window above resting_size lasts this long without a load that confirms it.
+    static constexpr std::chrono::milliseconds delay_min{50}, usual_delay_max{300};
+    /// A window above its resting size lasts this long without a load that confirms it.
     static constexpr std::chrono::seconds memory{1};
-    /// Each step is at least this large, which shows whether the latency follows the load.
-    static constexpr double step_min = 1.25, growth_max = 8;
-    /// So many single commands, of all replicas together, count as an idle cluster.
-    static constexpr std::uint64_t few = 8;
+    /// Shorter steps of apply need no quick reaction.
+    static constexpr std::chrono::milliseconds long_step{1};
+    /// Each change is at least this large, which shows whether the latency follows the load.
+    static constexpr double change_min = 1.25, growth_max = 8, bold_growth_max = 32;
 
     struct Timed {
         std::uint64_t sequence;
         Time sent;
         std::uint64_t in_flight;  // With this batch.
         bool is_single;           // It has one command, and nothing else was in flight.
-        // The work of all replicas that was applied since then, and a bit for each of its sessions.
+        // What was applied since then, of all replicas: the work, a bit for each session, the time.
         std::uint64_t applied = 0, sessions = 0;
+        Duration apply_time = {};
     };
 
     static double divide(Duration time, Duration by) {
@@ -115,10 +123,37 @@ class FlightWindow {
         return static_cast<std::uint64_t>(factor * static_cast<double>(work)) + 1;
     }
 
+    std::uint64_t what_apply_does_within(Duration time) const {
+        return (cost_.commands_within(time) + 1) * work_per_command_;
+    }
+
     /// A batch that just misses a sync takes twice the idle latency. Short timeouts allow less.
-    Duration limit() const {
-        const Duration delay = std::clamp<Duration>(timeout_ / 4, delay_min, delay_max_);
-        return std::clamp(timeout_ / 3, idle_latency_ + delay, idle_latency_ * 2 + delay);
+    void set_limit(Duration timeout) {
+        const Duration delay = std::clamp<Duration>(timeout / 4, delay_min, delay_max_);
+        limit_ = std::clamp(timeout / 3, idle_latency_ + delay, idle_latency_ * 2 + delay);
+    }
+
+    /// For commands of which nothing is known. A distant replica gets more, because each round trip
+    /// of growth costs it dearly.
+    std::uint64_t resting_size() const {
+        constexpr std::chrono::microseconds per_command{300};
+        return work_of(first_commands_ + static_cast<std::uint64_t>(idle_latency_ / per_command),
+                       0);
+    }
+
+    /// So many commands like the last ones hold up no machine and no usual disk or link for long.
+    std::uint64_t harmless_size() const {
+        constexpr std::uint64_t bytes_max = 256 << 10;
+        if (!cost_.is_known()) return 0;
+        const std::uint64_t commands = bytes_max / (work_per_command_ - work_of(1, 0) + 1);
+        return std::min(commands * work_per_command_, what_apply_does_within(limit_ / 2));
+    }
+
+    /// A single command, beside a few small and cheap commands of other replicas at most.
+    bool is_nearly_idle(const Timed& timed, std::uint64_t total) const {
+        const std::uint64_t others = total - timed.in_flight;
+        return timed.is_single &&
+               (others == 0 || (others <= work_of(16, 0) && timed.apply_time < latency_ / 4));
     }
 
     /// Liveness: if the latency stays while the load doubles or halves, that time is not spent in a
@@ -141,30 +176,37 @@ class FlightWindow {
         return true;
     }
 
+    /// Far from the leader, the latency is always near its limit. So up to a harmless size, the
+    /// window grows by how little time the load has added.
+    std::uint64_t bold_size(std::uint64_t load) const {
+        const double factor = divide(limit_ - idle_latency_, latency_ - idle_latency_);
+        const std::uint64_t size = scale(load, std::min(factor, bold_growth_max));
+        return std::min(factor > bold_growth_max ? std::max(size, resting_size()) : size,
+                        harmless_size());
+    }
+
     void resize(std::uint64_t load, Time now) {
-        const bool is_late = latency_ > limit();
-        const double ratio = divide(limit(), latency_);
-        std::uint64_t fitting = scale(load, is_late ? std::min(ratio, 1 / step_min)
-                                                    : std::clamp(ratio, step_min, growth_max));
-        // Far from the leader the ratio is always small. There a small window grows by the time
-        // that the load has added, or it would need many round trips.
-        if (!is_late && fitting < resting_size) {
-            const double by_queue = divide(limit() - idle_latency_, latency_ - idle_latency_);
-            const std::uint64_t bolder = scale(load, std::min(by_queue, growth_max));
-            fitting = std::clamp(bolder, fitting, resting_size);
+        const double ratio = divide(limit_, latency_);
+        if (latency_ > limit_) {
+            size_ = scale(load, std::min(ratio, 1 / change_min));
+            return;
         }
-        if (!is_late && fitting < size_ && now <= confirmed_at_ + memory) return;
-        size_ = is_late ? fitting : std::max(fitting, std::min(size_, resting_size));
+        std::uint64_t fitting = scale(load, std::clamp(ratio, change_min, growth_max));
+        if (divide(limit_, idle_latency_) < growth_max)
+            fitting = std::max(fitting, bold_size(load));
+        if (fitting < size_ && now <= confirmed_at_ + memory) return;
+        size_ = cost_.is_known() ? fitting : std::max(fitting, size_);
         confirmed_at_ = now;
     }
 
     Duration delay_max_;
-    std::uint64_t size_, in_flight_ = 0;
+    std::uint64_t first_commands_, size_, in_flight_ = 0;
+    std::uint64_t work_per_command_ = work_of(1, 0);  // Of the last own batch.
+    ApplyCost cost_;
     Time confirmed_at_ = {};
     std::optional<Timed> timed_;
     bool has_measurement_ = false;
-    Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {};
-    Duration timeout_ = Duration::max();
+    Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {}, limit_ = delay_max_;
     std::uint64_t total_ = 0;  // The load of the last measurement.
     double ignored_doublings_ = 0;
 };

@@ -79,11 +79,12 @@ class Proposer {
             return fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
         if (!waiting_.empty() && waiting_.cost() + command.cost() > bytes_max_)
             return refuse(command, "too many commands wait");
-        call_timeout_ = command.deadline - now;
+        const Duration timeout = std::max(command.deadline, now) - now;
         if (admission_.knows_speed() && !waiting_.empty() &&
-            !admission_.admits(waiting_.work(), call_timeout_ - window_.latency()))
+            !admission_.admits(waiting_.work(), timeout - window_.latency()))
             return refuse(command, overloaded);
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
+        call_timeout_ = waiting_.empty() ? timeout : std::max(timeout, call_timeout_);
         waiting_.add(std::move(command), small_command);
     }
     void add(Call call) {
@@ -158,6 +159,10 @@ class Proposer {
         if (reply.outcome == SessionOutcome::expired) return on_expired();
         if (reply.outcome == SessionOutcome::acknowledged) return on_probe();
         if (reply.answers) on_answers(reply.sequence, *reply.answers);
+    }
+
+    void on_apply_step(std::uint64_t commands, Duration took) {
+        window_.on_apply_step(commands, took);
     }
 
     /// The first answers of a batch that is being applied. The state drops them afterwards.
@@ -283,6 +288,13 @@ class Proposer {
                window_.room() > std::min(waiting_.work(), window_.size() / 8);
     }
 
+    /// On a long link, small batches would use up the count early in each round trip.
+    bool comes_too_soon(Time now) const {
+        const std::size_t half = (tuning_.in_flight_max + 1) / 2;
+        return in_flight_.size() > half &&
+               now < batch_made_at_ + window_.latency() / static_cast<Duration::rep>(half);
+    }
+
     void end_backlog() {
         admission_.reset();
         has_refused_ = false;
@@ -294,6 +306,7 @@ class Proposer {
         Duration needed = window_.latency();
         if (has_refused_)
             needed = std::max(needed, std::min(window_.latency_bound(), call_timeout_ / 4 * 3));
+        if (!waiting_.has_deadline_until(now + needed)) return;
         const std::size_t count = waiting_.count();
         waiting_.expire(now + needed, std::string("not done: ") + overloaded);
         refusals_ += count - waiting_.count();
@@ -301,17 +314,17 @@ class Proposer {
     }
 
     bool maybe_make_batch(Time now) {
-        if (waiting_.empty() || !has_room()) return false;
+        if (waiting_.empty() || !has_room() || comes_too_soon(now)) return false;
         window_.prepare(now);
         const bool has_backlog = waiting_.work() > window_.room();
-        // Liveness: a batch goes into an empty window, and so corrects a latency that is too high.
-        if (admission_.knows_speed() || (has_backlog && !window_.is_empty()))
-            refuse_late_commands(now);
+        // Liveness: a batch goes if no other is in flight, and corrects a latency that is too high.
+        if (admission_.knows_speed() || !in_flight_.empty()) refuse_late_commands(now);
         if (waiting_.empty()) return false;
         if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
         // Answers come at the end of a batch, so several batches keep the cluster busy.
         const std::uint64_t share = has_backlog && pipelines_ ? window_.size() / 4 : UINT64_MAX;
         CommandGroup group = waiting_.take_first(std::min(window_.room(), share));
+        batch_made_at_ = now;
         window_.on_proposed(sequence_ + 1, group.work(), group.commands.size(), now);
         SharedBytes commands = group.take_batch();
         in_flight_bytes_ += group.cost;
@@ -395,13 +408,14 @@ class Proposer {
 
     FlightWindow window_{tuning_.first_window, timeout_};
     Admission admission_;
-    Duration call_timeout_ = Duration::max();  // Of the latest command.
+    Duration call_timeout_ = Duration::max();  // The longest since no command waited.
     std::uint64_t refusals_ = 0;
     bool has_refused_ = false;  // Since no command waited.
 
     ClientId session_, to_close_;
     std::uint64_t nonce_ = draw_nonce_(), sequence_ = 0;
     bool has_kept_answers_ = false;
+    Time batch_made_at_ = {};
     Time busy_at_ = {};  // When commands last waited.
 };
 

@@ -45,11 +45,15 @@ class ReadQueue {
     /// Its reads go into the next one.
     void abandon_round() { round_ = Round::none; }
 
+    /// Liveness: after long work on commands, the next slice is longer, so that reads get a share.
+    void on_apply_step(Duration took) { apply_time_ += took; }
+
     /// Serves the reads that are ready, for one slice of time. `keep_watching(call)` takes those
     /// whose condition does not hold.
     void serve(const auto& keep_watching) {
+        const Duration share = std::exchange(apply_time_, {}) / 3;
         if (!has_ready()) return;
-        TimeSlice<Host> slice;
+        TimeSlice<Host> slice(std::clamp<Duration>(share, slice_time, slice_time_max));
         const std::size_t first = served_;
         do {
             Call& call = ready_[served_++];
@@ -72,6 +76,7 @@ class ReadQueue {
 
  private:
     enum class Round { none, wanted, under_way };
+    static constexpr std::chrono::milliseconds slice_time_max{25};
 
     static void move_all(std::vector<Call>& from, std::vector<Call>& to) {
         if (to.empty()) return to.swap(from);
@@ -93,6 +98,7 @@ class ReadQueue {
     std::vector<Call> ready_;
     std::size_t served_ = 0;  // At the front of ready_.
     Round round_ = Round::none;
+    Duration apply_time_ = {};  // Since the last slice.
     Admission admission_;
 };
 

@@ -11,6 +11,8 @@ inline constexpr std::chrono::milliseconds slice_time{2};
 template <class Host>
 class TimeSlice {
  public:
+    explicit TimeSlice(Duration length = slice_time) : length_(length) {}
+
     const Time began = Host::now();
 
     /// Called after each function. A cheap function costs less than reading the clock, so the clock
@@ -18,10 +20,11 @@ class TimeSlice {
     bool is_over() {
         if (++calls_ < next_check_) return false;
         next_check_ += std::min(next_check_, 16u);
-        return Host::now() >= began + slice_time;
+        return Host::now() >= began + length_;
     }
 
  private:
+    Duration length_;
     unsigned calls_ = 0, next_check_ = 1;
 };
 

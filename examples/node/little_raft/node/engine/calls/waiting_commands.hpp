@@ -130,6 +130,12 @@ class WaitingCommands {
         return group;
     }
 
+    bool has_deadline_until(Time time) const {
+        return std::any_of(groups_.begin(), groups_.end(), [time](const CommandGroup& group) {
+            return group.first_deadline <= time;
+        });
+    }
+
     /// These two end commands as not done: those whose deadline is `now` or earlier,
     void expire(Time now, const std::string& why) {
         end_if([now](const CommandGroup& group) { return group.first_deadline <= now; },
