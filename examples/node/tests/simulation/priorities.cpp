@@ -185,6 +185,19 @@ TEST_CASE("manual_transfer_suspends_priorities_while_the_preferred_replica_is_do
     cluster.require_leader_stays(60s);
 }
 
+TEST_CASE("preferred_replica_that_reaches_only_the_leader_gets_no_transfer") {
+    Setup setup = default_setup();
+    SUBCASE("of three") { setup.initial_members = 3; }
+    SUBCASE("of five") { setup.initial_members = 5; }
+    const Placed cluster({1}, 1, setup);
+    cluster.require_leader({first}, 15s);
+    cluster.disturb(Step::kill, first, 5s);
+    cluster.require_leader({second, far, {4}, {5}}, 4s);
+    for (ReplicaId other = second; other.value <= setup.initial_members; ++other.value)
+        if (other != cluster->leader()) cluster->cut(first, other);
+    cluster.require_leader_stays(90s);
+}
+
 TEST_CASE("stopping_leader_hands_over_by_priority") {
     const Placed cluster({2, 0, 1});
     cluster.require_leader({first}, 15s);

@@ -24,6 +24,8 @@ class ScriptedCluster {
     virtual void transfer(ReplicaId to) = 0;
     /// See Wires::distances.
     virtual void set_distance(ReplicaId id, Duration one_way) = 0;
+    /// From now on, nothing passes between these two replicas.
+    virtual void cut(ReplicaId a, ReplicaId b) = 0;
 
     virtual Time now() const = 0;
     /// Of the latest term. Id 0: none.

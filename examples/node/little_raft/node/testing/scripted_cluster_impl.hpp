@@ -39,6 +39,10 @@ class ScriptedCounters final : public ScriptedCluster {
     void set_distance(ReplicaId id, Duration one_way) override {
         world_.wires.distances[testing::as_size(id.value)] = one_way;
     }
+    void cut(ReplicaId a, ReplicaId b) override {
+        world_.wires.blocked.emplace(testing::as_size(a.value), testing::as_size(b.value));
+        world_.wires.blocked.emplace(testing::as_size(b.value), testing::as_size(a.value));
+    }
 
     Time now() const override { return world_.scheduler.now(); }
     ReplicaId leader() const override {
