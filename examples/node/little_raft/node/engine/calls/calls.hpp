@@ -63,6 +63,7 @@ class Calls {
         bool news = machine_.ask_for_reads();
         if (leader != status_.id && !context_.view.is_connected(leader)) return news;
         const std::pair way(status_.term, context_.counters.connects);
+        if (way.first != way_.first) proposer_.on_new_leader();
         if (std::exchange(way_, way) != way) proposer_.propose_at_once();
         while (auto proposal = proposer_.next(now)) {
             propose(std::move(*proposal));

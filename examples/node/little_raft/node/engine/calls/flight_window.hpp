@@ -47,6 +47,13 @@ class FlightWindow {
         if (is_empty() && now > confirmed_at_ + memory) size_ = std::min(size_, resting_size());
     }
 
+    /// The way to another leader may be longer. The next measurement tells, with a small window.
+    void on_new_leader() {
+        timed_.reset();
+        has_measurement_ = knows_idle_latency_ = false;
+        size_ = std::min(size_, resting_size());
+    }
+
     /// The batch that fills the window is measured: the last batch of the turn.
     void on_proposed(std::uint64_t sequence, std::uint64_t work, std::size_t commands, Time now) {
         const bool is_single = is_empty() && commands == 1;
@@ -84,15 +91,15 @@ class FlightWindow {
         latency_before_ = std::exchange(latency_, now - timed.sent);
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
         const bool was_late = latency_ > limit_;
-        const bool shows_idle_latency = is_nearly_idle(timed, total) || ignores_load(total);
-        total_ = total;
-        idle_latency_ = shows_idle_latency ? latency_ : std::min(idle_latency_, latency_);
+        const Duration idle_before = idle_latency_;
+        estimate_idle_latency(timed, total);
         set_limit(timeout);
+        if (timed.sequence == 0) return false;  // That entry was no load.
         // Each step also moves halfway to an equal share. So a busy replica starves no other
         // replica.
         const auto replicas = static_cast<unsigned>(std::max(std::popcount(timed.sessions), 1));
         resize((timed.in_flight + total / replicas) / 2, now);
-        return was_late && shows_idle_latency;
+        return was_late && idle_latency_ > idle_before;
     }
 
  private:
@@ -144,16 +151,28 @@ class FlightWindow {
     /// So many commands like the last ones hold up no machine and no usual disk or link for long.
     std::uint64_t harmless_size() const {
         constexpr std::uint64_t bytes_max = 256 << 10;
-        if (!cost_.is_known()) return 0;
+        if (!cost_.is_known()) return 0;  // The batch was within a snapshot.
         const std::uint64_t commands = bytes_max / (work_per_command_ - work_of(1, 0) + 1);
         return std::min(commands * work_per_command_, what_apply_does_within(limit_ / 2));
     }
 
-    /// A single command, beside a few small and cheap commands of other replicas at most.
+    void estimate_idle_latency(const Timed& timed, std::uint64_t total) {
+        const bool is_first = !std::exchange(knows_idle_latency_, true);
+        if (is_first || is_nearly_idle(timed, total))
+            idle_latency_ = latency_;
+        else if (ignores_load(total))
+            idle_latency_ = latency();
+        idle_latency_ = std::min(idle_latency_, latency_);
+        total_ = total;
+    }
+
+    /// A single command that was alone. A few cheap commands of other replicas may have been beside
+    /// it, if its latency is nothing new.
     bool is_nearly_idle(const Timed& timed, std::uint64_t total) const {
         const std::uint64_t others = total - timed.in_flight;
+        const bool has_few_others = others <= work_of(16, 0) && timed.apply_time < latency_ / 4;
         return timed.is_single &&
-               (others == 0 || (others <= work_of(16, 0) && timed.apply_time < latency_ / 4));
+               (others == 0 || (has_few_others && latency_ < 2 * latency_before_));
     }
 
     /// Liveness: if the latency stays while the load doubles or halves, that time is not spent in a
@@ -165,8 +184,8 @@ class FlightWindow {
         const double change = std::log2(static_cast<double>(total) / static_cast<double>(before));
         if (std::abs(change) < 0.125) return false;
         const double response = std::log2(divide(std::max(latency_, Duration{1}), latency_before_));
-        if (std::abs(response) > std::abs(change) / 3) {
-            idle_latency_ -= idle_latency_ / 32;
+        if (std::abs(response) > std::min(std::abs(change), 1.0) / 3) {
+            idle_latency_ -= idle_latency_ / 64;
             ignored_doublings_ = 0;
             return false;
         }
@@ -195,7 +214,7 @@ class FlightWindow {
         if (divide(limit_, idle_latency_) < growth_max)
             fitting = std::max(fitting, bold_size(load));
         if (fitting < size_ && now <= confirmed_at_ + memory) return;
-        size_ = cost_.is_known() ? fitting : std::max(fitting, size_);
+        size_ = std::max(fitting, std::min(size_, resting_size()));
         confirmed_at_ = now;
     }
 
@@ -205,7 +224,7 @@ class FlightWindow {
     ApplyCost cost_;
     Time confirmed_at_ = {};
     std::optional<Timed> timed_;
-    bool has_measurement_ = false;
+    bool has_measurement_ = false, knows_idle_latency_ = false;
     Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {}, limit_ = delay_max_;
     std::uint64_t total_ = 0;  // The load of the last measurement.
     double ignored_doublings_ = 0;

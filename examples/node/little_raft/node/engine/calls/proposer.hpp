@@ -124,6 +124,7 @@ class Proposer {
         if (is_held) end_backlog();
     }
 
+    void on_new_leader() { window_.on_new_leader(); }
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
         proposed_ = 0;
