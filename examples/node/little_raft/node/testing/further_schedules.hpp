@@ -74,6 +74,8 @@ inline Schedule draw_loaded_schedule(std::uint64_t seed) {
     Bandwidths& bandwidths = schedule.setup.bandwidths;
     Load commands = draw_limited_commands(random, bandwidths), reads{Load::reads},
          watches{Load::watches};
+    // A timeout of less than five round trips costs throughput, as the manual says.
+    if (schedule.setup.link_latency > 50ms) commands.timeout = 2s;
     const double times_capacity = draw_one_of(random, {0.3, 0.6, 0.6, 2.0, 10.0});
     commands.set_rate(times_capacity * commands.capacity(bandwidths), longer_than_any_run);
     reads.set_rate(draw_one_of(random, {5.0, 200.0}), longer_than_any_run);

@@ -5,9 +5,9 @@
 // session applies each only after its predecessor. So commands take effect once, and in the order
 // in which they were submitted. In the first cluster version, one batch is in flight at a time.
 //
-// FlightWindow bounds the work in flight, and Admission refuses what would wait too long. A batch
-// whose calls have all expired is given up. It is not repeated, but may still be in the log. So it
-// keeps its room until it, or an entry behind it, is applied.
+// FlowControl decides when a batch may go. A batch whose calls have all expired is given up. It is
+// not repeated, but may still be in the log. So it keeps its room until it, or an entry behind it,
+// is applied.
 //
 // A session keeps answers in the state of every replica, until a later proposal says that they have
 // arrived. If they are large and no batch follows, a proposal without commands says so.
@@ -19,9 +19,8 @@
 
 #include "../../util/crypto.hpp"
 #include "../state/session_table.hpp"
-#include "admission.hpp"
 #include "answer_exchange.hpp"
-#include "waiting_commands.hpp"
+#include "flow_control.hpp"
 
 namespace little_raft::node {
 
@@ -32,18 +31,16 @@ class Proposer {
     /// Without progress, proposals are repeated after `timeout`, and then less and less often.
     Proposer(std::size_t bytes_max, Duration timeout,
              std::function<std::uint64_t()> draw_nonce = random_number, Tuning tuning = {})
-        : bytes_max_(bytes_max),
-          timeout_(timeout),
+        : timeout_(timeout),
           draw_nonce_(std::move(draw_nonce)),
-          tuning_(tuning) {}
+          sessions_max_(tuning.sessions_max),
+          flow_(bytes_max, timeout, tuning) {}
 
-    bool is_idle() const { return waiting_.empty() && in_flight_.empty(); }
+    bool is_idle() const { return flow_.waiting.empty() && in_flight_.empty(); }
 
-    /// The commands that were refused for their load, since the start.
-    std::uint64_t refusals() const { return refusals_; }
-    /// For how long a new command would wait before it is proposed. Zero if that is short or
-    /// unknown.
-    Duration expected_wait() const { return admission_.time_for(waiting_.work()); }
+    /// See FlowControl.
+    std::uint64_t refusals() const { return flow_.refusals(); }
+    Duration expected_wait() const { return flow_.expected_wait(); }
 
     /// Whether the state holds large answers for this process.
     bool has_kept_answers() const { return has_kept_answers_; }
@@ -70,22 +67,16 @@ class Proposer {
     }
     /// Ends the commands that wait for it.
     void refuse_gated(const std::string& why) {
-        if (!stamps_) needs_time_ ? waiting_.expire(never, why) : waiting_.refuse_conditions(why);
+        if (!stamps_)
+            needs_time_ ? flow_.waiting.expire(never, why) : flow_.waiting.refuse_conditions(why);
     }
 
     /// The bytes are in the command, or else beside it.
     void add(PendingCommand&& command, std::string_view small_command, Time now = {}) {
         if (command.size > command_bytes_max)
             return fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
-        if (!waiting_.empty() && waiting_.cost() + command.cost() > bytes_max_)
-            return refuse(command, "too many commands wait");
-        const Duration timeout = std::max(command.deadline, now) - now;
-        if (admission_.knows_speed() && !waiting_.empty() &&
-            !admission_.admits(waiting_.work(), timeout - window_.latency()))
-            return refuse(command, overloaded);
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
-        call_timeout_ = waiting_.empty() ? timeout : std::max(timeout, call_timeout_);
-        waiting_.add(std::move(command), small_command);
+        flow_.add(std::move(command), small_command, now);
     }
     void add(Call call) {
         add({call.deadline, std::move(call.ended), call.bytes.size(), {}, call.has_conditions},
@@ -94,11 +85,10 @@ class Proposer {
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
     std::optional<Proposal> next(Time now) {
-        if (window_.has_measurement()) end_round(now);
-        if (waiting_.empty()) end_backlog();
+        flow_.advance(now);
         if (!is_idle()) busy_at_ = now;
         if (session_ == ClientId{} || is_idle()) return next_for_session(now);
-        if (in_flight_.empty() && !has_room()) return probe_given_up(now);
+        if (in_flight_.empty() && !flow_.has_room()) return probe_given_up(now);
         if (proposed_ > 0 && repeat_at_ && now >= *repeat_at_) {
             back_off(now);
             if (proposed_ > 1) return probe();
@@ -121,10 +111,10 @@ class Proposer {
 
     /// While a long save holds the state, nothing is answered here. That is no sign of overload.
     void set_held_by_save(bool is_held) {
-        if (is_held) end_backlog();
+        if (is_held) flow_.forget_backlog();
     }
 
-    void on_new_leader() { window_.on_new_leader(); }
+    void on_new_leader() { flow_.window.on_new_leader(); }
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
         proposed_ = 0;
@@ -142,7 +132,7 @@ class Proposer {
         if (reply.outcome == SessionOutcome::opened) {
             if (session_ != ClientId{} || reply.sequence != nonce_) return;
             session_ = reply.client;
-            window_.on_settled(0, 0);
+            flow_.window.on_settled(0, 0);
             return propose_at_once();
         }
         if (reply.outcome == SessionOutcome::closed) {
@@ -151,8 +141,8 @@ class Proposer {
             return propose_at_once();
         }
         if (reply.outcome == SessionOutcome::applied)
-            window_.on_applied(reply.client.value,
-                               work_of(reply.answers->size(), reply.command_bytes));
+            flow_.window.on_applied(reply.client.value,
+                                    work_of(reply.answers->size(), reply.command_bytes));
         if (reply.client != session_) return;
         if (!given_up_.empty()) settle_given_up(reply.sequence);
         has_kept_answers_ = reply.keeps_large_answers;
@@ -163,7 +153,7 @@ class Proposer {
     }
 
     void on_apply_step(std::uint64_t commands, Duration took) {
-        window_.on_apply_step(commands, took);
+        flow_.window.on_apply_step(commands, took);
     }
 
     /// The first answers of a batch that is being applied. The state drops them afterwards.
@@ -183,8 +173,8 @@ class Proposer {
             given_up_.push_back(take_first_batch());
             if (proposed_ > 0) repeat_at_ = Time{};  // If it was lost, the others were refused.
         }
-        waiting_.expire(now, "not done: " + why);
-        if (waiting_.empty()) end_backlog();
+        flow_.waiting.expire(now, "not done: " + why);
+        if (flow_.waiting.empty()) flow_.forget_backlog();
     }
 
  private:
@@ -208,19 +198,7 @@ class Proposer {
         }
     };
 
-    /// What a batch takes while it is in flight.
-    struct Room {
-        std::uint64_t sequence, work;
-        std::size_t bytes;
-    };
-
     static constexpr std::chrono::milliseconds release_after{100};
-
-    void refuse(PendingCommand& command, const char* why) {
-        ++refusals_;
-        has_refused_ = true;
-        fail(command.ended, NodeError::not_done, std::string("not done: ") + why);
-    }
 
     void restart_timer() {
         repeat_at_.reset();
@@ -239,8 +217,8 @@ class Proposer {
         back_off(now);
         if (closes) return Proposal{to_close_, 0, 0, CloseSession{}};
         if (is_idle()) return release_before(sequence_ + 1);
-        window_.on_opening(now);
-        return Proposal{{}, nonce_, 0, OpenSession{tuning_.sessions_max, 1}};
+        flow_.window.on_opening(now);
+        return Proposal{{}, nonce_, 0, OpenSession{sessions_max_, 1}};
     }
 
     /// It applies nothing, and its outcome is `acknowledged`.
@@ -267,68 +245,16 @@ class Proposer {
     /// The log has applied an entry of this session with this sequence.
     void settle_given_up(std::uint64_t sequence) {
         for (; !given_up_.empty() && given_up_.front().sequence <= sequence; given_up_.pop_front())
-            settle(given_up_.front());
+            flow_.settle(given_up_.front());
         if (in_flight_.empty()) restart_timer();
-    }
-    void settle(const Room& room) {
-        in_flight_bytes_ -= room.bytes;
-        window_.on_settled(room.sequence, room.work);
-        admission_.on_done(room.work);
-    }
-
-    void end_round(Time now) {
-        if (window_.take_measurement(now, call_timeout_)) admission_.reset();
-        if (!waiting_.empty()) admission_.on_backlog(now);
-    }
-
-    /// A little room does not count, or the batches would get ever smaller.
-    bool has_room() const {
-        const bool may_follow = pipelines_ && in_flight_.size() < tuning_.in_flight_max;
-        return (in_flight_.empty() || may_follow) &&
-               in_flight_bytes_ < tuning_.in_flight_bytes_max &&
-               window_.room() > std::min(waiting_.work(), window_.size() / 8);
-    }
-
-    /// On a long link, small batches would use up the count early in each round trip.
-    bool comes_too_soon(Time now) const {
-        const std::size_t half = (tuning_.in_flight_max + 1) / 2;
-        return in_flight_.size() > half &&
-               now < batch_made_at_ + window_.latency() / static_cast<Duration::rep>(half);
-    }
-
-    void end_backlog() {
-        admission_.reset();
-        has_refused_ = false;
-    }
-
-    /// A command that would be answered after its deadline could only end as unknown. A burst that
-    /// just fits its timeout must pass, so there is no margin before the first refusal.
-    void refuse_late_commands(Time now) {
-        Duration needed = window_.latency();
-        if (has_refused_)
-            needed = std::max(needed, std::min(window_.latency_bound(), call_timeout_ / 4 * 3));
-        if (!waiting_.has_deadline_until(now + needed)) return;
-        const std::size_t count = waiting_.count();
-        waiting_.expire(now + needed, std::string("not done: ") + overloaded);
-        refusals_ += count - waiting_.count();
-        has_refused_ |= count > waiting_.count();
     }
 
     bool maybe_make_batch(Time now) {
-        if (waiting_.empty() || !has_room() || comes_too_soon(now)) return false;
-        window_.prepare(now);
-        const bool has_backlog = waiting_.work() > window_.room();
-        // Liveness: a batch goes if no other is in flight, and corrects a latency that is too high.
-        if (admission_.knows_speed() || !in_flight_.empty()) refuse_late_commands(now);
-        if (waiting_.empty()) return false;
-        if (!stamps_ && (needs_time_ || waiting_.first_has_conditions())) return false;
-        // Answers come at the end of a batch, so several batches keep the cluster busy.
-        const std::uint64_t share = has_backlog && pipelines_ ? window_.size() / 4 : UINT64_MAX;
-        CommandGroup group = waiting_.take_first(std::min(window_.room(), share));
-        batch_made_at_ = now;
-        window_.on_proposed(sequence_ + 1, group.work(), group.commands.size(), now);
+        if (!in_flight_.empty() && !pipelines_) return false;
+        if (!flow_.prepare_batch(in_flight_.size(), now)) return false;
+        if (!stamps_ && (needs_time_ || flow_.waiting.first_has_conditions())) return false;
+        CommandGroup group = flow_.take_batch(sequence_ + 1, pipelines_, now);
         SharedBytes commands = group.take_batch();
-        in_flight_bytes_ += group.cost;
         in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
         return true;
     }
@@ -344,7 +270,7 @@ class Proposer {
         if (&flight != &in_flight_.front() || answers.size() != commands.size()) return;
         if (exchange_ && waits_for_look_up(flight, answers)) return;
         for (std::size_t i = 0; i < answers.size(); ++i) deliver(answers[i], commands[i].ended);
-        settle(take_first_batch());
+        flow_.settle(take_first_batch());
     }
 
     bool waits_for_look_up(Flight& flight, const Answers& answers) {
@@ -369,9 +295,9 @@ class Proposer {
         succeed(ended, answer.bytes);
     }
 
-    Room take_first_batch() {
+    FlowControl::Room take_first_batch() {
         const Flight& flight = in_flight_.front();
-        const Room room{flight.sequence, flight.group.work(), flight.group.cost};
+        const FlowControl::Room room{flight.sequence, flight.group.work(), flight.group.cost};
         in_flight_.pop_front();
         if (proposed_ > 0) --proposed_;
         restart_timer();
@@ -385,38 +311,29 @@ class Proposer {
         while (std::any_of(in_flight_.begin(), in_flight_.end(),
                            std::mem_fn(&Flight::may_be_applied))) {
             in_flight_.front().expire(never, "this replica was away for too long");
-            settle(take_first_batch());
+            flow_.settle(take_first_batch());
         }
         settle_given_up(sequence_);
         propose_at_once();
     }
 
-    std::size_t bytes_max_;
     Duration timeout_;
     std::function<std::uint64_t()> draw_nonce_;
-    Tuning tuning_;
+    std::uint64_t sessions_max_;
     AnswerExchange* exchange_ = nullptr;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
-    WaitingCommands waiting_{tuning_.batch_bytes};
-    std::deque<Flight> in_flight_;     // With consecutive sequences, up to sequence_.
-    std::deque<Room> given_up_;        // Before those in flight.
-    std::size_t in_flight_bytes_ = 0;  // Of both.
-    std::size_t proposed_ = 0;         // So many of those in flight are on their way to the leader.
+    FlowControl flow_;
+    std::deque<Flight> in_flight_;            // With consecutive sequences, up to sequence_.
+    std::deque<FlowControl::Room> given_up_;  // Before those in flight.
+    std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
     std::uint64_t probed_up_to_ = 0;
     std::optional<Time> repeat_at_;
     int repeats_ = 0;
 
-    FlightWindow window_{tuning_.first_window, timeout_};
-    Admission admission_;
-    Duration call_timeout_ = Duration::max();  // The longest since no command waited.
-    std::uint64_t refusals_ = 0;
-    bool has_refused_ = false;  // Since no command waited.
-
     ClientId session_, to_close_;
     std::uint64_t nonce_ = draw_nonce_(), sequence_ = 0;
     bool has_kept_answers_ = false;
-    Time batch_made_at_ = {};
     Time busy_at_ = {};  // When commands last waited.
 };
 
