@@ -42,7 +42,9 @@ struct Asker {
         bool is_connected(ReplicaId) const { return true; }
     };
 
-    bool advance(Duration time = {}) { return exchange.advance(now += time, View(), /*connects=*/1); }
+    bool advance(Duration time = {}) {
+        return exchange.advance(now += time, View(), /*connects=*/1);
+    }
     void hear_from(Table& peer) {
         for (const AnswerRequest& request : std::exchange(sent, {}))
             exchange.on({2}, AnswerExchange(peer, {2}, 1s, {}).reply_to(request));
