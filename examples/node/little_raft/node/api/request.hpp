@@ -56,7 +56,7 @@ struct NodeStatus {
     std::vector<NodeSnapshotWork> snapshot_work = {};
     /// Each stays until the other replica is removed, or verify() finds the two states equal.
     std::vector<NodeDivergence> divergences = {};
-    /// The calls that ended as `not_done` because of too much load, since the start.
+    /// The calls that were refused before their deadline because of too much load, since the start.
     std::uint64_t overload_refusals = 0;
     /// How long a new call would wait behind other calls. Zero if that is short or unknown.
     Duration expected_wait = {};
