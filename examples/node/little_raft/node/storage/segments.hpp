@@ -76,8 +76,7 @@ class BasicSegments {
         checksum_ = checksum_of(batch_);
         batch_.replace(checksum_at, checksum_size, checksum_);
         // To sync a file that grew costs several times as much, so small batches find zeros ready.
-        // The zeros double the bytes that are written, which a busy disk cannot afford.
-        if (end + size > file_size_ && size < zeros_max / 16)
+        if (end + size > file_size_ && size < zeros_max / 4)
             batch_.append(std::min(end, zeros_max), '\0');
         file_->seek(end);
         file_->write(batch_);
