@@ -442,3 +442,29 @@ TEST_CASE("codec_prefetches_trees") {
     CHECK(prefetcher.fetched() == set.size());
 #endif
 }
+
+TEST_CASE("codec_checks_every_command_that_may_not_decode") {
+    struct Flat {
+        std::string text;
+        int number = 0;
+    };
+    struct Nested {
+        std::vector<Nested> children;
+    };
+    struct Unreadable {
+        std::string encode() const { return text; }
+        static std::optional<Unreadable> decode(std::string_view) { return std::nullopt; }
+        std::string text;
+    };
+    struct Holder {
+        Unreadable held;
+    };
+    using little_raft::node::to_bytes;
+    using little_raft::node::detail::always_decodes, little_raft::node::detail::decodes;
+    CHECK(always_decodes<int>());
+    CHECK(always_decodes<std::string>());
+    CHECK(always_decodes<Flat>());
+    CHECK(!always_decodes<Nested>());
+    CHECK(!decodes<Unreadable>(to_bytes(Unreadable())));
+    CHECK(!decodes<Holder>(to_bytes(Holder())));
+}

@@ -331,7 +331,31 @@ bool decode_into(T& value, std::string_view bytes) {
 }
 
 template <class T>
+concept IntegerOrString =
+    !codec::EncodesItself<T> && (std::is_integral_v<T> || std::is_same_v<T, std::string>);
+
+struct AreIntegersOrStrings {
+    template <class... Fields>
+    auto operator()(Fields&...) const {
+        return std::bool_constant<(IntegerOrString<Fields> && ...)>();
+    }
+};
+
+/// True for an integer, a string, and a plain struct of those. Whatever was written for such a type
+/// can be read again.
+template <class T>
+constexpr bool always_decodes() {
+    if constexpr (codec::EncodesItself<T> || codec::Container<T> || codec::Tuple<T> ||
+                  !std::is_aggregate_v<T> || std::is_empty_v<T>)
+        return IntegerOrString<T>;
+    else
+        return decltype(node::with_fields(std::declval<T&>(), AreIntegersOrStrings()))::value;
+}
+
+/// Precondition: the bytes were written for a T.
+template <class T>
 bool decodes(std::string_view bytes) {
+    if (detail::always_decodes<T>()) return true;
     return with_blank<T>([bytes](T& value) { return detail::decode_into(value, bytes); });
 }
 
