@@ -15,7 +15,7 @@ struct Placed {
     explicit Placed(std::vector<std::uint64_t> priorities, std::uint64_t seed = 1,
                     Setup setup = default_setup()) {
         setup.priorities = std::move(priorities);
-        cluster = make_scripted_cluster(setup, seed);
+        cluster = std::make_unique<ScriptedCluster>(setup, seed);
         cluster->set_distance(far, 75ms);
         REQUIRE(cluster->run_until([this] { return cluster->leader() != ReplicaId{}; }, 10s));
     }

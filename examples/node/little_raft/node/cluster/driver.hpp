@@ -318,8 +318,7 @@ class Driver {
     /// True: a transfer begins, so the replica needs another poll.
     bool place_leader() {
         const SnapshotFailures& saves = machine_.snapshot_failures();
-        const bool saves_work =
-            saves.in_a_row() == 0 && saves.age(Env::now()) < std::chrono::minutes(1);
+        const bool saves_work = saves.in_a_row() == 0 && !saves.hangs(Env::now());
         const std::optional<ReplicaId> target = placement_.check(
             {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority(),
              .is_state_busy = machine_.is_raft_state_busy(),

@@ -28,6 +28,7 @@ class SnapshotFailures {
     std::uint64_t in_a_row() const { return in_a_row_; }
     /// Of the one under way.
     Duration age(Time now) const { return now - began_.value_or(now); }
+    bool hangs(Time now) const { return age(now) >= std::chrono::minutes(1); }
 
  private:
     std::optional<Time> began_;

@@ -69,7 +69,8 @@ class SnapshotSchedule {
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
         if (status.last_applied == status.snapshot.index) return nullptr;
-        const std::uint64_t percent = staggered_percent(status);
+        const std::uint64_t percent =
+            little_raft::detail::SnapshotPolicy::staggered_percent(status);
         const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;
         if (is_count_reached(status, percent))
             if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
@@ -117,13 +118,6 @@ class SnapshotSchedule {
     /// A large state is not saved again and again: the log must outgrow its last snapshot, too.
     std::uint64_t log_limit(const SnapshotFacts& facts) const {
         return std::max(log_bytes_max_, cost_of_saving(facts));
-    }
-
-    /// A snapshot slows its replica down, so replicas begin at different shares of each limit: of
-    /// three replicas, the first at 100%, the second at 84% and the third at 67%.
-    static std::uint64_t staggered_percent(const Status& status) {
-        const std::uint64_t rank = rank_by_id(status);
-        return rank == 0 ? 100 : 100 - 50 * rank / status.progress.size();
     }
 
     std::uint64_t entries_max_, growth_percent_, log_bytes_max_;

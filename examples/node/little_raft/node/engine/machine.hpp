@@ -103,8 +103,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     /// Of this replica's own snapshot. One that hangs counts as none.
     SavePhase save_phase() const {
-        if (!save_job_ || this->snapshot_failures().age(Env::now()) >= std::chrono::minutes(1))
-            return SavePhase::none;
+        if (!save_job_ || this->snapshot_failures().hangs(Env::now())) return SavePhase::none;
         return jobs_.is_busy() ? SavePhase::holds_state : SavePhase::finishes;
     }
 

@@ -27,8 +27,9 @@ class Descriptor {
     explicit Descriptor(int fd) : fd_(fd) {}
     Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
     ~Descriptor() {
-        if (fd_ >= 0) ::close(fd_);
+        if (is_open()) ::close(fd_);
     }
+    bool is_open() const { return fd_ >= 0; }
     int get() const { return fd_; }
 
  private:

@@ -2,9 +2,9 @@
 #ifndef LITTLE_RAFT_NODE_IDLENESS_IMPL_HPP
 #define LITTLE_RAFT_NODE_IDLENESS_IMPL_HPP
 
+#include "counter_subject.hpp"
 #include "idleness.hpp"
 #include "simulated_cluster.hpp"
-#include "typed_subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -18,17 +18,11 @@ class IdleRun {
               &IdleRun::count_turns, &IdleRun::time_clock_step, &IdleRun::time_silent_connection,
               &IdleRun::lose_leader})
             if (!world_.verdict.has_failed()) (this->*step)();
-        if (world_.verdict.has_failed())
-            figures_.broken_law = world_.verdict.law() + " (" + world_.verdict.detail() + ")";
+        figures_.broken_law = world_.verdict.text();
         return figures_;
     }
 
  private:
-    struct Counter {
-        using Command = bool;
-        void apply(bool) { ++count; }
-        std::uint64_t count = 0;
-    };
     /// They are no multiples of a heartbeat or a second, so no other turn comes in time by chance.
     static constexpr Duration waits[] = {137ms, 771ms, 1'313ms, 4'567ms};
     static constexpr Duration patience = 120s, counting_time = 20s;
@@ -164,8 +158,7 @@ class IdleRun {
         return await([this] { return !clients_.has_open_calls(); });
     }
 
-    const Subject subject_ = make_subject<Counter>([](Random&) { return true; },
-                                                   [] { return std::make_shared<Counter>(); });
+    const Subject subject_ = counter_subject();
     SimulatedCluster cluster_;
     World& world_ = cluster_.world;
     Clients& clients_ = cluster_.clients;

@@ -28,6 +28,8 @@ class Verdict {
     bool has_failed() const { return !law_.empty(); }
     const std::string& law() const { return law_; }
     const std::string& detail() const { return detail_; }
+    /// The law with its detail. Empty if no law is broken.
+    std::string text() const { return has_failed() ? law_ + " (" + detail_ + ")" : ""; }
 
  private:
     std::string law_, detail_;

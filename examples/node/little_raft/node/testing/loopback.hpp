@@ -6,37 +6,19 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cerrno>
-#include <system_error>
 #include <utility>
 #include <vector>
 
-#include "../util/address.hpp"
+#include "../operations/descriptors.hpp"
 
 namespace little_raft::node::detail::test_cluster {
 
 /// Returns the result of a system call, or throws its error.
 inline int require_success(int result, const std::string& action) {
-    if (result >= 0) return result;
-    throw std::system_error(errno, std::generic_category(), "NodeTestCluster: cannot " + action);
+    return checked_call(result, "NodeTestCluster: cannot " + action);
 }
-
-class Descriptor {
- public:
-    explicit Descriptor(int number) : number_(number) {}
-    Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
-    ~Descriptor() {
-        if (is_open()) ::close(number_);
-    }
-
-    bool is_open() const { return number_ >= 0; }
-    int get() const { return number_; }
-
- private:
-    int number_;
-};
 
 inline constexpr int socket_flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
 

@@ -83,7 +83,7 @@ class DelayLine {
         queued_bytes_ += size;
     }
 
-    /// False: the target takes no more for now. Bytes for a closed target are dropped; the other
+    /// False: the target's buffer is full. Bytes for a closed target are dropped; the other
     /// direction then ends the connection.
     bool send_first() {
         std::string& bytes = chunks_.front().bytes;

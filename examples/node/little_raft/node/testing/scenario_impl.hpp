@@ -4,9 +4,9 @@
 
 #include <fmt/ranges.h>
 
+#include "counter_subject.hpp"
 #include "scenario.hpp"
 #include "steady_clients.hpp"
-#include "typed_subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -77,17 +77,11 @@ class ScenarioRun {
         figures_.peak_backlog = world_.ledger.peak_backlog();
         for (const SteadyClients& load : loads_)
             figures_.loads.push_back(sum_up(load, scenario_.setup.bandwidths));
-        if (world_.verdict.has_failed())
-            figures_.broken_law = world_.verdict.law() + " (" + world_.verdict.detail() + ")";
+        figures_.broken_law = world_.verdict.text();
         return figures_;
     }
 
  private:
-    struct Counter {
-        using Command = bool;
-        void apply(bool) { ++count; }
-        std::uint64_t count = 0;
-    };
     static constexpr Duration sample_gap = 50ms, drain_time_max = 300s;
 
     Term latest_term() const {
@@ -128,8 +122,7 @@ class ScenarioRun {
     }
 
     const Scenario& scenario_;
-    const Subject subject_ = make_subject<Counter>([](Random&) { return true; },
-                                                   [] { return std::make_shared<Counter>(); });
+    const Subject subject_ = counter_subject();
     Figures figures_;
     SimulatedCluster cluster_{subject_, {scenario_.seed, scenario_.setup, {}}, false};
     World& world_ = cluster_.world;

@@ -10,33 +10,35 @@ namespace little_raft::node::detail::simulation {
 
 class ScriptedCluster {
  public:
-    virtual ~ScriptedCluster() = default;
+    ScriptedCluster(const Setup& setup, std::uint64_t seed);
+    ~ScriptedCluster();
 
     /// These two throw std::runtime_error when a law is broken.
-    virtual void run_for(Duration time) = 0;
-    virtual bool run_until(const std::function<bool()>& holds, Duration at_most) = 0;
+    void run_for(Duration time);
+    bool run_until(const std::function<bool()>& holds, Duration at_most);
 
     /// The step's wait is ignored.
-    virtual void take(const Step& step) = 0;
-    virtual void begin_load(const Load& load) = 0;
+    void take(const Step& step);
+    void begin_load(const Load& load);
     /// Asks the leader. A replica with the next id is started first.
-    virtual void add(ReplicaId id, bool as_learner) = 0;
-    virtual void transfer(ReplicaId to) = 0;
+    void add(ReplicaId id, bool as_learner);
+    void transfer(ReplicaId to);
     /// See Wires::distances.
-    virtual void set_distance(ReplicaId id, Duration one_way) = 0;
+    void set_distance(ReplicaId id, Duration one_way);
     /// From now on, nothing passes between these two replicas.
-    virtual void cut(ReplicaId a, ReplicaId b) = 0;
+    void cut(ReplicaId a, ReplicaId b);
 
-    virtual Time now() const = 0;
+    Time now() const;
     /// Of the latest term. Id 0: none.
-    virtual ReplicaId leader() const = 0;
-    virtual const std::vector<PriorityTransfer>& priority_transfers() const = 0;
+    ReplicaId leader() const;
+    const std::vector<PriorityTransfer>& priority_transfers() const;
     /// With the replicas' events.
-    virtual const std::string& story() const = 0;
-};
+    const std::string& story() const;
 
-LITTLE_RAFT_NODE_TESTING_INLINE std::unique_ptr<ScriptedCluster> make_scripted_cluster(
-    const Setup& setup, std::uint64_t seed);
+ private:
+    struct Parts;
+    std::unique_ptr<Parts> parts_;
+};
 
 }  // namespace little_raft::node::detail::simulation
 

@@ -2,81 +2,90 @@
 #ifndef LITTLE_RAFT_NODE_SCRIPTED_CLUSTER_IMPL_HPP
 #define LITTLE_RAFT_NODE_SCRIPTED_CLUSTER_IMPL_HPP
 
+#include "counter_subject.hpp"
 #include "scripted_cluster.hpp"
 #include "steady_clients.hpp"
 #include "steps.hpp"
-#include "typed_subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
-class ScriptedCounters final : public ScriptedCluster {
- public:
-    ScriptedCounters(const Setup& setup, std::uint64_t seed)
-        : cluster_(subject_, {seed, setup, {}}, /*is_verbose=*/true) {}
+struct ScriptedCluster::Parts {
+    Parts(const Setup& setup, std::uint64_t seed)
+        : cluster(subject, {seed, setup, {}}, /*is_verbose=*/true) {}
 
-    void run_for(Duration time) override {
-        run_until([] { return false; }, time);
-    }
-    bool run_until(const std::function<bool()>& holds, Duration at_most) override {
-        const bool has_held = cluster_.run_until(holds, at_most);
-        if (world_.verdict.has_failed())
-            throw std::runtime_error(fmt::format("This does not hold: {} ({}).\n{}",
-                                                 world_.verdict.law(), world_.verdict.detail(),
-                                                 world_.story));
-        return has_held;
-    }
-
-    void take(const Step& step) override { steps_.take(step); }
-    void begin_load(const Load& load) override { loads_.emplace_back(cluster_, load); }
-    void add(ReplicaId id, bool as_learner) override {
-        if (id == cluster_.next_id()) cluster_.initialize(cluster_.add_computer());
-        cluster_.clients.administer(cluster_.find(0), Call::add,
-                                    {id, Computer::address_of(id), as_learner}, 60s);
-    }
-    void transfer(ReplicaId to) override {
-        cluster_.clients.administer(cluster_.find(0), Call::transfer, {to}, 10s);
-    }
-    void set_distance(ReplicaId id, Duration one_way) override {
-        world_.wires.distances[testing::as_size(id.value)] = one_way;
-    }
-    void cut(ReplicaId a, ReplicaId b) override {
-        world_.wires.blocked.emplace(testing::as_size(a.value), testing::as_size(b.value));
-        world_.wires.blocked.emplace(testing::as_size(b.value), testing::as_size(a.value));
-    }
-
-    Time now() const override { return world_.scheduler.now(); }
-    ReplicaId leader() const override {
-        std::pair<Term, ReplicaId> latest;
-        for (const Computer& computer : cluster_.computers)
-            if (const Status raft = computer.status().raft;
-                computer.run() && raft.role == Role::leader)
-                latest = std::max(latest, {raft.term, raft.id});
-        return latest.second;
-    }
-    const std::vector<PriorityTransfer>& priority_transfers() const override {
-        return world_.placement.transfers;
-    }
-    const std::string& story() const override { return world_.story; }
-
- private:
-    struct Counter {
-        using Command = bool;
-        void apply(bool) { ++count; }
-        std::uint64_t count = 0;
-    };
-
-    const Subject subject_ = make_subject<Counter>([](Random&) { return true; },
-                                                   [] { return std::make_shared<Counter>(); });
-    SimulatedCluster cluster_;
-    World& world_ = cluster_.world;
-    Steps steps_{cluster_};
-    std::deque<SteadyClients> loads_;
+    const Subject subject = counter_subject();
+    SimulatedCluster cluster;
+    World& world = cluster.world;
+    Steps steps{cluster};
+    std::deque<SteadyClients> loads;
 };
 
-// NOLINTBEGIN(misc-definitions-in-headers): it is inline, or simulation.cpp alone includes it.
-LITTLE_RAFT_NODE_TESTING_INLINE std::unique_ptr<ScriptedCluster> make_scripted_cluster(
-    const Setup& setup, std::uint64_t seed) {
-    return std::make_unique<ScriptedCounters>(setup, seed);
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+LITTLE_RAFT_NODE_TESTING_INLINE ScriptedCluster::ScriptedCluster(const Setup& setup,
+                                                                 std::uint64_t seed)
+    : parts_(std::make_unique<Parts>(setup, seed)) {}
+LITTLE_RAFT_NODE_TESTING_INLINE ScriptedCluster::~ScriptedCluster() = default;
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::run_for(Duration time) {
+    run_until([] { return false; }, time);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE bool ScriptedCluster::run_until(const std::function<bool()>& holds,
+                                                                Duration at_most) {
+    const bool has_held = parts_->cluster.run_until(holds, at_most);
+    if (const Verdict& verdict = parts_->world.verdict; verdict.has_failed())
+        throw std::runtime_error(
+            fmt::format("This does not hold: {}.\n{}", verdict.text(), story()));
+    return has_held;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::take(const Step& step) {
+    parts_->steps.take(step);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::begin_load(const Load& load) {
+    parts_->loads.emplace_back(parts_->cluster, load);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::add(ReplicaId id, bool as_learner) {
+    SimulatedCluster& cluster = parts_->cluster;
+    if (id == cluster.next_id()) cluster.initialize(cluster.add_computer());
+    cluster.clients.administer(cluster.find(0), Call::add,
+                               {id, Computer::address_of(id), as_learner}, 60s);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::transfer(ReplicaId to) {
+    parts_->cluster.clients.administer(parts_->cluster.find(0), Call::transfer, {to}, 10s);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::set_distance(ReplicaId id, Duration one_way) {
+    parts_->world.wires.distances[testing::as_size(id.value)] = one_way;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::cut(ReplicaId a, ReplicaId b) {
+    parts_->world.wires.blocked.emplace(testing::as_size(a.value), testing::as_size(b.value));
+    parts_->world.wires.blocked.emplace(testing::as_size(b.value), testing::as_size(a.value));
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE Time ScriptedCluster::now() const {
+    return parts_->world.scheduler.now();
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE ReplicaId ScriptedCluster::leader() const {
+    std::pair<Term, ReplicaId> latest;
+    for (const Computer& computer : parts_->cluster.computers)
+        if (const Status raft = computer.status().raft; computer.run() && raft.role == Role::leader)
+            latest = std::max(latest, {raft.term, raft.id});
+    return latest.second;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE const std::vector<PriorityTransfer>&
+ScriptedCluster::priority_transfers() const {
+    return parts_->world.placement.transfers;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE const std::string& ScriptedCluster::story() const {
+    return parts_->world.story;
 }
 // NOLINTEND(misc-definitions-in-headers)
 
