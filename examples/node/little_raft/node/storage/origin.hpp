@@ -7,6 +7,7 @@
 #include "../util/acknowledgement.hpp"
 #include "../util/bootstrap_mark.hpp"
 #include "../util/limits.hpp"
+#include "../util/program_versions.hpp"
 #include "files.hpp"
 #include "little_raft.hpp"
 
@@ -36,6 +37,8 @@ struct Origin {
     std::uint64_t cluster_version = detail::first_cluster_version;  ///< Needed to read the rest.
     /// If the disk went back in time: what it has lost. See RollbackGuard.
     std::optional<detail::Acknowledgement> forgotten = {};
+    /// The version of the user's machine that is in force. It counts once `identity` is known.
+    std::uint64_t node_version = detail::first_node_version;
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";

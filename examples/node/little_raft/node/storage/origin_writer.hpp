@@ -46,6 +46,7 @@ class OriginWriter {
         std::lock_guard lock(mutex_);
         mark_ = origin.marked ? std::optional(origin.mark) : std::nullopt;
         has_forgotten_ = origin.forgotten.has_value();
+        node_version_ = origin.node_version;
     }
     std::optional<BootstrapMark> durable_mark() const {
         std::lock_guard lock(mutex_);
@@ -54,6 +55,10 @@ class OriginWriter {
     bool is_forgotten_durable() const {
         std::lock_guard lock(mutex_);
         return has_forgotten_;
+    }
+    std::uint64_t durable_node_version() const {
+        std::lock_guard lock(mutex_);
+        return node_version_;
     }
 
  private:
@@ -67,6 +72,7 @@ class OriginWriter {
     std::uint64_t saves_ = 0, saves_needed_ = 0;
     std::optional<BootstrapMark> mark_;
     bool has_forgotten_ = false;
+    std::uint64_t node_version_ = first_node_version;
 };
 
 }  // namespace little_raft::node::detail

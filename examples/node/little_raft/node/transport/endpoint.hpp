@@ -103,10 +103,21 @@ struct Endpoint {
         return said ? said->version_max < introduction.version_min : !introduction.identity.empty();
     }
 
-    /// Empty: it belongs to this cluster, or does not know yet.
+    /// Empty: it belongs to this cluster, or does not know yet, and the two programs fit.
     std::string refusal_of(const std::optional<Introduction>& said) const {
         if (is_too_old(said))
             return "your version is too old for this cluster: upgrade that replica";
+        if (std::string why = refusal_of_identity(said); !why.empty() || !said) return why;
+        const auto own = introduction.program_or_default(), other = said->program_or_default();
+        if (std::string why = detail::explain_misfit(other, own, "the dialer's program");
+            !why.empty())
+            return why;
+        return detail::explain_misfit(own, other,
+                                      fmt::format("the program of replica {}", options.id.value));
+    }
+
+    /// Precondition: the other side is not too old.
+    std::string refusal_of_identity(const std::optional<Introduction>& said) const {
         const std::string& own = introduction.identity;
         if (own.empty()) return {};
         if (said->identity.empty() || said->identity == own) return {};

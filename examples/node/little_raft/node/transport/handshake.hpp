@@ -11,6 +11,7 @@
 #include "../util/host.hpp"
 #include "../util/limits.hpp"
 #include "../util/placement_notice.hpp"
+#include "../util/program_versions.hpp"
 
 namespace little_raft::node {
 
@@ -47,6 +48,13 @@ struct Introduction {
     std::optional<detail::Acknowledgement> you_acknowledged = {};
     /// Only in a cluster with priorities. See LeaderPlacement.
     std::optional<detail::PlacementNotice> placement = {};
+    /// Only from a program that declares versions, or holds the version back.
+    std::optional<detail::ProgramNotice> program = {};
+
+    detail::ProgramNotice program_or_default() const {
+        return program.value_or(
+            detail::ProgramNotice{{}, identity.empty() ? 0 : detail::first_node_version});
+    }
 
     std::string text() const {
         std::string out(magic);
@@ -66,9 +74,11 @@ struct Introduction {
             .number(version_min)
             .number(version_max)
             .number(starts_tls);
-        if (abilities != 0 || you_acknowledged || placement) Writer(out).number(abilities);
-        if (you_acknowledged || placement) write(you_acknowledged, out);
-        if (placement) write(*placement, out);
+        const bool writes_placement = placement || program;
+        if (abilities != 0 || you_acknowledged || writes_placement) Writer(out).number(abilities);
+        if (you_acknowledged || writes_placement) write(you_acknowledged, out);
+        if (writes_placement) write(placement.value_or(detail::PlacementNotice{}), out);
+        if (program) write_program(out);
         return out;
     }
 
@@ -97,6 +107,7 @@ struct Introduction {
         said.abilities = reader.remaining() > 0 ? reader.number() : 0;
         if (reader.remaining() > 0) said.you_acknowledged = read_acknowledgement(reader);
         if (reader.remaining() > 0) said.placement = read_placement(reader);
+        if (reader.remaining() > 0) said.read_program(reader);
         bool sound = said.identity.empty() || said.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(said) : std::nullopt;
     }
@@ -146,6 +157,21 @@ struct Introduction {
             notice.backoffs.push_back({{reader.number()}, {reader.number()}, reader.number()});
         notice.connected_voters = reader.number();
         return notice;
+    }
+
+    /// It begins with whether the placement notice before it counts.
+    void write_program(std::string& out) const {
+        const auto& [versions, in_force] = *program;
+        Writer(out)
+            .number(placement.has_value())
+            .number(versions.min)
+            .number(versions.max)
+            .number(versions.hold)
+            .number(in_force);
+    }
+    void read_program(Reader& reader) {
+        if (reader.number_below(2) == 0) placement.reset();
+        program = {{reader.number(), reader.number(), reader.number()}, reader.number()};
     }
 };
 
