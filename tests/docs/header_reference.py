@@ -1,4 +1,4 @@
-"""Checks that the guide's tables of fields and of profiles say what little_raft.hpp declares."""
+"""Checks that the guide's tables of fields, profiles and constants say what little_raft.hpp declares."""
 import pathlib
 import re
 import runpy
@@ -64,6 +64,15 @@ def check_profiles(text: str) -> None:
         assert documented == declared, f"{profile} differs in {documented ^ declared}"
 
 
+def check_constants(text: str) -> None:
+    declared = dict(re.findall(r"inline constexpr \S+ (\w+) = ([\d']+);", HEADER))
+    rows = [row for row in rows_of(text) if row[0].startswith("`")]
+    assert rows, "the page lists no constant"
+    for name, value, _ in rows:
+        number = declared.get(name.strip("`"), "no such constant").replace("'", "")
+        assert value.split()[0].replace(",", "") == number, f"the page says {value} for {name}, but the header has {number}"
+
+
 def check_quoted_errors(text: str) -> None:
     quoted = re.findall(r"static assertion failed: little_raft: (.*)", text)
     assert quoted, "the page quotes no compile error"
@@ -77,5 +86,7 @@ def check_header_reference(page: pathlib.Path, text: str) -> None:
         check_fields(page, text)
     elif page == GUIDE / "profiles.md":
         check_profiles(text)
+    elif page == GUIDE / "constants.md":
+        check_constants(text)
     elif page == GUIDE / "types.md":
         check_quoted_errors(text)
