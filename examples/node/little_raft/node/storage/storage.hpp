@@ -44,6 +44,8 @@ struct StorageOptions {
     bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
     /// A directory that needs a later cluster version is refused.
     std::uint64_t cluster_version_max = detail::first_cluster_version;
+    /// Once the directory needs this cluster version, the log is written in its second format.
+    std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
 };
 
 /// Satisfies Storage. What it is told is collected, and sync() gives it to a thread that writes it
