@@ -283,6 +283,13 @@ class DiskStorage {
                             directory_, needed, version_max));
     }
 
+    /// See Origin::node_version. It is durable before the snapshots that are saved later.
+    std::uint64_t node_version() const { return origin_.node_version; }
+    std::uint64_t durable_node_version() const { return origin_writer_.durable_node_version(); }
+    void save_node_version(std::uint64_t version) {
+        if (std::exchange(origin_.node_version, version) != version) save_origin();
+    }
+
     // ----- What the loop asks --------------------------------------------------------------------
 
     /// True once a sync has ended of which the replica has not heard yet.
