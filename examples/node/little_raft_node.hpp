@@ -47,6 +47,8 @@ class NodeTestCluster;
 ///   the state, and `void on_timer(const NodeApplyContext&)`, which goes through the log when that
 ///   time has come;
 /// - `std::uint64_t node_digest() const`, which verify() compares instead of the members;
+/// - `static constexpr std::uint64_t node_version` and `node_version_min`, and
+///   `void on_node_upgrade(const NodeApplyContext&)`; see examples/guide/node_upgrades.md;
 /// - a type `NodeState`; see NodeStateOffLoop and NodeStateOnDisk.
 ///
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
@@ -236,6 +238,11 @@ class Node {
     }
     std::future<void> transfer(ReplicaId id) { return order({Call::transfer, {}, {id}}); }
 
+    /// Raises the version of the machine to the highest that all members have, in spite of
+    /// NodeOptions::hold_version. Ends when that version is in force on this replica.
+    void release_version(Callback<void> done) { order({Call::release_version}, std::move(done)); }
+    std::future<void> release_version() { return order({Call::release_version}); }
+
     /// Writes a file with every command that was answered before, for NodeOptions::restore.
     void backup(const std::string& file, Callback<void> done) {
         order({Call::backup, absolute(file)}, std::move(done));
@@ -384,7 +391,7 @@ class Node {
     std::future<void> order(Call call, Callback<void> done = {}) {
         auto future = node::detail::end_in_future(
             call, [](std::string_view) {}, std::move(done), options_);
-        ask(call, call.kind == Call::transfer ? options_->timeout : options_->change_timeout);
+        ask(call, call.is_brief_order() ? options_->timeout : options_->change_timeout);
         return future;
     }
 

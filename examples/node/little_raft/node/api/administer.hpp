@@ -22,6 +22,7 @@ inline std::string to_string(const NodeStatus& status) {
         text += fmt::format(" {}={}{}", member.id.value, member.address,
                             member.learner ? " (learner)" : "");
     if (status.membership.members.empty()) text += " none";
+    if (status.node_version > 1) text += fmt::format(", version {}", status.node_version);
     if (status.lost_disk) text += ", disk lost";
     if (status.stopped) text += ", stopped " + status.fault;
     return text;
@@ -35,14 +36,16 @@ std::string administer(auto& replica, const std::string& line) {
     using Command = node::detail::AdminCommand;
     const auto command = Command::parse(words);
     if (!command || command->verb == Command::verify)
-        return "error: try status, add ID HOST:PORT [learner], remove ID, transfer ID or "
-               "backup FILE";
+        return "error: try status, add ID HOST:PORT [learner], remove ID, transfer ID, "
+               "backup FILE or release-version";
     if (command->verb == Command::status) return to_string(replica.status());
     try {
         if (command->verb == Command::add) replica.add(command->member).get();
         if (command->verb == Command::remove) replica.remove(command->member.id).get();
         if (command->verb == Command::transfer) replica.transfer(command->member.id).get();
         if (command->verb == Command::backup) replica.backup(command->file).get();
+        if constexpr (requires { replica.release_version(); })
+            if (command->verb == Command::release_version) replica.release_version().get();
     } catch (const NodeError& error) {
         return std::string("error: ") + error.what();
     }

@@ -1,4 +1,4 @@
-// The name of one command or timer in the log, as an operator gives it to --skip.
+// The name of one command, timer or upgrade in the log, as an operator gives it to --skip.
 #ifndef LITTLE_RAFT_NODE_COMMAND_ID_HPP
 #define LITTLE_RAFT_NODE_COMMAND_ID_HPP
 
@@ -13,16 +13,23 @@ namespace little_raft::node::detail {
 
 /// Written session.sequence.offset, each from 1 on. A log index would not do, because a batch that
 /// was sent again stands at several. A timer has one entry, and is written timer.index.
+/// An upgrade is written upgrade.version.
 struct CommandId {
     std::uint64_t session = 0, sequence = 0, offset = 0;
 
     static CommandId of_timer(std::uint64_t index) { return {0, index, 0}; }
-    bool is_timer() const { return offset == 0; }
+    static CommandId of_upgrade(std::uint64_t version) { return {version, 0, 0}; }
+    bool is_timer() const { return offset == 0 && session == 0; }
+    bool is_upgrade() const { return offset == 0 && session > 0; }
 
     static std::optional<CommandId> parse(std::string_view text) {
         if (text.starts_with(timer_prefix)) {
             const auto index = to_positive(text.substr(timer_prefix.size()));
             return index ? std::optional(of_timer(*index)) : std::nullopt;
+        }
+        if (text.starts_with(upgrade_prefix)) {
+            const auto version = to_positive(text.substr(upgrade_prefix.size()));
+            return version ? std::optional(of_upgrade(*version)) : std::nullopt;
         }
         const std::size_t first = text.find('.'), last = text.rfind('.');
         if (first == last) return std::nullopt;
@@ -33,16 +40,17 @@ struct CommandId {
         return CommandId{*of_session, *of_batch, *in_batch};
     }
     std::string text() const {
+        if (is_upgrade()) return fmt::format("{}{}", upgrade_prefix, session);
         return is_timer() ? fmt::format("{}{}", timer_prefix, sequence)
                           : fmt::format("{}.{}.{}", session, sequence, offset);
     }
     /// For messages.
-    std::string kind_and_text() const { return (is_timer() ? "" : "command ") + text(); }
+    std::string kind_and_text() const { return (offset == 0 ? "" : "command ") + text(); }
 
     friend auto operator<=>(const CommandId&, const CommandId&) = default;
 
  private:
-    static constexpr std::string_view timer_prefix = "timer.";
+    static constexpr std::string_view timer_prefix = "timer.", upgrade_prefix = "upgrade.";
 };
 
 }  // namespace little_raft::node::detail

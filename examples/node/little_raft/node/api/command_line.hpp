@@ -232,6 +232,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take("--http", options.http);
     line.take("--accept-changed-types", options.accept_changed_types);
     line.take("--cluster-version-max", options.cluster_version_max);
+    line.take_from_zero("--hold-version", options.hold_version);
     line.take("--secret-file", secret_file);
     line.take("--also-secret-file", also_secret_file);
     // Safety: a variable that stays set would repeat these at each start.

@@ -6,6 +6,7 @@
 #include "../codec/digest.hpp"
 #include "../codec/iostreams.hpp"
 #include "../codec/shape.hpp"
+#include "declared_versions.hpp"
 #include "machine_concepts.hpp"
 #include "request.hpp"
 
@@ -246,6 +247,7 @@ Service service_of(M& machine) {
     if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
     service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(shape.state);
     if constexpr (detail::HasTimers<M>) detail::add_timers(service, machine);
+    if constexpr (detail::DeclaresVersion<M>) detail::add_versions(service, machine);
     detail::add_state_digest(service, std::as_const(machine));
     service.program = detail::identify_program<M>(shape);
     service.shape = node::to_bytes(shape);

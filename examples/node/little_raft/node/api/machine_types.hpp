@@ -10,8 +10,8 @@
 
 namespace little_raft {
 
-/// The second parameter of `apply`, if it has one, and that of `on_timer`. It is the same on all
-/// replicas.
+/// The second parameter of `apply`, if it has one, and that of `on_timer` and `on_node_upgrade`. It
+/// is the same on all replicas.
 struct NodeApplyContext {
     /// Rises from each command to the next, with gaps.
     std::uint64_t number = 0;
@@ -20,6 +20,9 @@ struct NodeApplyContext {
     /// That leader's clock, in whole microseconds. It steps back if that clock does, or if the next
     /// leader's is behind.
     std::chrono::system_clock::time_point time = {};
+    /// The version of the machine that is in force; see M::node_version. In `on_node_upgrade` it is
+    /// the version that begins.
+    std::uint64_t version = 1;
 
     /// What an on-disk machine stores with the command's effect. A short text.
     std::string position() const { return std::string(cluster) + ":" + std::to_string(number); }
@@ -39,8 +42,8 @@ struct NodeStateOffLoop {};
 /// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
 /// - `std::string position() const`: the one stored last; empty if there is none.
 /// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
-///   both or neither. It need not sync. An exception stops this replica. `on_timer`, if there is
-///   one, does the same.
+///   both or neither. It need not sync. An exception stops this replica. `on_timer` and
+///   `on_node_upgrade`, if the machine has them, do the same.
 /// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
 ///   from which open() gets the present state. They must not change afterwards.
 /// - `void close()`.

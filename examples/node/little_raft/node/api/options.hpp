@@ -56,7 +56,7 @@ struct NodeOptions {
     bool init = false;     ///< Writes a new directory from `members` or `join`.
     bool inspect = false;  ///< Describes the directory.
     bool replay = false;   ///< Applies the log in memory, with an event before each command.
-    std::vector<std::string> skip = {};  ///< Commands and timers for `alone` and `replay` to omit.
+    std::vector<std::string> skip = {};  ///< What `alone` and `replay` omit.
 
     /// Opens data that was written with other types, although they may be misread.
     bool accept_changed_types = false;
@@ -93,6 +93,10 @@ struct NodeOptions {
 
     /// From 0 to 1000. A leader transfers to a healthy voter whose priority is above its own.
     std::uint64_t priority = 0;
+
+    /// While this process is a member, the version of the machine does not rise above this, unless
+    /// an operator releases it. So an earlier program can still replace this program.
+    std::optional<std::uint64_t> hold_version = {};
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -165,7 +169,8 @@ inline void check_recovery(const NodeOptions& o) {
     require(o.index_gap <= index_gap_max, "--index-gap takes a number from 0 to 10^12");
     for (const std::string& name : o.skip)
         require(CommandId::parse(name).has_value(),
-                "--skip takes the name of a command or timer, such as 3.17.1 or timer.42, not '" +
+                "--skip takes the name of a command, timer or upgrade, such as 3.17.1, timer.42 or "
+                "upgrade.2, not '" +
                     name + "'");
 }
 
@@ -205,6 +210,7 @@ inline NodeOptions checked(NodeOptions o) {
     require(o.log_bytes_max > 0 && o.log_bytes_max <= std::uint64_t{1} << 40,
             "--log-bytes-max takes a number from 1 to 2^40");
     require(o.priority <= detail::priority_max, "--priority takes a number from 0 to 1000");
+    require(o.hold_version.value_or(1) > 0, "--hold-version takes a number from 1 on");
     require(o.cluster_version_max > 0, "--cluster-version-max takes a number from 1 on");
     require(!o.lease_drift || (*o.lease_drift >= Duration{} && *o.lease_drift < o.election_timeout),
             "--lease-drift must be below --election-timeout");

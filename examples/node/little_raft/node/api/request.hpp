@@ -43,6 +43,19 @@ struct NodeSnapshotWork {
     std::uint64_t bytes_total = 0;  ///< 0: unknown.
 };
 
+/// Which version of the machine a member's program has, as far as this replica knows.
+struct NodeMemberVersion {
+    ReplicaId id = {};
+    /// M::node_version; for a member that is down, that of its last process. 0: unknown.
+    std::uint64_t node_version = 0;
+    std::optional<std::uint64_t> hold_version = {};
+    /// Why this member keeps the next version from coming into force. Empty: it does not, or no
+    /// member has a later version.
+    std::string holds_back = {};
+
+    friend bool operator==(const NodeMemberVersion&, const NodeMemberVersion&) = default;
+};
+
 struct NodeStatus {
     Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
     Membership membership;
@@ -60,6 +73,9 @@ struct NodeStatus {
     std::uint64_t overload_refusals = 0;
     /// How long a new call would wait behind other calls. Zero if that is short or unknown.
     Duration expected_wait = {};
+    /// The version of the machine that is in force, by the entries that this replica has applied.
+    std::uint64_t node_version = node::detail::first_node_version;
+    std::vector<NodeMemberVersion> member_versions = {};
 };
 
 namespace node {
@@ -93,7 +109,8 @@ struct Call {
         stop,
         read_local,
         verify,
-        log_error
+        log_error,
+        release_version
     } kind;
     std::string bytes = {};  ///< A command, the path of a backup, or a line for the log.
     Member member = {};
@@ -108,6 +125,8 @@ struct Call {
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
     void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }
     bool holds() const { return !condition || (*condition)(); }
+    /// Whether an operator's call has NodeOptions::timeout, and not change_timeout.
+    bool is_brief_order() const { return kind == transfer || kind == release_version; }
     bool has_ended() const { return !ended; }
     /// About what it takes in memory.
     std::size_t size() const { return sizeof(Call) + bytes.size(); }

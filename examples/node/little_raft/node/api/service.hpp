@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "../codec/streams.hpp"
+#include "../util/program_versions.hpp"
 #include "machine_types.hpp"
 #include "service_types.hpp"
 
@@ -71,6 +72,14 @@ struct Service {
     std::uint64_t program = 0;
     /// Called on the loop, when leader work may begin and when it must end.
     std::function<void(const std::optional<NodeLeadership>&)> on_leadership = {};
+    /// M::node_version_min and M::node_version.
+    std::uint64_t version_min = detail::first_node_version,
+                  version_max = detail::first_node_version;
+    std::function<void(const NodeApplyContext&)> on_upgrade = {};
+
+    detail::ProgramVersions versions(std::uint64_t hold = 0) const {
+        return {version_min, version_max, hold};
+    }
 
     /// Whether its commands need the leader's time.
     bool needs_time() const { return apply_in_context || on_timer; }

@@ -31,6 +31,7 @@ inline constexpr const char* usage = R"(
   --log-bytes-max N           so much log causes a snapshot, too (67108864)
   --accept-changed-types      open data that this program's types may misread
   --cluster-version-max N     hold the cluster at this version, so that you can go back
+  --hold-version N            hold the state machine at this version, so that you can go back
   --http [IP:]PORT            status page, /metrics, /live and /ready, if the program has them
   --version                   print the version of little_raft
 As in kv_server, --bootstrap stands for --members, and --write-timeout for --timeout.
@@ -42,6 +43,7 @@ These ask the replica that runs in --dir, and end; with --json they print JSON:
   --admin transfer ID         make that member the leader
   --admin backup FILE
   --admin verify              compare the states of the replicas
+  --admin release-version     raise the state machine's version in spite of --hold-version
 Exit status: 0 done, 1 refused, 2 a wrong command line, 3 not done, 4 outcome unknown.
 
 These work on the data of a replica that does not run, and end:
@@ -52,7 +54,7 @@ These work on the data of a replica that does not run, and end:
   --alone                     begin a new cluster from this replica; writes may be lost
   --index-gap N               with --restore or --alone: how many log indexes and terms the new
                               cluster skips (default: by the age of the data)
-  --skip NAME...              with --alone or --replay: leave out a command or timer
+  --skip NAME...              with --alone or --replay: leave out a command, timer or upgrade hook
   --move ID=HOST:PORT...      give members new addresses
 )";
 
@@ -91,6 +93,8 @@ inline std::string usage_with(const NodeOptions& defaults) {
     show_default(text, "--log-bytes-max", std::to_string(defaults.log_bytes_max));
     if (defaults.cluster_version_max != UINT64_MAX)
         show_default(text, "--cluster-version-max", std::to_string(defaults.cluster_version_max));
+    if (defaults.hold_version)
+        show_default(text, "--hold-version", std::to_string(*defaults.hold_version));
     show_default(text, "--http", defaults.http);
     return text;
 }

@@ -10,6 +10,13 @@
 
 namespace little_raft::node::detail {
 
+/// See NodeMemberVersion.
+struct ProgramReport {
+    std::uint64_t version = 0;
+    std::optional<std::uint64_t> hold = {};
+    std::string holds_back = {};
+};
+
 struct MemberReport {
     ReplicaId id;
     std::string address;
@@ -18,6 +25,7 @@ struct MemberReport {
     bool lost_disk = false;
     std::optional<Index> match_index = {};  ///< Only a leader knows it.
     std::uint64_t priority = 0;             ///< 0 also for a member that is not connected.
+    ProgramReport program = {};             ///< From the program.
 };
 
 struct SnapshotReport {
@@ -74,9 +82,10 @@ struct Report {
 
     // From the program.
     std::set<ReplicaId> diverged_from = {};
-    std::uint64_t commands = 0;                   ///< Those that were submitted to this replica.
-    std::string own_metrics = {};                 ///< In Prometheus' format.
-    std::optional<OverloadReport> overload = {};  ///< Empty if the program does not measure it.
+    std::uint64_t commands = 0;                      ///< Those that were submitted to this replica.
+    std::string own_metrics = {};                    ///< In Prometheus' format.
+    std::optional<OverloadReport> overload = {};     ///< Empty if the program does not measure it.
+    std::optional<std::uint64_t> node_version = {};  ///< In force. Empty for kv_server.
 
     // From the Monitor.
     bool has_caught_up = false;  ///< At some time since the start.

@@ -11,6 +11,8 @@
 #include "overload_log.hpp"
 #include "setup.hpp"
 #include "snapshots/backups.hpp"
+#include "versions/directory_check.hpp"
+#include "versions/upgrades.hpp"
 
 namespace little_raft::node {
 
@@ -38,6 +40,8 @@ class BasicLoop {
         connections_.on_note = [this](ReplicaId from, std::string_view note) {
             on_peer_message(from, note);
         };
+        machine_.on_cluster_change = [this] { expire_at_ = {}; };
+        upgrades_.advance(Env::now());
         driver_.start();
         types_->record();
         log_.info("replica {} of cluster '{}' is at {}, with its data in {}", options_.id.value,
@@ -103,6 +107,7 @@ class BasicLoop {
     // ----- What the driver calls -----------------------------------------------------------------
 
     Storage open_storage(std::function<void()> wake) const {
+        check_version_options(options_, service_);
         return {storage_options<Disk>(options_), std::move(wake)};
     }
     TransportOptions<> transport_options(const Start& start) const {
@@ -111,6 +116,7 @@ class BasicLoop {
         return options;
     }
     Machine make_machine(Storage& storage, const LoopSignals& signals) {
+        check_node_version(storage, service_.versions());
         types_.emplace(storage, options_, service_.shape);
         return {std::move(service_), storage, proposer_, log_, signals};
     }
@@ -141,7 +147,9 @@ class BasicLoop {
         const Time for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
         storage_.save_session(proposer_.session_to_close().value);
+        bool for_upgrades = false;
         if (now >= expire_at_) {
+            for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
             refuse_gated(now);
             expire(now, why_late());
@@ -151,7 +159,7 @@ class BasicLoop {
         calls_.look_up_answers(now);
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
-        if (for_admin || for_clients) return now;
+        if (for_admin || for_clients || for_upgrades) return now;
         return std::min({for_watches, for_timers, next_tick(now)});
     }
 
@@ -171,7 +179,7 @@ class BasicLoop {
 
     bool is_idle() const {
         return calls_.is_idle() && admin_requests_.is_idle() && backups_.is_idle() &&
-               checks_.is_idle();
+               checks_.is_idle() && upgrades_.is_idle();
     }
 
     void on_end(const std::string& fault) {
@@ -214,6 +222,8 @@ class BasicLoop {
                 return backups_.add(std::move(call));
             case Call::verify:
                 return checks_.verifications().add(std::move(call));
+            case Call::release_version:
+                return upgrades_.add_release(std::move(call));
             case Call::log_error:
                 return log_.tell(Event::error, call.bytes);
             case Call::stop:
@@ -235,7 +245,9 @@ class BasicLoop {
     }
 
     /// True: there is news for this replica.
-    bool ask_leader(Time now) { return !storage_.identity().empty() && calls_.ask_leader(now); }
+    bool ask_leader(Time now) {
+        return !storage_.identity().empty() && upgrades_.admits_calls() && calls_.ask_leader(now);
+    }
 
     void send(ReplicaId to, const PeerMessage& message) {
         connections_.send_note(to, to_bytes(message));
@@ -264,6 +276,7 @@ class BasicLoop {
             turns_.on(from, *notice, status_, driver_.now());
         checks_.on_member_message(from, *message);
         calls_.on_member_message(from, *message);
+        if (upgrades_.on_member_message(from, *message)) expire_at_ = {};
     }
 
     /// A new cluster raises its version at once, and calls wait for that. Beside an earlier program
@@ -287,6 +300,7 @@ class BasicLoop {
     void expire(Time now, const std::string& why) {
         calls_.expire(now, why);
         admin_requests_.expire(now, why);
+        upgrades_.expire(now, why);
         checks_.verifications().expire(now, why);
     }
 
@@ -314,6 +328,12 @@ class BasicLoop {
         backups_.list_snapshot_work(published_.snapshot_work);
     }
 
+    void publish_versions(std::uint64_t in_force, std::vector<NodeMemberVersion> members) {
+        std::lock_guard lock(mutex_);
+        published_.node_version = in_force;
+        published_.member_versions = std::move(members);
+    }
+
     OverloadReport overload() const {
         return {calls_.refusals() + inbox_refusals_, calls_.expected_wait()};
     }
@@ -331,6 +351,10 @@ class BasicLoop {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = calls_.commands_taken();
         report.overload = overload();
+        report.node_version = published_.node_version;
+        for (const auto& [id, version, hold, holds_back] : published_.member_versions)
+            for (MemberReport& member : report.members)
+                if (member.id == id) member.program = {version, hold, holds_back};
         for (const NodeDivergence& one : checks_.divergences())
             report.diverged_from.insert(one.other);
         for (const NodeSnapshotWork& work : published_.snapshot_work)
@@ -390,6 +414,8 @@ class BasicLoop {
     Leadership<Env> leadership_{machine_, status_, log_};
     Checks<Env> checks_{context_, storage_.directory(),
                         [this](Proposal proposal) { calls_.propose(std::move(proposal)); }};
+    Upgrades<Env, Connections> upgrades_{context_, connections_, storage_,
+                                         std::bind_front(&BasicLoop::publish_versions, this)};
     OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};

@@ -74,7 +74,11 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Once for each leader. False: that was done already.
     bool propose_identity(const std::string& identity) {
         if (std::exchange(proposed_identity_, true)) return false;
-        propose({}, {.command = Batch{{}, identity}});
+        const std::uint64_t version = state_.service().version_min;
+        if (version == first_node_version)
+            propose({}, {.command = Batch{{}, identity}});
+        else
+            propose({}, {.command = BeginAtNodeVersion{version, identity}});
         return true;
     }
 
@@ -90,6 +94,11 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     /// Called for each entry of verify() that is applied, with its sequence.
     std::function<void(std::uint64_t, Index)> on_verify_entry = [](std::uint64_t, Index) {};
+
+    /// Called when an entry or a snapshot may have changed the ClusterState.
+    std::function<void()> on_cluster_change = [] {};
+    /// For a recovery, which also applies entries that a later leader could still overrule.
+    void leave_node_version_unrecorded() { records_node_version_ = false; }
 
     ReplicatedState& state() { return state_; }
     Files& files() { return files_; }
@@ -148,10 +157,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         return due;
     }
 
-    void note_members(const Membership& membership) {
-        for (const auto* half : {&membership.members, &membership.outgoing})
-            for (const Member& member : *half) cluster_.ids.insert(member.id);
-    }
+    void note_members(const Membership& membership) { state_.note_members(membership); }
     bool was_member(ReplicaId id) const { return cluster_.ids.contains(id); }
     std::uint64_t next_id() const {
         return cluster_.ids.empty() ? 0 : cluster_.ids.rbegin()->value + 1;
@@ -178,7 +184,9 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     void register_raft_position(LogPosition position) { state_.set_position(position); }
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
-        if (std::holds_alternative<VerifyState>(proposal.command)) return take_digest(proposal);
+        if (proposal.holds<VerifyState>()) return take_digest(proposal);
+        if (proposal.holds<RaiseNodeVersion>() && !prepare_upgrade(proposal))
+            return RaftApplyStep::not_now;
         const Time began = Env::now();
         std::uint64_t commands = 1;
         const auto should_pause = [&] {
@@ -211,9 +219,16 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     bool is_raft_state_busy() const { return jobs_.is_busy(); }
 
  private:
+    /// More than any snapshot costs; see SnapshotFacts.
+    static constexpr std::uint64_t steps_of_upgrade = std::uint64_t{1} << 40;
+
     // ----- What the adapter calls ----------------------------------------------------------------
 
     void begin_save(std::shared_ptr<typename Storage::Draft> draft, auto install) {
+        // Safety: a recovery from that snapshot would migrate the database a second time.
+        if (storage_.node_version() > cluster_.node_version &&
+            state_.runner().is_behind_database(state_.position().index + 1))
+            throw std::runtime_error("the database has an upgrade that the log has yet to reach");
         save_job_ =
             jobs_.save(Files::Target::snapshot, std::move(draft), install, std::move(given_up_));
     }
@@ -264,13 +279,33 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         return RaftApplyStep::done;
     }
 
+    /// False: the entry must wait for the directory. Safety: once the hook has changed a database,
+    /// no earlier program may open that database.
+    bool prepare_upgrade(const Proposal& entry) {
+        const std::uint64_t version = std::get<RaiseNodeVersion>(entry.command).to;
+        if (version != cluster_.node_version + 1 || !records_node_version_ || !error_.empty())
+            return true;
+        record_node_version(version);
+        if (storage_.durable_node_version() < version) return false;
+        // A snapshot follows, so that a restart no longer needs the earlier rules.
+        if (version == storage_.node_version()) this->add_replay_steps(steps_of_upgrade);
+        return true;
+    }
+
+    void record_node_version(std::uint64_t version) {
+        if (records_node_version_ && version > storage_.node_version())
+            storage_.save_node_version(version);
+    }
+
     void on_cluster_state() {
         if (!cluster_.identity.empty()) {
+            record_node_version(cluster_.node_version);
             storage_.save_identity(cluster_.identity);
             attempt([this] { files_.on_identity(); });
         }
         storage_.raise_cluster_version(cluster_.version);
         proposer_.set_cluster_version(cluster_.version);
+        on_cluster_change();
     }
 
     /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
@@ -296,7 +331,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     ReadQueue<Env> reads_;
     Watches<Env> watches_;
     std::uint64_t refused_watches_ = 0;
-    bool proposed_identity_ = false;
+    bool proposed_identity_ = false, records_node_version_ = true;
     std::string error_;
     Files files_{state_, storage_, log_};
     Jobs jobs_{files_, this->loop().wake};

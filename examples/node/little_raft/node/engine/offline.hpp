@@ -6,6 +6,7 @@
 #include "setup.hpp"
 #include "state/index_gap.hpp"
 #include "state/stored_types.hpp"
+#include "versions/directory_check.hpp"
 
 namespace little_raft::node::detail {
 
@@ -26,9 +27,10 @@ class OfflineReplica {
     /// The options outlive this.
     OfflineReplica(const NodeOptions& options, const Service& service)
         : options_(options),
-          types_(storage_, options, service.shape),
+          types_(checked_storage(service), options, service.shape),
           machine_(service, storage_, no_commands_, {options.on_event}) {
         machine_.files().use_scratch_database();
+        machine_.leave_node_version_unrecorded();
     }
 
     History load(const typename Machine::Storage::OpenSnapshot& backup) {
@@ -69,6 +71,7 @@ class OfflineReplica {
             save.write(draft, log_progress<Env>("saves the state", 0, {options_.on_event}), [] {});
             draft.finish();
             types_.record();
+            storage_.save_node_version(machine_.state().cluster.node_version);
         });
         return fmt::format(
             "Replica {} is a new cluster, with the state up to entry {}.\n"
@@ -80,6 +83,11 @@ class OfflineReplica {
     }
 
  private:
+    auto& checked_storage(const Service& service) {
+        check_node_version(storage_, service.versions());
+        return storage_;
+    }
+
     /// A copy of a backup is a new file, so the file's time counts only if the backup has none.
     std::chrono::system_clock::duration age_of_data() {
         namespace fs = std::filesystem;
@@ -97,10 +105,12 @@ class OfflineReplica {
     void take_cluster_version() {
         const std::uint64_t needed = machine_.state().version_after_recovery();
         if (needed > options_.cluster_version_max)
-            throw DiskError(fmt::format(
-                "the data has idempotency keys, which need cluster version {}: repeat this without "
-                "--cluster-version-max",
-                needed));
+            throw DiskError(
+                fmt::format("the data has {}, which need cluster version {}: repeat this without "
+                            "--cluster-version-max",
+                            needed == version_of_programs ? "upgrades of the state machine"
+                                                          : "idempotency keys",
+                            needed));
         storage_.raise_cluster_version(needed);
     }
 

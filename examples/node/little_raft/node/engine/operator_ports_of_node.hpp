@@ -29,6 +29,7 @@ inline Call::Kind call_for(AdminCommand::Verb verb) {
     if (verb == AdminCommand::add) return Call::add;
     if (verb == AdminCommand::remove) return Call::remove;
     if (verb == AdminCommand::transfer) return Call::transfer;
+    if (verb == AdminCommand::release_version) return Call::release_version;
     return verb == AdminCommand::backup ? Call::backup : Call::verify;
 }
 
@@ -38,7 +39,7 @@ inline std::shared_future<Outcome> begin_call(const AdminCommand& command,
     std::promise<Outcome> promise;
     std::shared_future<Outcome> outcome = promise.get_future();
     const Call::Kind kind = call_for(command.verb);
-    const Duration timeout = kind == Call::transfer ? options.timeout : options.change_timeout;
+    const Duration timeout = Call{kind}.is_brief_order() ? options.timeout : options.change_timeout;
     const Time now = Clock::now();
     ask({kind, command.file, command.member, now + std::min(timeout, never - now),
          [kind, promise = std::move(promise)](const NodeError* error,

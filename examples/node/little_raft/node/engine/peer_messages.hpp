@@ -20,9 +20,15 @@ struct AdminReply {
     Outcome outcome;
 };
 
+/// An operator has asked the sender to raise the version in force, in spite of holds.
+struct VersionRelease {
+    std::uint64_t version = 0;
+};
+
 /// A replica ignores the kinds of later versions.
-using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
-                                 SaveNotice, MissedEntries, AnswerRequest, AnswerReply>;
+using PeerMessage =
+    std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice,
+                 MissedEntries, AnswerRequest, AnswerReply, MemberProgram, VersionRelease>;
 using SendToPeer = std::function<void(ReplicaId, const PeerMessage&)>;
 
 }  // namespace little_raft::node::detail

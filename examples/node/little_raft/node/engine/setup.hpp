@@ -15,6 +15,17 @@ inline std::uint64_t cluster_version_max(const NodeOptions& o) {
     return std::min(o.cluster_version_max, latest_cluster_version);
 }
 
+inline void check_version_options(const NodeOptions& o, const Service& service) {
+    require(o.hold_version.value_or(service.version_min) >= service.version_min,
+            fmt::format("--hold-version is below this program's node_version_min, {}",
+                        service.version_min));
+    require(
+        service.version_min == first_node_version || o.cluster_version_max >= version_of_programs,
+        fmt::format("a program with node_version_min {} needs cluster version {}: raise "
+                    "--cluster-version-max",
+                    service.version_min, version_of_programs));
+}
+
 template <class Disk>
 NodeOptions with_id(NodeOptions o) {
     if (o.auto_join.empty()) return o;

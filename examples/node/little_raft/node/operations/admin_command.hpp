@@ -14,12 +14,13 @@
 namespace little_raft::node::detail {
 
 struct AdminCommand {
-    enum Verb { status, add, remove, transfer, backup, verify } verb = status;
+    enum Verb { status, add, remove, transfer, backup, verify, release_version } verb = status;
     Member member = {};
     std::string file = {};
 
     static constexpr const char* usage =
-        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE or verify";
+        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE, verify or "
+        "release-version";
 
     /// Empty unless the words are one of those.
     static std::optional<AdminCommand> parse(const std::vector<std::string>& words) {
@@ -29,6 +30,7 @@ struct AdminCommand {
         if (std::count(words.begin(), words.end(), "") > 0) return std::nullopt;
         if (is("status", 1)) return AdminCommand{status};
         if (is("verify", 1)) return AdminCommand{verify};
+        if (is("release-version", 1)) return AdminCommand{release_version};
         if (is("backup", 2)) return AdminCommand{backup, {}, words[1]};
         const ReplicaId id{words.size() > 1 ? to_positive(words[1]).value_or(0) : 0};
         if (id.value == 0) return std::nullopt;

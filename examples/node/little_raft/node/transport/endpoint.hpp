@@ -109,8 +109,7 @@ struct Endpoint {
             return "your version is too old for this cluster: upgrade that replica";
         if (std::string why = refusal_of_identity(said); !why.empty() || !said) return why;
         const auto own = introduction.program_or_default(), other = said->program_or_default();
-        if (std::string why = detail::explain_misfit(other, own, "the dialer's program");
-            !why.empty())
+        if (std::string why = detail::explain_misfit(other, own, "your program"); !why.empty())
             return why;
         return detail::explain_misfit(own, other,
                                       fmt::format("the program of replica {}", options.id.value));

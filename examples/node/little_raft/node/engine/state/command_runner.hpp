@@ -23,11 +23,14 @@ class CommandRunner {
  public:
     /// The service outlives this.
     CommandRunner(const Service& service, const Tuning& tuning)
-        : keys(tuning), call_timer(service.on_timer), service_(service) {}
+        : keys(tuning),
+          call_timer(service.on_timer),
+          service_(service),
+          version_(service.version_min) {}
 
     KeyTable keys;
     AnswerHistory history;
-    /// For recovery. Called before each command and timer; false leaves it out.
+    /// For recovery. Called before each command, timer and upgrade hook; false leaves it out.
     std::function<bool(const CommandId&)> before_command;
     /// Calls the user's on_timer. A database puts itself in between; see Database::run_timer.
     std::function<Answer(const NodeApplyContext&)> call_timer;
@@ -35,6 +38,8 @@ class CommandRunner {
     /// In hex.
     const std::string& cluster() const { return cluster_; }
     void set_cluster(std::string identity) { cluster_ = std::move(identity); }
+    /// The version of the user's machine that is in force.
+    void set_version(std::uint64_t version) { version_ = version; }
     /// The user's database has these commands already.
     void skip_up_to(DatabasePosition position) { in_database_ = std::move(position); }
     /// Whether the user's database is empty, or belongs to the cluster with this identity in hex.
@@ -88,6 +93,29 @@ class CommandRunner {
         }
     }
 
+    /// Calls the hook for the version that was just set. `offset` is as for a command.
+    void run_upgrade(std::uint64_t offset = 1) {
+        const NodeApplyContext context = context_of(offset);
+        const CommandId id = CommandId::of_upgrade(version_);
+        const bool is_skipped = before_command && !before_command(id);
+        if (is_skipped) require_skippable(id, context.number);
+        if (is_in_database(context.number) || is_skipped || !service_.on_upgrade) return;
+        try {
+            service_.on_upgrade(context);
+        } catch (const std::exception& wrong) {
+            throw_failure(id, wrong);
+        } catch (...) {
+            throw_failure(id, ReplicaFault("on_node_upgrade threw what is no std::exception"));
+        }
+        // Safety: the next start would migrate the database again.
+        if (service_.database && service_.database->position() != context.position())
+            throw std::runtime_error(
+                fmt::format("on_node_upgrade must store context.position(), and has not for "
+                            "version {}. Correct "
+                            "the program, and remove the directory `state`, which is then rebuilt",
+                            version_));
+    }
+
     /// What it throws on one replica it throws on all, so that counts as no timer.
     std::optional<WallTime> next_timer() const {
         try {
@@ -105,7 +133,7 @@ class CommandRunner {
  private:
     NodeApplyContext context_of(std::uint64_t offset) const {
         return {position_.index.value * numbers_per_entry + offset, position_.term, cluster_,
-                WallTime(time_)};
+                WallTime(time_), version_};
     }
 
     /// A retry gets the first answer even if its term is over by now.
@@ -201,6 +229,7 @@ class CommandRunner {
     }
 
     const Service& service_;
+    std::uint64_t version_;
     std::string cluster_;
     DatabasePosition in_database_;
     bool has_checked_position_ = false;

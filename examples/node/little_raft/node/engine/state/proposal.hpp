@@ -5,6 +5,7 @@
 #include "../../../../little_raft_node/sessions.hpp"
 #include "../../codec/codec.hpp"
 #include "../../util/limits.hpp"
+#include "program_register.hpp"
 
 namespace little_raft::node {
 
@@ -19,7 +20,9 @@ namespace detail {
 inline constexpr std::uint64_t version_of_ordered_batches = 2;
 /// Time, timers, conditions, verify, and structs of 4 GiB in snapshots.
 inline constexpr std::uint64_t version_of_services = 3;
-inline constexpr std::uint64_t latest_cluster_version = version_of_services;
+/// Versions of the user's program, the register of programs, and the second format of the log.
+inline constexpr std::uint64_t version_of_programs = 4;
+inline constexpr std::uint64_t latest_cluster_version = version_of_programs;
 
 struct RaiseClusterVersion {
     std::uint64_t to = 0;
@@ -43,6 +46,24 @@ struct TimerTick {
 
 /// Each replica takes a digest of its state here. The sequence tells one request from another.
 struct VerifyState {};
+
+/// These members have started other programs than the register says.
+struct RecordPrograms {
+    ProgramRegister programs = {};
+};
+
+/// Raises the version of the user's machine by one. It has no effect unless `to` is the next
+/// version.
+struct RaiseNodeVersion {
+    std::uint64_t to = 0;
+    std::chrono::microseconds time = {};
+};
+
+/// Instead of the batch with the identity, in a cluster that begins above first_node_version.
+struct BeginAtNodeVersion {
+    std::uint64_t version = 0;
+    std::string identity = {};
+};
 
 /// One command of a batch.
 struct BatchItem {
@@ -77,7 +98,8 @@ struct Proposal {
     /// Safety: a new kind is a new alternative, which older programs refuse. They would skip a new
     /// field.
     std::variant<CloseSession, OpenSession, Batch, detail::RaiseClusterVersion,
-                 detail::OrderedBatch, detail::StampedBatch, detail::TimerTick, detail::VerifyState>
+                 detail::OrderedBatch, detail::StampedBatch, detail::TimerTick, detail::VerifyState,
+                 detail::RecordPrograms, detail::RaiseNodeVersion, detail::BeginAtNodeVersion>
         command = {};
 
     struct Id {
@@ -95,6 +117,8 @@ struct Proposal {
             return raise->to;
         if (holds<detail::StampedBatch, detail::TimerTick, detail::VerifyState>())
             return detail::version_of_services;
+        if (holds<detail::RecordPrograms, detail::RaiseNodeVersion, detail::BeginAtNodeVersion>())
+            return detail::version_of_programs;
         return is_ordered() ? detail::version_of_ordered_batches : detail::first_cluster_version;
     }
 
@@ -110,11 +134,21 @@ struct Proposal {
             std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch());
         if (auto* batch = std::get_if<detail::StampedBatch>(&command)) batch->time = since_1970;
         if (auto* tick = std::get_if<detail::TimerTick>(&command)) tick->time = since_1970;
+        if (auto* raise = std::get_if<detail::RaiseNodeVersion>(&command)) raise->time = since_1970;
     }
     /// Of a batch. 0 if it has none.
     std::chrono::microseconds time() const {
         const auto* batch = std::get_if<detail::StampedBatch>(&command);
         return batch ? batch->time : std::chrono::microseconds{};
+    }
+
+    /// What the first entry of a cluster says. Nothing for other entries.
+    std::optional<detail::BeginAtNodeVersion> beginning() const {
+        if (const auto* begin = std::get_if<detail::BeginAtNodeVersion>(&command)) return *begin;
+        const auto* batch = std::get_if<Batch>(&command);
+        if (!batch || client != ClientId{} || batch->identity.size() != identity_size)
+            return std::nullopt;
+        return detail::BeginAtNodeVersion{detail::first_node_version, batch->identity};
     }
 
     /// Empty unless it is a batch.

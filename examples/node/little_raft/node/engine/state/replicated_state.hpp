@@ -20,6 +20,13 @@ struct ClusterState {
     std::optional<WallTime> saved_at = {};  ///< By the clock of the replica that saved the state.
     /// A recovery has skipped the timers of these times. No leader lets them become due.
     std::set<WallTime> skipped_timers = {};
+    std::string types_of_writer = {};  ///< Of the program that saved the state.
+    // The following keep these values until version_of_programs is in force.
+    std::uint64_t node_version = first_node_version;  ///< Of the user's machine.
+    ProgramRegister programs = {};
+    /// Of a program whose node_version is in force, to which a member may still go back. It stays
+    /// when that program is replaced. Empty: no such program was recorded.
+    std::string shape_in_force = {};
 };
 
 /// If a member throws, nobody knows the state any more.
@@ -32,12 +39,18 @@ class ReplicatedState {
           on_reply_(std::move(on_reply)),
           kept_answer_bytes_max_(tuning.kept_answer_bytes_max),
           runner_(service_, tuning),
-          log_(std::move(log)) {}
+          log_(std::move(log)) {
+        cluster.node_version = service_.version_min;
+    }
 
     ClusterState cluster;
     /// Gets the answers so far of the batch that is being applied, before their bytes are dropped.
     std::function<void(ClientId, std::uint64_t sequence, const Answers&)> on_early_answers =
         [](ClientId, std::uint64_t, const Answers&) {};
+
+    /// Called when the programs in `cluster` may have changed: by an entry, a snapshot or a
+    /// removal.
+    std::function<void()> on_programs = [] {};
 
     const Service& service() const { return service_; }
     CommandRunner& runner() { return runner_; }
@@ -76,24 +89,47 @@ class ReplicatedState {
 
     /// The lowest that can hold the state, so that a backup leads back to an earlier program.
     std::uint64_t version_after_recovery() const {
+        if (cluster.node_version > first_node_version) return version_of_programs;
         return runner_.keys.empty() ? first_cluster_version : version_of_services;
     }
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
         std::set<WallTime> skipped = runner_.skipped_timers();
         skipped.merge(cluster.skipped_timers);
-        cluster = {identity, {id}, version_after_recovery(), {}, std::move(skipped)};
+        cluster = {identity,
+                   {id},
+                   version_after_recovery(),
+                   {},
+                   std::move(skipped),
+                   {},
+                   cluster.node_version,
+                   {},
+                   cluster.shape_in_force};
         runner_.set_cluster(to_hex(identity));
         is_recovered_ = true;
         sessions_.close_all();
     }
 
-    /// All but the user's state. Precondition: no entry is applied in part.
-    std::string save_own() const {
-        std::string own = to_bytes(cluster);
-        runner_.keys.save(own);
-        sessions_.save(own);
-        return own;
+    /// Called with each membership that is applied.
+    void note_members(const Membership& membership) {
+        std::set<ReplicaId> ids;
+        for (const auto* half : {&membership.members, &membership.outgoing})
+            for (const Member& member : *half) ids.insert(member.id);
+        if (std::erase_if(cluster.programs,
+                          [&](const auto& record) { return !ids.contains(record.first); }) > 0)
+            on_programs();
+        cluster.ids.merge(ids);
+    }
+
+    /// All but the user's state. Precondition of these two: no entry is applied in part.
+    std::string save_own() const { return save_with(cluster); }
+    /// A backup names the lowest cluster version that it needs, so that an earlier release can
+    /// restore it.
+    std::string save_own_for_backup() const {
+        ClusterState saved = cluster;
+        saved.version = version_after_recovery();
+        saved.programs.clear();
+        return save_with(saved);
     }
 
     void load_own(std::string_view own) {
@@ -103,10 +139,13 @@ class ReplicatedState {
         cluster = {};
         codec::take(in, cluster, 0);
         require_known(cluster.version);
+        require_node_version(cluster.node_version, "the snapshot");
+        runner_.set_version(cluster.node_version);
         runner_.keys.load(in);
         if (!in.complete()) throw_unreadable("the snapshot");
         runner_.set_cluster(to_hex(cluster.identity));
         runner_.history.clear();
+        on_programs();
     }
 
  private:
@@ -120,6 +159,18 @@ class ReplicatedState {
         if (version > latest_cluster_version)
             throw std::runtime_error(
                 fmt::format("the data needs cluster version {}: start a later program", version));
+    }
+
+    void require_node_version(std::uint64_t version, std::string_view data) const {
+        if (!service_.versions().has(version))
+            throw std::runtime_error(explain_missing_version(service_.versions(), version, data));
+    }
+
+    std::string save_with(const ClusterState& saved) const {
+        std::string own = to_bytes(saved);
+        runner_.keys.save(own);
+        sessions_.save(own);
+        return own;
     }
 
     /// Exact if all commands are as large as the first.
@@ -144,7 +195,7 @@ class ReplicatedState {
         } else if (const auto* tick = std::get_if<TimerTick>(&entry.command)) {
             run_timer(tick->time);
         } else if (entry.client == ClientId{}) {
-            take_identity(entry);
+            apply_to_cluster(entry);
             batch_.emplace(BatchUnderWay{});
         } else if (const auto refusal = sessions_.refuse(entry)) {
             on_reply_(*refusal);
@@ -199,12 +250,45 @@ class ReplicatedState {
                       [&](WallTime skipped) { return !due || *due > skipped; });
     }
 
-    /// The first one counts. Two leaders may have proposed one each.
-    void take_identity(const Proposal& entry) {
-        const auto* batch = std::get_if<Batch>(&entry.command);
-        if (!batch || batch->identity.size() != identity_size || !cluster.identity.empty()) return;
-        cluster.identity = batch->identity;
+    void apply_to_cluster(const Proposal& entry) {
+        if (const auto* record = std::get_if<RecordPrograms>(&entry.command)) {
+            for (const auto& [id, program] : record->programs) cluster.programs[id] = program;
+            take_shape_in_force(record->programs);
+        } else if (const auto* raise = std::get_if<RaiseNodeVersion>(&entry.command)) {
+            if (raise->to == cluster.node_version + 1) upgrade(raise->to, raise->time);
+        } else if (const auto beginning = entry.beginning()) {
+            // The first one counts. Two leaders may have proposed one each.
+            if (cluster.identity.empty()) begin_cluster(*beginning);
+        }
+    }
+
+    /// The machine is at this program's node_version_min, and the founder's may have been higher.
+    void begin_cluster(const BeginAtNodeVersion& beginning) {
+        require_node_version(beginning.version, "the beginning of the cluster's log");
+        cluster.identity = beginning.identity;
         runner_.set_cluster(to_hex(cluster.identity));
+        if (beginning.version > first_node_version)
+            cluster.version = std::max(cluster.version, version_of_programs);
+        if (beginning.version > cluster.node_version) upgrade(beginning.version, {});
+    }
+
+    void upgrade(std::uint64_t version, std::chrono::microseconds time) {
+        require_node_version(version, "the cluster");
+        runner_.begin_entry(position_, time);
+        for (std::uint64_t offset = 1; cluster.node_version < version; ++offset) {
+            runner_.set_version(++cluster.node_version);
+            runner_.run_upgrade(offset);
+        }
+        if (!cluster.skipped_timers.empty()) forget_removed_timers();
+        cluster.shape_in_force.clear();
+        take_shape_in_force(cluster.programs);
+    }
+
+    void take_shape_in_force(const ProgramRegister& programs) {
+        for (const auto& [id, program] : programs)
+            if (program.versions.max == cluster.node_version)
+                cluster.shape_in_force = program.shape;
+        on_programs();
     }
 
     Service service_;

@@ -1,0 +1,86 @@
+// The versions that a user's machine declares, and its hook for migrations.
+#ifndef LITTLE_RAFT_NODE_DECLARED_VERSIONS_HPP
+#define LITTLE_RAFT_NODE_DECLARED_VERSIONS_HPP
+
+#include "service.hpp"
+
+namespace little_raft::node::detail {
+
+/// Each version takes an entry of the log and a call of the hook.
+inline constexpr std::uint64_t node_versions_max = 1000;
+
+template <class M>
+concept NamesUpgradeHook = (requires { &M::on_node_upgrade; }) ||
+                           (requires(M & m, NodeApplyContext& context) {
+                               m.on_node_upgrade(context);
+                           });
+template <class M>
+concept NamesVersionMin = requires {
+    M::node_version_min;
+};
+
+/// A machine may have had an ordinary data member or a function of this name before the name meant
+/// anything. Such a member counts only beside the other two names.
+template <class M>
+concept HasVersionConstant = std::is_arithmetic_v<decltype(M::node_version)> &&
+    (std::is_const_v<decltype(M::node_version)> || std::is_pointer_v<decltype(&M::node_version)>);
+template <class M>
+concept HasVersionEnumerator = requires {
+    std::integral_constant<std::uint64_t, M::node_version>();
+};
+template <class M>
+concept DeclaresVersion =
+    HasVersionConstant<M> || HasVersionEnumerator<M> || NamesVersionMin<M> || NamesUpgradeHook<M>;
+
+template <class M>
+constexpr std::uint64_t declared_version() {
+    constexpr bool is_constant = requires {
+        std::integral_constant<std::uint64_t, M::node_version>();
+    };
+    static_assert(
+        is_constant,
+        "little_raft: a machine with versions needs static constexpr std::uint64_t node_version");
+    if constexpr (is_constant) return M::node_version;
+    return first_node_version;
+}
+
+template <class M>
+constexpr std::uint64_t declared_version_min() {
+    constexpr bool is_constant = requires {
+        std::integral_constant<std::uint64_t, M::node_version_min>();
+    };
+    static_assert(is_constant || !NamesVersionMin<M>,
+                  "little_raft: the member is static constexpr std::uint64_t node_version_min");
+    if constexpr (is_constant) return M::node_version_min;
+    return first_node_version;
+}
+
+template <class M>
+void add_upgrade_hook(Service& service, M& machine) {
+    constexpr bool is_callable = requires(const NodeApplyContext& context) {
+        { machine.on_node_upgrade(context) } -> std::same_as<void>;
+    };
+    static_assert(is_callable,
+                  "little_raft: the member is void on_node_upgrade(const NodeApplyContext&)");
+    if constexpr (is_callable)
+        service.on_upgrade = [&machine](const NodeApplyContext& context) {
+            machine.on_node_upgrade(context);
+        };
+}
+
+template <class M>
+void add_versions(Service& service, M& machine) {
+    constexpr std::uint64_t min = declared_version_min<M>(), max = declared_version<M>();
+    static_assert(1 <= min && min <= max,
+                  "little_raft: versions begin at 1, and node_version_min is at most node_version");
+    static_assert(max < min || max - min <= node_versions_max,
+                  "little_raft: node_version rises by one with each release that needs it, and is "
+                  "at most 1000 above node_version_min");
+    service.version_min = min;
+    service.version_max = max;
+    if constexpr (NamesUpgradeHook<M>) detail::add_upgrade_hook(service, machine);
+}
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DECLARED_VERSIONS_HPP

@@ -1,0 +1,66 @@
+// Keeps the register of programs up to date.
+//
+// A member whose record differs from its program tells the leader, until it has applied the right
+// record. So the late record of an earlier process is corrected, too.
+#ifndef LITTLE_RAFT_NODE_REGISTRAR_HPP
+#define LITTLE_RAFT_NODE_REGISTRAR_HPP
+
+#include "../engine_context.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class Registrar {
+ public:
+    /// The context outlives this.
+    Registrar(const EngineContext<Env>& context, MemberProgram own)
+        : context_(context), own_(std::move(own)) {}
+
+    void on(ReplicaId from, MemberProgram program) {
+        if (leads()) unrecorded_[from] = std::move(program);
+    }
+
+    /// Called now and then. True: there is news for the replica.
+    bool advance(Time now) {
+        if (!leads()) unrecorded_.clear();
+        if (cluster_.version < version_of_programs || !status_.leader) return false;
+        if (context_.view.members().contains(status_.id) && !is_recorded(status_.id, own_))
+            tell_leader(now);
+        std::erase_if(unrecorded_, [this](const auto& record) {
+            return is_recorded(record.first, record.second) ||
+                   !context_.view.members().contains(record.first);
+        });
+        if (unrecorded_.empty()) return false;
+        // ProposalQueue drops the proposal while the last one is in the log and not yet applied.
+        context_.machine.propose({}, {.command = RecordPrograms{unrecorded_}});
+        return true;
+    }
+
+ private:
+    bool leads() const { return status_.leader == status_.id; }
+
+    bool is_recorded(ReplicaId id, const MemberProgram& program) const {
+        const auto record = cluster_.programs.find(id);
+        return record != cluster_.programs.end() && record->second == program;
+    }
+
+    void tell_leader(Time now) {
+        if (leads()) return on(status_.id, own_);
+        if (!context_.view.is_connected(*status_.leader)) return;
+        if (std::exchange(told_in_, status_.term) == status_.term && now < repeat_at_) return;
+        repeat_at_ = now + context_.options.election_timeout;
+        context_.send(*status_.leader, own_);
+    }
+
+    const EngineContext<Env>& context_;
+    const Status& status_ = context_.status;
+    const ClusterState& cluster_ = context_.machine.state().cluster;
+    MemberProgram own_;
+    ProgramRegister unrecorded_;  // On a leader.
+    Term told_in_;
+    Time repeat_at_ = {};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_REGISTRAR_HPP

@@ -1,0 +1,135 @@
+// The front of this folder: when the version of the user's machine rises.
+//
+// The version in force is replicated state. The leader proposes the next version once all members
+// are connected, and each has announced that version and holds no lower version.
+//
+// Safety does not depend on those announcements, which may be out of date when the entry commits.
+// All replicas change their rules at the same entry, and a program that lacks the version stops
+// there. From then on that program is refused by the directory and at the handshake.
+#ifndef LITTLE_RAFT_NODE_UPGRADES_HPP
+#define LITTLE_RAFT_NODE_UPGRADES_HPP
+
+#include "registrar.hpp"
+#include "version_releases.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env, class Connections>
+class Upgrades {
+    using Holds = VersionSurvey::Holds;
+
+ public:
+    using Storage = typename BasicMachine<Env>::Storage;
+    using Publish = std::function<void(std::uint64_t in_force, std::vector<NodeMemberVersion>)>;
+
+    /// Context, connections and storage outlive this. `publish` is called with each change.
+    Upgrades(const EngineContext<Env>& context, Connections& connections, const Storage& storage,
+             Publish publish)
+        : context_(context),
+          connections_(connections),
+          storage_(storage),
+          publish_(std::move(publish)) {}
+
+    bool is_idle() const { return releases_.is_idle(); }
+    void add_release(Call call) { releases_.add(std::move(call)); }
+    void expire(Time now, const std::string& why) { releases_.expire(now, why); }
+
+    /// False while the calls of a new replica wait for the upgrades with which a new cluster
+    /// begins.
+    bool admits_calls() const { return admits_calls_; }
+
+    /// True: advance() is due.
+    bool on_member_message(ReplicaId from, PeerMessage& message) {
+        auto* program = std::get_if<MemberProgram>(&message);
+        const auto* release = std::get_if<VersionRelease>(&message);
+        if (program) registrar_.on(from, std::move(*program));
+        if (release) released_ = std::max(released_, release->version);
+        return program || release;
+    }
+
+    /// Called at the start, now and then, and after each change of the ClusterState. True: there is
+    /// news for the replica.
+    bool advance(Time now) {
+        if (own_ != ProgramVersions{})
+            connections_.announce_program(
+                {own_, storage_.identity().empty() ? 0 : storage_.node_version()});
+        const VersionSurvey survey(cluster_, context_.view, connections_);
+        if (survey != published_) publish(survey);
+        if (!admits_calls_) admits_calls_ = has_waited_for_upgrades(survey, now);
+        if (const std::uint64_t version = releases_.advance(survey)) ask_leader(version, now);
+        const bool has_proposed = maybe_propose(survey);
+        return registrar_.advance(now) || has_proposed;
+    }
+
+ private:
+    static constexpr std::chrono::milliseconds repeat_after{100};
+
+    bool leads() const { return status_.leader == status_.id; }
+
+    void publish(const VersionSurvey& survey) {
+        published_ = survey;
+        publish_(cluster_.node_version, survey.member_versions());
+        if (std::exchange(logged_version_, cluster_.node_version) != cluster_.node_version)
+            context_.log.info("version {} of the state machine is in force", cluster_.node_version);
+        const std::string obstacles = leads() ? survey.describe_obstacles(Holds::count) : "";
+        if (std::exchange(logged_obstacles_, obstacles) != obstacles && !obstacles.empty())
+            context_.log.info("version {} of the state machine is held back: {}",
+                              cluster_.node_version + 1, obstacles);
+    }
+
+    /// Liveness: the wait is limited, because a member may be down.
+    bool has_waited_for_upgrades(const VersionSurvey& survey, Time now) {
+        if (cluster_.identity.empty()) return false;
+        const Duration wait_max =
+            std::max<Duration>(4 * context_.options.election_timeout, std::chrono::seconds(3));
+        wait_ends_ = std::min(wait_ends_, now + wait_max);
+        return cluster_.node_version == own_.max || survey.is_held_by_connected(Holds::count) ||
+               now >= wait_ends_;
+    }
+
+    void ask_leader(std::uint64_t version, Time now) {
+        if (leads()) {
+            released_ = std::max(released_, version);
+        } else if (now >= ask_at_) {
+            ask_at_ = now + repeat_after;
+            context_.send(*status_.leader, VersionRelease{version});
+        }
+    }
+
+    /// ProposalQueue drops the proposal while the last one is in the log and not yet applied.
+    bool maybe_propose(const VersionSurvey& survey) {
+        const std::uint64_t next = cluster_.node_version + 1;
+        const Holds holds =
+            std::exchange(released_, 0) >= next ? Holds::are_released : Holds::count;
+        if (!leads() || cluster_.version < version_of_programs || cluster_.identity.empty() ||
+            survey.agreed(holds) < next)
+            return false;
+        context_.machine.propose({}, {.sequence = next, .command = RaiseNodeVersion{next}});
+        return true;
+    }
+
+    const EngineContext<Env>& context_;
+    Connections& connections_;
+    const Storage& storage_;
+    Publish publish_;
+    const Status& status_ = context_.status;
+    const ClusterState& cluster_ = context_.machine.state().cluster;
+    const Service& service_ = context_.machine.state().service();
+    const ProgramVersions own_ = service_.versions(context_.options.hold_version.value_or(0));
+
+    Registrar<Env> registrar_{context_, {own_, service_.shape}};
+    VersionReleases<Env> releases_{context_};
+    std::uint64_t released_ = 0;  // What a leader was asked for since the last advance().
+    Time ask_at_ = {};
+
+    bool admits_calls_ = storage_.has_log() || own_.min == own_.max;
+    Time wait_ends_ = never;
+
+    std::optional<VersionSurvey> published_;
+    std::uint64_t logged_version_ = first_node_version;
+    std::string logged_obstacles_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_UPGRADES_HPP

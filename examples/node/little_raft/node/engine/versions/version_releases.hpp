@@ -1,0 +1,72 @@
+// The calls of release_version() on this replica.
+//
+// A call asks the leader again and again, and the leader remembers nothing. So no release is left
+// pending when the call has ended.
+#ifndef LITTLE_RAFT_NODE_VERSION_RELEASES_HPP
+#define LITTLE_RAFT_NODE_VERSION_RELEASES_HPP
+
+#include "../engine_context.hpp"
+#include "version_survey.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class VersionReleases {
+    static constexpr auto released = VersionSurvey::Holds::are_released;
+
+ public:
+    /// The context outlives this.
+    explicit VersionReleases(const EngineContext<Env>& context) : context_(context) {}
+
+    bool is_idle() const { return releases_.empty(); }
+    void add(Call call) { releases_.push_back({std::move(call)}); }
+
+    /// Ends the calls that can end. Returns the version to ask the leader for now, or 0.
+    std::uint64_t advance(const VersionSurvey& survey) {
+        std::uint64_t wanted = 0;
+        if (context_.status.leader && context_.view.members().contains(context_.status.id))
+            for (Release& release : releases_) wanted = std::max(wanted, advance(release, survey));
+        std::erase_if(releases_, [](const Release& release) { return release.call.has_ended(); });
+        return wanted;
+    }
+
+    /// Ends the calls whose deadline is `now` or earlier.
+    void expire(Time now, const std::string& why) {
+        for (Release& release : releases_) {
+            if (release.call.deadline > now) continue;
+            const std::string reason =
+                why + (release.obstacles.empty() ? "" : "; ") + release.obstacles;
+            if (release.version == 0)
+                release.call.fail(NodeError::not_done, "not done: " + reason);
+            else
+                release.call.fail(NodeError::unknown, "outcome unknown: " + reason);
+        }
+    }
+
+ private:
+    struct Release {
+        Call call;
+        std::uint64_t version = 0;  // What the leader was asked for. 0: nothing yet.
+        std::string obstacles = {};
+    };
+
+    /// A member that is not connected may be about to start, so the call waits for that member.
+    std::uint64_t advance(Release& release, const VersionSurvey& survey) const {
+        const std::uint64_t in_force = context_.machine.state().cluster.node_version;
+        release.obstacles = survey.describe_obstacles(released);
+        if (release.version == 0 && survey.agreed(released) > in_force)
+            release.version = survey.agreed(released);
+        if (in_force >= (release.version > 0 ? release.version : survey.latest()))
+            release.call.succeed();
+        else if (release.version == 0 && survey.is_held_by_connected(released))
+            release.call.fail(NodeError::not_done, "not done: " + release.obstacles);
+        return release.call.has_ended() ? 0 : release.version;
+    }
+
+    const EngineContext<Env>& context_;
+    std::vector<Release> releases_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_VERSION_RELEASES_HPP

@@ -1,0 +1,112 @@
+// What the members' programs allow at one moment, and who holds an upgrade back.
+#ifndef LITTLE_RAFT_NODE_VERSION_SURVEY_HPP
+#define LITTLE_RAFT_NODE_VERSION_SURVEY_HPP
+
+#include "../../transport/handshake.hpp"
+#include "../state/replicated_state.hpp"
+
+namespace little_raft::node::detail {
+
+class VersionSurvey {
+ public:
+    enum class Holds { count, are_released };
+
+    /// A connected member counts with what its process says, and any other with its record.
+    VersionSurvey(const ClusterState& cluster, const auto& view, const auto& connections)
+        : in_force_(cluster.node_version) {
+        members_.reserve(view.members().size());
+        for (const auto& [id, address] : view.members()) {
+            Program& member = members_.emplace_back(Program{id});
+            if (const Introduction* said = connections.introduction_of(id)) {
+                member.is_connected = true;
+                member.knows_versions = said->version_max >= version_of_programs;
+                member.versions = said->program_or_default().program;
+            } else if (const auto record = cluster.programs.find(id);
+                       record != cluster.programs.end()) {
+                member.versions = record->second.versions;
+            }
+        }
+    }
+
+    /// The latest version that any member has.
+    std::uint64_t latest() const {
+        std::uint64_t version = in_force_;
+        for (const Program& member : members_)
+            if (member.versions) version = std::max(version, member.versions->max);
+        return version;
+    }
+
+    /// The version up to which all members let the cluster rise now.
+    std::uint64_t agreed(Holds holds) const {
+        std::uint64_t version = latest();
+        for (const Program& member : members_)
+            version = std::min(version, member.is_connected ? limit_of(member, holds) : in_force_);
+        return version;
+    }
+
+    /// Whether a member that is up keeps the version where it is.
+    bool is_held_by_connected(Holds holds) const {
+        return std::any_of(members_.begin(), members_.end(), [&](const Program& member) {
+            return member.is_connected && limit_of(member, holds) == in_force_;
+        });
+    }
+
+    /// Empty if nobody holds an upgrade back.
+    std::string describe_obstacles(Holds holds) const {
+        std::string text;
+        for (const Program& member : members_)
+            if (const std::string why = obstacle_of(member, holds); !why.empty())
+                text +=
+                    fmt::format("{}replica {} {}", text.empty() ? "" : "; ", member.id.value, why);
+        return text;
+    }
+
+    std::vector<NodeMemberVersion> member_versions() const {
+        std::vector<NodeMemberVersion> all;
+        for (const Program& member : members_) {
+            NodeMemberVersion& added = all.emplace_back(NodeMemberVersion{member.id});
+            if (member.versions) added.node_version = member.versions->max;
+            if (member.versions && member.versions->hold > 0)
+                added.hold_version = member.versions->hold;
+            added.holds_back = obstacle_of(member, Holds::count);
+        }
+        return all;
+    }
+
+    friend bool operator==(const VersionSurvey&, const VersionSurvey&) = default;
+
+ private:
+    struct Program {
+        ReplicaId id;
+        bool is_connected = false;
+        bool knows_versions = false;
+        std::optional<ProgramVersions> versions = {};
+
+        friend bool operator==(const Program&, const Program&) = default;
+    };
+
+    /// Precondition: the member is connected.
+    std::uint64_t limit_of(const Program& member, Holds holds) const {
+        if (!member.knows_versions) return in_force_;
+        const auto [min, max, hold] = *member.versions;
+        const bool is_holding = hold > 0 && holds == Holds::count;
+        return std::max(in_force_, is_holding ? std::min(max, hold) : max);
+    }
+
+    std::string obstacle_of(const Program& member, Holds holds) const {
+        if (latest() == in_force_) return {};
+        if (!member.is_connected) return "is not connected";
+        if (limit_of(member, holds) > in_force_) return {};
+        if (member.versions->max <= in_force_)
+            return fmt::format("runs a program of version {}", member.versions->max);
+        if (!member.knows_versions) return "runs with --cluster-version-max";
+        return fmt::format("runs with --hold-version {}", member.versions->hold);
+    }
+
+    std::uint64_t in_force_;
+    std::vector<Program> members_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_VERSION_SURVEY_HPP
