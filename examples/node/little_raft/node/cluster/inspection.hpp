@@ -10,8 +10,16 @@ namespace little_raft::node::detail {
 template <class T, class Disk = PosixDisk>
 class Inspection {
  public:
+    /// For a program that reports more. The snapshot comes first, and may be null.
+    struct Observer {
+        std::function<void(const std::shared_ptr<const OpenSnapshot<Membership, Disk>>&)>
+            on_snapshot = [](const auto&) {};
+        std::function<void(const T&)> on_transition = [](const T&) {};
+    };
+
     /// Throws DiskError if there is no data, or if a replica uses it.
-    explicit Inspection(const std::string& directory) {
+    explicit Inspection(const std::string& directory, Observer observer = {})
+        : observer_(std::move(observer)) {
         if (!has_data<Disk>(directory) && !Disk::exists(directory + "/raft.index"))
             throw DiskError("there is no data in " + directory);
         std::optional<typename Disk::File> lock;
@@ -20,23 +28,30 @@ class Inspection {
             throw DiskError(directory + " is in use by another process");
         has_origin_ = attempt([&] { read_origin(directory); });
         has_read_snapshot_ = attempt([&] {
-            snapshot_ = history_of(open_checked<Membership, Disk>(
-                directory + "/snapshot", SnapshotCheck::with_checkpoint, {}, PageCache::drop));
+            const auto snapshot = open_checked<Membership, Disk>(
+                directory + "/snapshot", SnapshotCheck::with_checkpoint, {}, PageCache::drop);
+            snapshot_ = history_of(snapshot);
+            observer_.on_snapshot(snapshot);
         });
         attempt([&] { read_log(directory); });
     }
 
     bool found_damage() const { return !damage_.empty(); }
 
-    /// Lines of the form "name: value".
-    std::string text() const {
+    std::uint64_t node_version() const { return origin_.node_version; }
+    std::vector<Member> members() const {
+        return history_ ? history_->membership.members : std::vector<Member>();
+    }
+
+    /// Lines of the form "name: value". The program's own lines come before the damage.
+    std::string text(std::string_view own_lines = {}) const {
         const std::string unknown = "unknown";
         return fmt::format(
-            "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}{}",
+            "replica: {}\nidentity: {}\nmembers: {}\nsnapshot: {}\nlast entry: {}\n{}{}{}{}",
             has_origin_ ? describe_replica() : unknown, has_origin_ ? describe_identity() : unknown,
             history_ ? describe(history_->membership) : unknown,
             has_read_snapshot_ ? describe(snapshot_.last) : unknown,
-            history_ ? describe(history_->last) : unknown, describe_rollback(), notes_,
+            history_ ? describe(history_->last) : unknown, own_lines, describe_rollback(), notes_,
             found_damage() ? damage_ : "damage: none\n");
     }
 
@@ -70,7 +85,9 @@ class Inspection {
         if (!has_read_snapshot_) return;
         const auto stored = log.load();
         require_snapshot_before_log(directory, snapshot_.last.index, stored.last_included);
-        history_ = follow_log(snapshot_, stored);
+        history_ = follow_log(snapshot_, stored, [this](const T& transition, LogPosition) {
+            observer_.on_transition(transition);
+        });
         if (history_->last.index > Index{}) return;
         history_->membership.members = origin_.members;
         if (!origin_.next_identity.empty()) throw DiskError("a --restore did not finish");
@@ -105,6 +122,7 @@ class Inspection {
         return text.empty() ? "none" : text.substr(1);
     }
 
+    Observer observer_;
     Origin origin_;
     History snapshot_;
     bool has_origin_ = false, has_read_snapshot_ = false;

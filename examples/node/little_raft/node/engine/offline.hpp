@@ -7,6 +7,7 @@
 #include "state/index_gap.hpp"
 #include "state/stored_types.hpp"
 #include "versions/directory_check.hpp"
+#include "versions/stored_programs.hpp"
 
 namespace little_raft::node::detail {
 
@@ -145,6 +146,15 @@ struct OfflineResult {
     bool found_damage = false;
 };
 
+template <class Disk>
+OfflineResult inspect_directory(const std::string& directory, const Service& service) {
+    StoredPrograms<Disk> programs(service.database.has_value());
+    Inspection<Proposal, Disk> inspection(directory, programs.observer());
+    inspection.attempt([&] { StoredTypes<Disk>::check_file(directory); });
+    return {inspection.text(programs.text(inspection.node_version(), inspection.members())),
+            inspection.found_damage()};
+}
+
 /// Throws what prevents it.
 template <Environment Env = SystemEnvironment>
 OfflineResult run_offline(const NodeOptions& given, const Service& service) {
@@ -155,11 +165,7 @@ OfflineResult run_offline(const NodeOptions& given, const Service& service) {
             "one of --init, --inspect, --replay, --restore, --alone and --move is needed");
     if (o.init) return {initialize<Disk>(o)};
     if (!o.restore.empty()) return {restore_backup<Env>(o, service)};
-    if (o.inspect) {
-        Inspection<Proposal, Disk> inspection(o.directory);
-        inspection.attempt([&] { StoredTypes<Disk>::check_file(o.directory); });
-        return {inspection.text(), inspection.found_damage()};
-    }
+    if (o.inspect) return inspect_directory<Disk>(o.directory, service);
     if (!o.moves.empty()) {
         auto storage = open_offline<Disk>(o);
         move_members(storage, o.moves);

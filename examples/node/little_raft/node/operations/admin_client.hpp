@@ -19,7 +19,8 @@ class AdminClient {
     int run(const std::string& directory, std::vector<std::string> words) {
         const auto command = AdminCommand::parse(words);
         if (!command)
-            throw std::invalid_argument(std::string("--admin takes ") + AdminCommand::usage);
+            throw std::invalid_argument(std::string("--admin takes ") + AdminCommand::usage +
+                                        "; a Node also takes release-version");
         if (directory.empty()) throw std::invalid_argument("--admin needs --dir");
         Outcome::Kind failure = Outcome::try_again;
         try {

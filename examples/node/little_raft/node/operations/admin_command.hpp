@@ -18,9 +18,9 @@ struct AdminCommand {
     Member member = {};
     std::string file = {};
 
+    /// Those that kv_server has, too.
     static constexpr const char* usage =
-        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE, verify or "
-        "release-version";
+        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE or verify";
 
     /// Empty unless the words are one of those.
     static std::optional<AdminCommand> parse(const std::vector<std::string>& words) {

@@ -88,6 +88,20 @@ inline void write_member_metrics(MetricsText& out, const Report& report) {
                refusals);
 }
 
+inline void write_version_metrics(MetricsText& out, const Report& report, std::uint64_t in_force) {
+    MetricsText::Labels versions, holds;
+    for (const MemberReport& member : report.members) {
+        const std::string label = fmt::format("member=\"{}\"", member.id.value);
+        if (member.program.version > 0)
+            versions.push_back({label, static_cast<double>(member.program.version)});
+        holds.push_back({label, !member.program.holds_back.empty()});
+    }
+    out.gauge("node_version", "The version of the state machine that is in force.", in_force);
+    out.family("member_node_version", "gauge", "The version of the member's program.", versions);
+    out.family("member_holds_upgrade", "gauge", "Whether the next version waits for the member.",
+               holds);
+}
+
 inline void write_snapshot_metrics(MetricsText& out, const Report& report) {
     out.gauge("snapshot_index", "The last entry in the snapshot.",
               report.raft.snapshot.index.value);
@@ -130,6 +144,7 @@ inline std::string metrics_text(const Report& report, std::string prefix) {
     MetricsText out(std::move(prefix));
     write_raft_metrics(out, report);
     write_member_metrics(out, report);
+    if (report.node_version) write_version_metrics(out, report, *report.node_version);
     write_snapshot_metrics(out, report);
     write_time_metrics(out, report);
     if (report.overload) write_overload_metrics(out, *report.overload);

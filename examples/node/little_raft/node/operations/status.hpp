@@ -20,7 +20,29 @@ inline const char* state_of(const MemberReport& member, const Report& report) {
     return member.is_connected ? "connected" : "not connected";
 }
 
-/// Priorities get a column only in a cluster that has some.
+/// False for a cluster whose programs declare no versions.
+inline bool has_versions(const Report& report) {
+    return report.node_version > 1 || std::any_of(report.members.begin(), report.members.end(),
+                                                  [](const MemberReport& member) {
+                                                      return member.program.version > 1 ||
+                                                             member.program.hold;
+                                                  });
+}
+
+inline std::optional<std::uint64_t> version_of(const MemberReport& member) {
+    return member.program.version > 0 ? std::optional(member.program.version) : std::nullopt;
+}
+
+inline void add_version_lines(const Report& report, std::vector<std::string>& lines) {
+    lines.push_back(fmt::format("version {} of the state machine is in force",
+                                report.node_version.value_or(1)));
+    for (const MemberReport& member : report.members)
+        if (!member.program.holds_back.empty())
+            lines.push_back(fmt::format("the upgrade waits for replica {}, which {}",
+                                        member.id.value, member.program.holds_back));
+}
+
+/// Priorities and versions get a column only in a cluster that has some.
 inline void add_member_rows(const Report& report, std::vector<std::string>& lines) {
     std::size_t id_width = 2, address_width = 7;
     bool has_priorities = false;
@@ -31,17 +53,20 @@ inline void add_member_rows(const Report& report, std::vector<std::string>& line
     }
     auto add_row = [&](const std::string& id, std::string_view address, std::string_view role,
                        std::string_view state, const std::string& priority,
-                       const std::string& lag) {
-        lines.push_back(fmt::format("{:{}}  {:{}}  {:9}  {:13}  {}{}", id, id_width, address,
+                       const std::string& version, const std::string& lag) {
+        lines.push_back(fmt::format("{:{}}  {:{}}  {:9}  {:13}  {}{}{}", id, id_width, address,
                                     address_width, role, state,
-                                    has_priorities ? fmt::format("{:10}", priority) : "", lag));
+                                    has_priorities ? fmt::format("{:10}", priority) : "",
+                                    has_versions(report) ? fmt::format("{:9}", version) : "", lag));
     };
-    if (!report.members.empty()) add_row("ID", "ADDRESS", "ROLE", "STATE", "PRIORITY", "LAG");
+    if (!report.members.empty())
+        add_row("ID", "ADDRESS", "ROLE", "STATE", "PRIORITY", "VERSION", "LAG");
     for (const MemberReport& member : report.members) {
         const auto lag = report.lag_of(member);
         add_row(std::to_string(member.id.value), member.address, role_of(member, report),
                 state_of(member, report),
                 member.is_connected ? std::to_string(member.priority) : "-",
+                version_of(member) ? std::to_string(member.program.version) : "-",
                 lag ? std::to_string(*lag) : "-");
     }
 }
@@ -64,6 +89,7 @@ inline std::vector<std::string> status_table(const Report& report) {
         lines.push_back(fmt::format("expected wait {} ms, refused for overload since the start {}",
                                     report.overload->expected_wait / std::chrono::milliseconds(1),
                                     report.overload->refusals));
+    if (has_versions(report)) add_version_lines(report, lines);
     if (report.changes_members) lines.push_back("a change of the members is under way");
     for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
     add_member_rows(report, lines);
@@ -84,7 +110,10 @@ inline Json member_json(const MemberReport& member, const Report& report) {
                          {"state", state_of(member, report)},
                          {"connected", member.is_connected},
                          {"lag", report.lag_of(member)},
-                         {"priority", member.priority}});
+                         {"priority", member.priority},
+                         {"node_version", version_of(member)},
+                         {"hold_version", member.program.hold},
+                         {"holds_back", member.program.holds_back}});
 }
 
 inline Json snapshot_json(const SnapshotReport& snapshot) {
@@ -115,6 +144,7 @@ inline Json status_json(const Report& report) {
                          {"cluster", printable(report.cluster)},
                          {"identity", report.identity},
                          {"cluster_version", report.cluster_version},
+                         {"node_version", report.node_version},
                          {"version", LITTLE_RAFT_VERSION},
                          {"ready", problem.empty()},
                          {"problem", problem},

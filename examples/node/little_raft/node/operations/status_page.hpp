@@ -27,7 +27,8 @@ inline constexpr std::string_view html = R"html(<!DOCTYPE html>
 <section>
 <h2>Members</h2>
 <table>
-<thead><tr><th>Id</th><th>Address</th><th>Role</th><th>State</th><th>Lag in entries</th></tr></thead>
+<thead><tr><th>Id</th><th>Address</th><th>Role</th><th>State</th><th>Lag in entries</th>
+<th id="version-heading" hidden>Version</th></tr></thead>
 <tbody id="members"></tbody>
 </table>
 <ul id="notes"></ul>
@@ -103,7 +104,7 @@ a { margin-left: .6rem; color: var(--first); }
 inline constexpr std::string_view script = R"js("use strict";
 /**
  * @typedef {{id: number, address: string, role: string, state: string, connected: boolean,
- *            lag: number | null}} Member
+ *            lag: number | null, node_version: number | null, holds_back: string}} Member
  * @typedef {{text: string}} Snapshot
  * @typedef {{time: number, level: string, text: string}} LoggedEvent
  * @typedef {{id: number, cluster: string, identity: string, cluster_version: number,
@@ -112,7 +113,7 @@ inline constexpr std::string_view script = R"js("use strict";
  *            applied_index: number, snapshot_index: number, members_change: boolean,
  *            diverged_from: number[], members: Member[], snapshots: Snapshot[],
  *            overload: {refusals: number, expected_wait: number} | null,
- *            events: LoggedEvent[]}} Status
+ *            node_version: number | null, events: LoggedEvent[]}} Status
  * @typedef {"commands" | "entries" | "refusals" | "sync" | "commit" | "apply"} Quantity
  * @typedef {{time: number} & Record<Quantity, number | null>} Sample
  */
@@ -164,6 +165,14 @@ function showReadiness(word, problem) {
   byId("problem").hidden = !problem;
 }
 
+/**
+ * False for a cluster whose programs declare no versions.
+ * @param {Status} status
+ */
+function hasVersions(status) {
+  return [status, ...status.members].some(({node_version}) => (node_version || 0) > 1);
+}
+
 /** @param {Status} status */
 function showFigures(status) {
   const figures = [
@@ -174,6 +183,7 @@ function showFigures(status) {
     ["Applied", whole(status.applied_index)],
     ["Snapshot", status.snapshot_index ? whole(status.snapshot_index) : "none"],
   ];
+  if (hasVersions(status)) figures.push(["Version in force", String(status.node_version)]);
   if (status.overload)
     figures.push(["Refused calls", whole(status.overload.refusals)],
                  ["Expected wait", `${whole(Math.round(1000 * status.overload.expected_wait))} ms`]);
@@ -188,9 +198,13 @@ function showMembers(status) {
     element("td", "", member.address),
     element("td", member.role, member.role),
     element("td", member.connected && member.state !== "lost its disk" ? "" : "bad", member.state),
-    element("td", "", member.lag === null ? "\u2013" : whole(member.lag)))));
+    element("td", "", member.lag === null ? "\u2013" : whole(member.lag)),
+    ...hasVersions(status) ? [element("td", "", String(member.node_version || "\u2013"))] : [])));
+  byId("version-heading").hidden = !hasVersions(status);
   const notes = status.snapshots.map(snapshot => `This replica is ${snapshot.text}.`);
   if (status.members_change) notes.push("A change of the members is under way.");
+  for (const member of status.members.filter(one => one.holds_back))
+    notes.push(`The upgrade waits for replica ${member.id}, which ${member.holds_back}.`);
   const items = notes.map(note => element("li", "warning", note));
   if (status.leader !== null && status.leader !== status.id)
     items.push(element("li", "", `Only the leader, replica ${status.leader}, knows the lag.`));

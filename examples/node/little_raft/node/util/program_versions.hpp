@@ -20,6 +20,8 @@ struct ProgramVersions {
     std::uint64_t hold = 0;                  ///< The process's --hold-version. 0: it has none.
 
     bool has(std::uint64_t version) const { return min <= version && version <= max; }
+    /// The highest version that this process agrees to.
+    std::uint64_t limit() const { return hold > 0 && hold < max ? hold : max; }
     std::string text() const {
         return min == max ? fmt::format("only version {}", max)
                           : fmt::format("versions {} to {}", min, max);

@@ -88,9 +88,8 @@ class VersionSurvey {
     /// Precondition: the member is connected.
     std::uint64_t limit_of(const Program& member, Holds holds) const {
         if (!member.knows_versions) return in_force_;
-        const auto [min, max, hold] = *member.versions;
-        const bool is_holding = hold > 0 && holds == Holds::count;
-        return std::max(in_force_, is_holding ? std::min(max, hold) : max);
+        return std::max(in_force_,
+                        holds == Holds::count ? member.versions->limit() : member.versions->max);
     }
 
     std::string obstacle_of(const Program& member, Holds holds) const {

@@ -1,0 +1,318 @@
+// Versions of the user's program: when they rise, who is refused, and what a recovery keeps.
+//
+// The programs differ only in the range of versions that their Service names, so that this file
+// instantiates few machines.
+#include "journal.hpp"
+#include "little_raft/node/engine/state/replicated_state.hpp"
+
+namespace {
+
+using namespace node_tests;
+using Versions = node::detail::ProgramVersions;
+
+/// It adds "^N" for each upgrade, and the version in force after each word.
+struct Words {
+    static constexpr std::uint64_t node_version = 3;
+    using Command = std::string;
+
+    std::string apply(const Command& word, const NodeApplyContext& context) {
+        return words += word + std::to_string(context.version);
+    }
+    void on_node_upgrade(const NodeApplyContext& context) {
+        words += "^" + std::to_string(context.version);
+    }
+    std::string words;
+};
+
+struct WordsOnDisk : Journal {
+    static constexpr std::uint64_t node_version = 3;
+
+    std::string apply(const Command& word, const NodeApplyContext& context) {
+        return Journal::apply(word + std::to_string(context.version), context);
+    }
+    void on_node_upgrade(const NodeApplyContext& context) {
+        Journal::apply("^" + std::to_string(context.version), context);
+    }
+};
+
+struct HasDataMemberOfThatName {
+    std::uint64_t node_version = 7;
+};
+struct ForgetsStatic {
+    const int node_version = 2;
+};
+static_assert(!node::detail::DeclaresVersion<HasDataMemberOfThatName>);
+static_assert(node::detail::DeclaresVersion<ForgetsStatic>);
+
+bool has(const std::string& text, const char* part) { return text.find(part) != text.npos; }
+
+/// Replicas 1 to `count`, which a test starts and stops one by one.
+class Programs {
+ public:
+    explicit Programs(std::uint64_t count, bool is_on_disk = false) : is_on_disk_(is_on_disk) {
+        for (std::uint64_t id = 1; id <= count; ++id) {
+            options[id] =
+                count == 1 ? sole_voter(scratch) : node_tests::options(scratch, id, count);
+            options[id].snapshot_every = 0;
+            options[id].test_hooks.is_new = true;
+        }
+    }
+
+    Scratch scratch;
+    std::map<std::uint64_t, NodeOptions> options;
+    /// If it is set, it replaces the machine's hook from the next start on.
+    std::function<void(const NodeApplyContext&)> hook;
+
+    void start(std::uint64_t id, Versions program) {
+        stop(id);
+        NodeOptions given = options.at(id);
+        if (program.hold > 0) given.hold_version = program.hold;
+        const auto [service, machine] = make_machine(program);
+        engines_[id] = std::make_unique<node::Engine>(given, service, nullptr, machine);
+        options[id].test_hooks.is_new = false;
+    }
+    void start_all(Versions program) {
+        for (const auto& [id, unused] : options) start(id, program);
+    }
+    void stop(std::uint64_t id) { engines_.erase(id); }
+    std::string recover(const NodeOptions& recovery, Versions program) const {
+        const auto [service, machine] = make_machine(program);
+        return node::Engine::recover(recovery, service);
+    }
+
+    NodeStatus status(std::uint64_t id) const { return engines_.at(id)->status(); }
+    bool reaches(std::uint64_t id, std::uint64_t version) const {
+        return eventually([&] { return status(id).node_version == version; });
+    }
+    /// Waits until replica `id` names these members as holding the upgrade back.
+    bool waits_for(std::uint64_t id, const std::map<std::uint64_t, std::string>& expected) const {
+        return eventually([&] {
+            std::map<std::uint64_t, std::string> found;
+            for (const NodeMemberVersion& member : status(id).member_versions)
+                if (!member.holds_back.empty()) found[member.id.value] = member.holds_back;
+            return found == expected;
+        });
+    }
+
+    /// Returns the answer's bytes, or the error's text.
+    std::string ask(std::uint64_t id, node::Call call, Duration timeout = 60s) {
+        const auto promise = std::make_shared<std::promise<std::string>>();
+        call.deadline = Clock::now() + timeout;
+        call.ended = [promise](const NodeError* error, std::string_view answer) {
+            promise->set_value(error ? error->what() : std::string(answer));
+        };
+        std::future<std::string> answer = promise->get_future();
+        engines_.at(id)->ask(std::move(call));
+        return answer.get();
+    }
+    std::string submit(std::uint64_t id, const std::string& word) {
+        const std::string answer = ask(id, {node::Call::submit, node::to_bytes(word)});
+        return node::from_bytes<std::string>(answer).value_or(answer);
+    }
+    std::string release(std::uint64_t id, Duration timeout = 60s) {
+        return ask(id, {node::Call::release_version}, timeout);
+    }
+
+ private:
+    std::pair<node::Service, std::shared_ptr<void>> make_machine(Versions program) const {
+        const auto plain = std::make_shared<Words>();
+        const auto on_disk = std::make_shared<WordsOnDisk>();
+        node::Service service = is_on_disk_ ? node::service_of(*on_disk) : node::service_of(*plain);
+        service.version_min = program.min;
+        service.version_max = program.max;
+        if (hook) service.on_upgrade = hook;
+        if (is_on_disk_) return {service, on_disk};
+        return {service, plain};
+    }
+
+    bool is_on_disk_;
+    std::map<std::uint64_t, std::unique_ptr<node::Engine>> engines_;
+};
+
+bool for_both_kinds_of_state() {
+    bool is_on_disk = false;
+    SUBCASE("in memory") {}
+    SUBCASE("on disk") { is_on_disk = true; }
+    return is_on_disk;
+}
+
+}  // namespace
+
+TEST_CASE("versions_of_a_new_cluster_rise_before_its_first_command") {
+    Programs cluster(1, for_both_kinds_of_state());
+    cluster.start(1, {1, 3});
+    CHECK(cluster.submit(1, "a") == "^2^3a3");
+    cluster.start(1, {1, 3});
+    CHECK(cluster.submit(1, "b") == "^2^3a3b3");
+}
+
+TEST_CASE("versions_of_a_new_cluster_begin_at_the_minimum") {
+    Programs cluster(1);
+    cluster.start(1, {2, 3});
+    CHECK(cluster.submit(1, "a") == "^3a3");
+    cluster.start(1, {1, 3});  // Its blank machine is at version 1.
+    CHECK(cluster.submit(1, "b") == "^2^3a3b3");
+    cluster.options[1].cluster_version_max = 3;
+    CHECK_THROWS_WITH(cluster.start(1, {2, 3}), doctest::Contains("raise --cluster-version-max"));
+    CHECK_THROWS_WITH(cluster.start(1, {2, 3, 1}), doctest::Contains("--hold-version is below"));
+}
+
+TEST_CASE("versions_rise_when_the_last_member_has_them") {
+    Programs cluster(3);
+    cluster.start_all({1, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    cluster.start(1, {1, 3});
+    cluster.start(2, {1, 2});
+    CHECK(cluster.waits_for(1, {{3, "runs a program of version 1"}}));
+    CHECK(cluster.submit(1, "b") == "a1b1");
+    CHECK(cluster.release(1) == "not done: replica 3 runs a program of version 1");
+
+    cluster.stop(3);
+    CHECK(cluster.waits_for(2, {{3, "is not connected"}}));
+    CHECK(has(cluster.release(1, 100ms), "not done"));
+    CHECK(cluster.submit(2, "c") == "a1b1c1");
+    CHECK(cluster.ask(1, {node::Call::remove, {}, {{3}}}).empty());
+    CHECK(cluster.reaches(1, 2));
+    CHECK(cluster.submit(1, "d") == "a1b1c1^2d2");
+    CHECK(cluster.waits_for(1, {{2, "runs a program of version 2"}}));
+}
+
+TEST_CASE("versions_are_held_until_the_release") {
+    Programs cluster(2, for_both_kinds_of_state());
+    cluster.start(1, {1, 2});
+    cluster.start(2, {1, 2, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    CHECK(cluster.waits_for(1, {{2, "runs with --hold-version 1"}}));
+    cluster.start(1, {1, 1});
+    CHECK(cluster.submit(1, "b") == "a1b1");
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "c") == "a1b1c1");
+    CHECK(cluster.release(1).empty());
+    CHECK(cluster.status(1).node_version == 2);
+    CHECK(cluster.release(2).empty());
+    cluster.start(2, {1, 2, 1});
+    CHECK(cluster.submit(2, "d") == "a1b1c1^2d2");
+    CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("node_version 2 or later"));
+}
+
+TEST_CASE("versions_refuse_a_joining_program_at_the_handshake") {
+    std::atomic<bool> is_refused = false;
+    Programs cluster(1);
+    cluster.options[2] = joining(cluster.scratch, 2);
+    cluster.options[2].on_event = [&](const node::Event& event) {
+        if (has(event.text, "version 2 of the state machine is in force, and")) is_refused = true;
+    };
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "a") == "^2a2");
+    SUBCASE("too old") { cluster.start(2, {1, 1}); }
+    SUBCASE("too new") { cluster.start(2, {3, 3}); }
+    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(eventually([&] { return is_refused.load(); }));
+    CHECK(cluster.status(2).raft.last_log_index == Index{});
+    cluster.start(2, {1, 2});
+    CHECK(cluster.submit(2, "b") == "^2a2b2");
+}
+
+TEST_CASE("versions_outlast_a_recovery") {
+    Programs cluster(1, for_both_kinds_of_state());
+    const std::string backup = cluster.scratch.path + "/backup";
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "a") == "^2a2");
+    CHECK(cluster.ask(1, {node::Call::backup, backup}).empty());
+    cluster.stop(1);
+    NodeOptions recovery = cluster.options[1];
+    SUBCASE("alone") { recovery.alone = true; }
+    SUBCASE("restore") {
+        fs::remove_all(recovery.directory);
+        recovery.restore = backup;
+        recovery.address = own_address(1);
+    }
+    CHECK_THROWS_WITH(cluster.recover(recovery, {1, 1}), doctest::Contains("is at version 2"));
+    cluster.recover(recovery, {1, 2});
+    CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
+    cluster.start(1, {2, 2});
+    CHECK(cluster.submit(1, "b") == "^2a2b2");
+}
+
+TEST_CASE("versions_hook_that_throws_can_be_skipped") {
+    Programs cluster(1, for_both_kinds_of_state());
+    cluster.start(1, {1, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    cluster.hook = [](const NodeApplyContext&) { throw std::runtime_error("no such column"); };
+    cluster.start(1, {1, 2});
+    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    CHECK(has(cluster.status(1).fault, "--alone --skip upgrade.2): no such column"));
+    CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
+
+    SUBCASE("skipped") {
+        NodeOptions recovery = cluster.options[1];
+        recovery.alone = true;
+        recovery.skip = {"upgrade.2"};
+        cluster.recover(recovery, {1, 2});
+        cluster.start(1, {1, 2});
+        CHECK(cluster.submit(1, "b") == "a1b2");
+    }
+    SUBCASE("corrected") {
+        cluster.hook = nullptr;
+        cluster.start(1, {1, 2});
+        CHECK(cluster.submit(1, "b") == "a1^2b2");
+    }
+}
+
+TEST_CASE("versions_hook_of_a_database_must_store_the_position") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    cluster.hook = [](const NodeApplyContext&) {};
+    cluster.start(1, {1, 2});
+    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    CHECK(has(cluster.status(1).fault, "on_node_upgrade must store context.position()"));
+}
+
+TEST_CASE("versions_minimum_rises_after_a_snapshot") {
+    Programs cluster(1, for_both_kinds_of_state());
+    cluster.start(1, {1, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    CHECK_THROWS_WITH(cluster.start(1, {2, 2}), doctest::Contains("node_version_min 1 or lower"));
+    cluster.start(1, {1, 2});
+    CHECK(cluster.reaches(1, 2));
+    CHECK_THROWS_WITH(cluster.start(1, {2, 2}), doctest::Contains("the beginning of the log"));
+
+    cluster.options[1].snapshot_every = NodeOptions().snapshot_every;
+    cluster.start(1, {1, 2});
+    CHECK(eventually([&] { return cluster.status(1).raft.snapshot.index > Index{}; }));
+    cluster.start(1, {2, 2});
+    CHECK(cluster.submit(1, "b") == "a1^2b2");
+}
+
+TEST_CASE("versions_are_shown_by_inspect") {
+    Programs cluster(1, for_both_kinds_of_state());
+    cluster.start(1, {1, 3, 2});
+    CHECK(cluster.submit(1, "a") == "^2a2");
+    cluster.stop(1);
+    NodeOptions inspect = cluster.options[1];
+    inspect.inspect = true;
+    const char* lines = "node version: 2\nmember versions: 1=3 (holds 2)\nupgrade waits for: 1\n";
+    CHECK(has(cluster.recover(inspect, {1, 1}), lines));
+
+    cluster.options[1].snapshot_every = 1;
+    cluster.start(1, {1, 3, 2});
+    CHECK(cluster.submit(1, "b") == "^2a2b2");
+    const Index applied = cluster.status(1).raft.last_applied;
+    CHECK(eventually([&] { return cluster.status(1).raft.snapshot.index >= applied; }));
+    cluster.stop(1);
+    CHECK(has(cluster.recover(inspect, {1, 1}), lines));
+}
+
+TEST_CASE("versions_entries_in_any_order") {
+    using namespace node::detail;
+    Words machine;
+    node::Service service = node::service_of(machine);
+    service.version_max = 2;
+    ReplicatedState state(service, [](const SessionReply&) {});
+    const auto raise = [&](std::uint64_t to) {
+        state.apply({.command = RaiseNodeVersion{to}}, [] { return false; });
+    };
+    for (const std::uint64_t to : {3U, 2U, 2U, 1U}) raise(to);
+    CHECK(machine.words == "^2");
+    CHECK_THROWS_WITH(raise(3), doctest::Contains("the cluster is at version 3"));
+    CHECK(machine.words == "^2");
+}
