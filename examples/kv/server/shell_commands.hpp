@@ -20,6 +20,8 @@ class ShellCommands {
     void begin(const Asked& command, Time now, node::OnOutcome ended) {
         if (command.verb == Asked::verify)
             return ended({node::Outcome::refused, "kv_server cannot compare the replicas' states"});
+        if (command.verb == Asked::release_version)
+            return ended({node::Outcome::refused, "kv_server has no versions to release"});
         if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
         if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
             return ended({});

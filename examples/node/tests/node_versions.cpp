@@ -44,7 +44,7 @@ struct ForgetsStatic {
 static_assert(!node::detail::DeclaresVersion<HasDataMemberOfThatName>);
 static_assert(node::detail::DeclaresVersion<ForgetsStatic>);
 
-bool has(const std::string& text, const char* part) { return text.find(part) != text.npos; }
+bool has(std::string_view text, const char* part) { return text.find(part) != text.npos; }
 
 /// Replicas 1 to `count`, which a test starts and stops one by one.
 class Programs {
@@ -213,8 +213,8 @@ TEST_CASE("versions_refuse_a_joining_program_at_the_handshake") {
     CHECK(cluster.submit(2, "b") == "^2a2b2");
 }
 
-TEST_CASE("versions_outlast_a_recovery") {
-    Programs cluster(1, for_both_kinds_of_state());
+static void recover_after_an_upgrade(bool is_on_disk) {
+    Programs cluster(1, is_on_disk);
     const std::string backup = cluster.scratch.path + "/backup";
     cluster.start(1, {1, 2});
     CHECK(cluster.submit(1, "a") == "^2a2");
@@ -234,8 +234,13 @@ TEST_CASE("versions_outlast_a_recovery") {
     CHECK(cluster.submit(1, "b") == "^2a2b2");
 }
 
-TEST_CASE("versions_hook_that_throws_can_be_skipped") {
-    Programs cluster(1, for_both_kinds_of_state());
+TEST_CASE("versions_outlast_a_recovery") {
+    SUBCASE("in memory") { recover_after_an_upgrade(false); }
+    SUBCASE("on disk") { recover_after_an_upgrade(true); }
+}
+
+static void get_past_a_failing_hook(bool is_on_disk) {
+    Programs cluster(1, is_on_disk);
     cluster.start(1, {1, 1});
     CHECK(cluster.submit(1, "a") == "a1");
     cluster.hook = [](const NodeApplyContext&) { throw std::runtime_error("no such column"); };
@@ -257,6 +262,11 @@ TEST_CASE("versions_hook_that_throws_can_be_skipped") {
         cluster.start(1, {1, 2});
         CHECK(cluster.submit(1, "b") == "a1^2b2");
     }
+}
+
+TEST_CASE("versions_hook_that_throws_can_be_skipped") {
+    SUBCASE("in memory") { get_past_a_failing_hook(false); }
+    SUBCASE("on disk") { get_past_a_failing_hook(true); }
 }
 
 TEST_CASE("versions_hook_of_a_database_must_store_the_position") {

@@ -11,6 +11,11 @@
 // expect: little_raft: a machine with timers needs void on_timer
 // expect: little_raft: a machine with timers needs std::optional<.*> next_timer
 // expect: little_raft: the member is std::uint64_t node_digest
+// expect: little_raft: a machine with versions needs static constexpr std::uint64_t node_version
+// expect: little_raft: the member is static constexpr std::uint64_t node_version_min
+// expect: little_raft: the member is void on_node_upgrade
+// expect: little_raft: versions begin at 1
+// expect: little_raft: node_version rises by one
 // Each mistake has a message of its own, so one compilation shows them all.
 #include "examples/node/little_raft/node/api/erased_machine.hpp"
 
@@ -62,6 +67,27 @@ struct Timed {
     void EITHER(on_timer, on_time)(const NodeApplyContext&);
     std::uint64_t node_digest() EITHER(const, );
 };
+
+struct Versioned {
+    using Command = int;
+    void apply(int);
+    EITHER(static constexpr, ) int node_version = 2;
+    EITHER(static constexpr, ) int node_version_min = 1;
+    void on_node_upgrade(EITHER(const NodeApplyContext&, int));
+};
+
+template <std::uint64_t Version>
+struct Numbered {
+    using Command = int;
+    void apply(int);
+    static constexpr std::uint64_t node_version = EITHER(2, Version);
+};
+
+void use_versions(Versioned& versioned, Numbered<0>& zero, Numbered<20240101>& dated) {
+    node::service_of(versioned);
+    node::service_of(zero);
+    node::service_of(dated);
+}
 
 void use(OnDisk& on_disk, OffLoop& off_loop, Timed& timed) {
     node::service_of(timed);

@@ -69,7 +69,8 @@ StorageOptions storage_options(const NodeOptions& o) {
             .on_event = o.on_event,
             .segment_bytes = Disk::tuning().segment_bytes,
             .restores = restores,
-            .cluster_version_max = detail::cluster_version_max(o)};
+            .cluster_version_max = detail::cluster_version_max(o),
+            .cluster_version_of_log_blocks = detail::version_of_programs};
 }
 
 /// Of version 0.1.0, which listened by IPv4 alone.
