@@ -4,7 +4,7 @@
 //
 // A call completes with (std::exception_ptr, T), or without the T if that is void. Its handler is
 // posted to the associated executor, whose context has work until then and must outlive the call.
-// It cannot be cancelled, but ends by its timeout. The guide is examples/guide/node_coroutines.md.
+// It cannot be cancelled, but ends by its timeout. The guide is examples/guide/node_clients.md.
 //
 // g++ 12.2 destroys the members of a temporary struct or lambda within a co_await expression twice,
 // so give commands, options and capturing lambdas a name first.
