@@ -1,4 +1,5 @@
-// Tests a Node's machine, alone and in simulated clusters with faults.
+// Tests a Node's machine: alone, in simulated clusters with faults, and against the record of an
+// earlier release.
 //
 //     auto check = little_raft::testing::check_node<Stock>([](little_raft::testing::Random& random)
 //     {
@@ -12,16 +13,19 @@
 #ifndef LITTLE_RAFT_NODE_TESTING_HPP
 #define LITTLE_RAFT_NODE_TESTING_HPP
 
+#include "little_raft/node/testing/record_files.hpp"
 #include "little_raft/node/testing/search.hpp"
 #include "little_raft/node/testing/typed_subject.hpp"
 #ifndef LITTLE_RAFT_NODE_TESTING_COMPILED
+#include "little_raft/node/testing/record_files_impl.hpp"
 #include "little_raft/node/testing/search_impl.hpp"
 #endif
 
 namespace little_raft::testing {
 
 /// M is as for Node<M>. The generator takes a Random& and returns a command, or is an
-/// rc::Gen<M::Command>. LITTLE_RAFT_SEED and LITTLE_RAFT_SCHEDULES override the settings.
+/// rc::Gen<M::Command>. It may take the version in force as a second argument, a std::uint64_t.
+/// LITTLE_RAFT_SEED and LITTLE_RAFT_SCHEDULES override the settings.
 template <class M, class Generator>
 NodeCheck check_node(Generator generator, const NodeCheckSettings& settings = {}) {
     using namespace node::detail::simulation;
@@ -36,6 +40,45 @@ NodeCheck check_node(Generator generator, const NodeCheckSettings& settings, con
     return search(
         make_subject<M>(std::move(generator), [&initial] { return std::make_shared<M>(initial); }),
         settings);
+}
+
+/// Writes commands, their answers and snapshots to a file, for check_node_upgrade in later
+/// releases. The generator is as for check_node. It fails rather than change an existing file.
+template <class M, class Generator>
+[[nodiscard]] NodeCheck record_node(Generator generator, const std::filesystem::path& file,
+                                    const NodeRecordSettings& settings = {}) {
+    using namespace node::detail::simulation;
+    return write_record(make_subject<M>(std::move(generator), [] { return std::make_shared<M>(); }),
+                        file, settings);
+}
+
+/// Each machine begins as a copy of `initial`.
+template <class M, class Generator>
+[[nodiscard]] NodeCheck record_node(Generator generator, const std::filesystem::path& file,
+                                    const NodeRecordSettings& settings, const M& initial) {
+    using namespace node::detail::simulation;
+    return write_record(
+        make_subject<M>(std::move(generator), [&initial] { return std::make_shared<M>(initial); }),
+        file, settings);
+}
+
+/// Whether M treats the commands and snapshots in an earlier release's record as that release did,
+/// and migrates them to its own version alike from the log and from a snapshot.
+template <class M>
+[[nodiscard]] NodeCheck check_node_upgrade(const std::filesystem::path& file,
+                                           const NodeUpgradeCheckSettings& settings = {}) {
+    using namespace node::detail::simulation;
+    return check_record(subject_of<M>([] { return std::make_shared<M>(); }), file, settings);
+}
+
+/// Each machine begins as a copy of `initial`.
+template <class M>
+[[nodiscard]] NodeCheck check_node_upgrade(const std::filesystem::path& file,
+                                           const NodeUpgradeCheckSettings& settings,
+                                           const M& initial) {
+    using namespace node::detail::simulation;
+    return check_record(subject_of<M>([&initial] { return std::make_shared<M>(initial); }), file,
+                        settings);
 }
 
 }  // namespace little_raft::testing

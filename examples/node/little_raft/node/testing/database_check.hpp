@@ -3,8 +3,6 @@
 #ifndef LITTLE_RAFT_NODE_DATABASE_CHECK_HPP
 #define LITTLE_RAFT_NODE_DATABASE_CHECK_HPP
 
-#include <fstream>
-
 #include "../util/printable.hpp"
 #include "database_copy.hpp"
 
@@ -40,6 +38,8 @@ class DatabaseCheck {
             return std::nullopt;
         } catch (const Found& found) {
             return found.finding;
+        } catch (const NamedFault& fault) {
+            return Finding{fault.cause, fault.what()};
         } catch (const std::exception& thrown) {
             return Finding{"the machine throws, which stops its replica", thrown.what()};
         }
@@ -53,14 +53,12 @@ class DatabaseCheck {
         const CommandList& commands;
         const DatabaseCopy& original;  // It has applied them all.
     };
-    using Files = std::map<std::string, std::string>;
 
     static constexpr const char* position_not_stored = "the position is not stored";
     static constexpr const char* only_in_memory =
         "a part of the state is only in memory: it is not written, or open() does not read it";
     static constexpr const char* stale_state =
         "the machine keeps a part of its state in memory across close() and open()";
-    static constexpr const char* no_files = "checkpoint() does not make a directory of plain files";
     static constexpr const char* checkpoint_lacks = "a checkpoint lacks writes";
     static constexpr const char* checkpoint_changes = "a checkpoint changes afterwards";
     static constexpr const char* not_atomic =
@@ -71,10 +69,10 @@ class DatabaseCheck {
         return count == 0 ? "" : context_at(count - 1).position();
     }
 
-    /// A timer that was not there has stored nothing.
+    /// A machine that was not called has stored nothing.
     static void require_position(const DatabaseCopy& copy, const DatabaseCopy& original,
                                  std::size_t count, const char* cause, const std::string& when) {
-        while (count > 0 && original.answers[count - 1] == MachineCopy::no_timer) --count;
+        while (count > 0 && MachineCopy::stands_for_no_call(original.answers[count - 1])) --count;
         if (copy.position() != position_after(count))
             throw Found{{cause, fmt::format("{}, position() is '{}' instead of '{}'", when,
                                             printable(copy.position()), position_after(count))}};
@@ -129,19 +127,6 @@ class DatabaseCheck {
                when);
     }
 
-    static Files read_files(const std::string& directory) {
-        if (!std::filesystem::is_directory(directory)) throw Found{{no_files, "there is none"}};
-        Files files;
-        for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-            const std::string name = entry.path().filename();
-            if (!std::filesystem::is_regular_file(entry.symlink_status()))
-                throw Found{{no_files, name + " is no plain file"}};
-            std::ifstream in(entry.path(), std::ios::binary);
-            files[name].assign(std::istreambuf_iterator<char>(in), {});
-        }
-        return files;
-    }
-
     void try_checkpoint(const Trial& trial, std::size_t count) const {
         const std::string when = fmt::format("in a checkpoint after command {}", count);
         const TemporaryDirectory parent;
@@ -149,20 +134,18 @@ class DatabaseCheck {
         DatabaseCopy source(subject_);
         source.apply(trial.commands, count);
         source.checkpoint(checkpoint);
-        const Files files = read_files(checkpoint);
+        const SnapshotFiles files = read_checkpoint(checkpoint);
         source.apply(trial.commands);
         require_same(trial, source, "checkpoint() changes the state",
                      fmt::format("with and without a checkpoint after command {}", count));
         source.reopen();
-        if (read_files(checkpoint) != files)
+        if (read_checkpoint(checkpoint) != files)
             throw Found{{checkpoint_changes, when + ", the later commands change a file"}};
 
-        TemporaryDirectory directory;
-        std::filesystem::copy(checkpoint, directory.path());
-        DatabaseCopy restored(subject_, std::move(directory));
+        DatabaseCopy restored = DatabaseCopy::from_snapshot(subject_, files);
         require_position(restored, trial.original, count, checkpoint_lacks, when);
         resume(trial, restored, checkpoint_lacks, when);
-        restored.replace_files(checkpoint);
+        restored.load_snapshot(files);
         require_position(restored, trial.original, count, stale_state, when);
         resume(trial, restored, stale_state, when);
     }

@@ -9,6 +9,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 
 #include "machine_copy.hpp"
 #include "scheduler.hpp"
@@ -16,6 +17,36 @@
 
 namespace little_raft::node::detail::simulation {
 
+inline std::string read_whole_file(const std::filesystem::path& file) {
+    if (std::filesystem::is_directory(file))
+        throw std::system_error(std::make_error_code(std::errc::is_a_directory));
+    std::ifstream in(file, std::ios::binary);
+    if (!in) throw std::system_error(errno, std::generic_category());
+    return {std::istreambuf_iterator<char>(in), {}};
+}
+
+inline SnapshotFiles read_checkpoint(const std::string& directory) {
+    constexpr const char* no_files = "checkpoint() does not make a directory of plain files";
+    if (!std::filesystem::is_directory(directory))
+        throw NamedFault(no_files, "the checkpoint is no directory");
+    SnapshotFiles files;
+    for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+        const std::string name = entry.path().filename();
+        if (!std::filesystem::is_regular_file(entry.symlink_status()))
+            throw NamedFault(no_files, "in the checkpoint, " + name + " is no plain file");
+        files[name] = read_whole_file(entry.path());
+    }
+    return files;
+}
+
+inline void write_checkpoint(const std::filesystem::path& directory, const SnapshotFiles& files) {
+    std::filesystem::create_directory(directory);
+    for (const auto& [name, bytes] : files)
+        if (std::ofstream out(directory / name, std::ios::binary); !(out << bytes).flush())
+            throw std::runtime_error("cannot write " + (directory / name).string());
+}
+
+/// Its functions for snapshots hide those of MachineCopy.
 class DatabaseCopy : public MachineCopy {
  public:
     explicit DatabaseCopy(const Subject& its_subject, TemporaryDirectory directory = {})
@@ -34,7 +65,6 @@ class DatabaseCopy : public MachineCopy {
         }
     }
 
-    std::string position() const { return calls().position(); }
     void checkpoint(const std::string& directory) const { calls().checkpoint(directory); }
 
     /// With a new machine, as after a restart.
@@ -43,12 +73,23 @@ class DatabaseCopy : public MachineCopy {
         instance = subject->make_machine();
         open();
     }
+
+    SnapshotFiles take_snapshot() const {
+        const TemporaryDirectory parent;
+        checkpoint(parent.path() + "/checkpoint");
+        return read_checkpoint(parent.path() + "/checkpoint");
+    }
     /// With the same machine, as for a leader's snapshot.
-    void replace_files(const std::string& checkpoint) {
+    void load_snapshot(const SnapshotFiles& files) {
         close();
         std::filesystem::remove_all(directory_.path());
-        std::filesystem::copy(checkpoint, directory_.path());
+        write_checkpoint(directory_.path(), files);
         open();
+    }
+    static DatabaseCopy from_snapshot(const Subject& its_subject, const SnapshotFiles& files) {
+        TemporaryDirectory directory;
+        write_checkpoint(directory.path(), files);
+        return DatabaseCopy(its_subject, std::move(directory));
     }
 
  private:

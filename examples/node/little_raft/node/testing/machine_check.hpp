@@ -20,7 +20,7 @@ class MachineCheck {
 
     testing::NodeCheck run() {
         for (std::uint64_t round = 0; round < settings_.rounds; ++round) {
-            const CommandList commands = draw_commands(round);
+            const CommandList commands = draw_inputs(subject_, settings_.seed, round);
             if (const auto finding = check_.find_fault(commands))
                 return shrink_and_report(commands, *finding);
         }
@@ -28,20 +28,12 @@ class MachineCheck {
     }
 
  private:
-    CommandList draw_commands(std::uint64_t round) const {
-        Random random(mix(settings_.seed, round));
-        CommandList commands(1 + random.index(4 * (round + 1)));
-        for (std::string& command : commands)
-            if (!has_timers_ || !random.one_in(4)) command = subject_.make_command(random.next());
-        return commands;
-    }
-
     /// A clock that counts seconds shows only when one has passed.
     testing::NodeCheck find_slow_clock() const {
         std::vector<std::pair<CommandList, decltype(check_.apply_all({}))>> tried;
         const std::uint64_t count = std::min<std::uint64_t>(settings_.rounds, Check::copies_max);
         for (std::uint64_t round = settings_.rounds - count; round < settings_.rounds; ++round) {
-            const CommandList commands = draw_commands(round);
+            const CommandList commands = draw_inputs(subject_, settings_.seed, round);
             tried.emplace_back(commands, check_.apply_all(commands));
         }
         if (!tried.empty()) std::this_thread::sleep_for(1020ms);
@@ -57,6 +49,7 @@ class MachineCheck {
     /// A failure that comes and goes gets several attempts.
     testing::NodeCheck shrink_and_report(CommandList commands, Finding finding) {
         shrink(commands, Clock::now() + settings_.shrink_time, [&](const CommandList& fewer) {
+            if (!has_needed_upgrades(subject_, fewer)) return false;
             for (int attempt = 0; attempt < 3; ++attempt)
                 if (auto found = check_.find_fault(fewer); found && found->cause == finding.cause) {
                     finding = std::move(*found);
@@ -71,16 +64,14 @@ class MachineCheck {
         std::string text = fmt::format(
             "Replicas would differ, because {}.\nWith seed {} and these commands, {}:\n",
             finding.cause, settings_.seed, finding.detail);
+        const std::vector<NodeApplyContext> contexts = contexts_of(subject_, commands);
         for (std::size_t i = 0; i < commands.size(); ++i)
-            text += fmt::format(
-                "{:4}  {:.200}\n", i + 1,
-                commands[i].empty() ? "the next timer" : subject_.describe_command(commands[i]));
+            text += numbered_line(i, describe_input(subject_, commands[i], contexts[i].version));
         return {false, text};
     }
 
     const Subject& subject_;
     testing::NodeCheckSettings settings_;
-    bool has_timers_ = bool(subject_.make_machine().service.on_timer);
     Check check_{subject_};
 };
 

@@ -2,16 +2,9 @@
 #ifndef LITTLE_RAFT_NODE_MACHINE_COPY_HPP
 #define LITTLE_RAFT_NODE_MACHINE_COPY_HPP
 
-#include <fmt/format.h>
-
-#include "../engine/state/command_runner.hpp"
-#include "scheduler.hpp"
-#include "subject.hpp"
+#include "machine_inputs.hpp"
 
 namespace little_raft::node::detail::simulation {
-
-/// An empty command stands for the next timer, if there is one.
-using CommandList = std::vector<std::string>;
 
 /// Why replicas would differ.
 struct Finding {
@@ -19,21 +12,20 @@ struct Finding {
     bool operator==(const Finding&) const = default;
 };
 
+/// An exception that knows the cause of its Finding. Its text is the detail.
+struct NamedFault : std::runtime_error {
+    NamedFault(const char* its_cause, const std::string& detail)
+        : runtime_error(detail), cause(its_cause) {}
+    const char* cause;
+};
+
 inline constexpr const char* outside_input =
     "apply depends on something besides the state and the command, such as a clock, a random "
     "number or a global variable";
+inline constexpr const char* upgrade_throws = "on_node_upgrade throws, which stops its replica";
 
-/// Of the command at this place of a list. Time advances by leaps of all sizes, and steps back.
-inline NodeApplyContext context_at(std::size_t place) {
-    constexpr std::uint64_t per_entry = 3, per_term = 7;
-    constexpr Duration leaps[] = {1ms, 1s, 1min, 3h};
-    Random random(place / per_entry);
-    const Duration leap = draw_duration(random, leaps[random.index(std::size(leaps))]);
-    return {(1 + place / per_entry) * numbers_per_entry + 1 + place % per_entry,
-            {1 + place / per_entry / per_term},
-            "0123456789abcdef0123456789abcdef",
-            wall_time_at(Time{} + 300ms * static_cast<int>(place / per_entry) + leap)};
-}
+/// The contents of files by their names. A machine in memory has one file with an empty name.
+using SnapshotFiles = std::map<std::string, std::string>;
 
 struct MachineCopy {
     explicit MachineCopy(const Subject& its_subject, std::vector<std::string> its_answers = {})
@@ -43,36 +35,81 @@ struct MachineCopy {
 
     /// From the first command that it has not answered, and up to `end`.
     void apply(const CommandList& commands, std::size_t end) {
+        const std::vector<NodeApplyContext> contexts = contexts_of(*subject, commands);
         for (std::size_t place = answers.size(); place < end; ++place)
-            answers.push_back(commands[place].empty() ? fire_timer(context_at(place))
-                                                      : subject->describe_answer(instance.apply(
-                                                            commands[place], context_at(place))));
+            answers.push_back(run_and_describe(commands[place], contexts[place]));
     }
     void apply(const CommandList& commands) { apply(commands, commands.size()); }
 
-    /// It does not wait for one that is years ahead, which may stand for "never".
-    std::string fire_timer(NodeApplyContext context) const {
-        const std::optional<WallTime> due = instance.next_timer();
-        if (!due || *due > context.time + 100'000h) return no_timer;
-        if (*due > context.time) context.time = std::chrono::ceil<std::chrono::microseconds>(*due);
-        const bool threw = instance.service.on_timer(context).threw;
-        return fmt::format("a timer for {}{}", due->time_since_epoch().count(),
-                           threw ? " that throws" : "");
+    /// Returns nothing if the machine was not called: it has no timer, or no on_node_upgrade.
+    std::optional<Answer> run(const MachineInput& input, const NodeApplyContext& context) const {
+        if (input.kind == MachineInput::timer) return fire_timer(context);
+        if (input.kind == MachineInput::upgrade) return upgrade(context);
+        return instance.apply(input.bytes, context);
     }
 
-    static constexpr const char* no_timer = "no timer";
+    /// A timer that is years ahead may stand for "never", so it does not count.
+    std::optional<WallTime> next_timer(WallTime now) const {
+        const std::optional<WallTime> due = instance.next_timer();
+        return due && *due <= now + 100'000h ? due : std::nullopt;
+    }
+
+    /// Empty for a machine in memory.
+    std::string position() const {
+        return instance.service.database ? instance.service.database->position() : "";
+    }
+
+    SnapshotFiles take_snapshot() const { return {{"", instance.service.save()()}}; }
+    void load_snapshot(const SnapshotFiles& files) const { instance.service.load(files.at("")); }
+    static MachineCopy from_snapshot(const Subject& its_subject, const SnapshotFiles& files) {
+        MachineCopy copy(its_subject);
+        copy.load_snapshot(files);
+        return copy;
+    }
+
+    static bool stands_for_no_call(const std::string& answer) {
+        return answer == no_timer || answer == no_hook;
+    }
+
     const Subject* subject;
     Subject::Instance instance;
     std::vector<std::string> answers;
+
+ private:
+    static constexpr const char *no_timer = "no timer", *no_hook = "no on_node_upgrade";
+
+    std::string run_and_describe(const MachineInput& input, const NodeApplyContext& context) const {
+        if (input.kind == MachineInput::command)
+            return subject->describe_answer(instance.apply(input.bytes, context));
+        if (input.kind == MachineInput::upgrade) return upgrade(context) ? "an upgrade" : no_hook;
+        const std::optional<WallTime> due = next_timer(context.time);
+        const std::optional<Answer> answer = fire_timer(context);
+        if (!due || !answer) return no_timer;
+        return fmt::format("a timer for {}{}", due->time_since_epoch().count(),
+                           answer->threw ? " that throws" : "");
+    }
+
+    /// Time advances to the timer.
+    std::optional<Answer> fire_timer(NodeApplyContext context) const {
+        const std::optional<WallTime> due = next_timer(context.time);
+        if (!due) return std::nullopt;
+        if (*due > context.time) context.time = std::chrono::ceil<std::chrono::microseconds>(*due);
+        return instance.service.on_timer(context);
+    }
+
+    std::optional<Answer> upgrade(const NodeApplyContext& context) const {
+        try {
+            return instance.upgrade(context) ? std::optional(Answer{}) : std::nullopt;
+        } catch (const std::exception& thrown) {
+            throw NamedFault(upgrade_throws, fmt::format("the upgrade to version {} throws: {}",
+                                                         context.version, thrown.what()));
+        }
+    }
 };
 
-/// Precondition: they have answered as many commands.
-inline std::optional<std::string> find_difference(const MachineCopy& a, const MachineCopy& b) {
+inline std::optional<std::string> find_state_difference(const MachineCopy& a,
+                                                        const MachineCopy& b) {
     const Subject& subject = *a.subject;
-    for (std::size_t i = 0; i < a.answers.size(); ++i)
-        if (a.answers[i] != b.answers[i])
-            return fmt::format("command {} gets the answers {:.200} and {:.200}", i + 1,
-                               a.answers[i], b.answers[i]);
     if (subject.are_equal && !subject.are_equal(a.instance, b.instance))
         return "operator== says that the states differ";
     const StateView one = subject.view(a.instance), other = subject.view(b.instance);
@@ -81,6 +118,15 @@ inline std::optional<std::string> find_difference(const MachineCopy& a, const Ma
             return fmt::format("member {} of the machine is {:.200} and {:.200}", i + 1,
                                one.members[i], other.members[i]);
     return std::nullopt;
+}
+
+/// Precondition: they have answered as many commands.
+inline std::optional<std::string> find_difference(const MachineCopy& a, const MachineCopy& b) {
+    for (std::size_t i = 0; i < a.answers.size(); ++i)
+        if (a.answers[i] != b.answers[i])
+            return fmt::format("command {} gets the answers {:.200} and {:.200}", i + 1,
+                               a.answers[i], b.answers[i]);
+    return find_state_difference(a, b);
 }
 
 }  // namespace little_raft::node::detail::simulation

@@ -35,6 +35,8 @@ class MemoryCheck {
                 if (auto finding = find_fault_of_snapshot(commands, count))
                     return confirm(std::move(*finding), commands, count);
             return std::nullopt;
+        } catch (const NamedFault& fault) {
+            return Finding{fault.cause, fault.what()};
         } catch (const std::exception& thrown) {
             return Finding{"saving, loading or decoding throws", thrown.what()};
         }

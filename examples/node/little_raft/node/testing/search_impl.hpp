@@ -13,6 +13,7 @@
 #include "search.hpp"
 #include "shrink.hpp"
 #include "template_run.hpp"
+#include "versioned_subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -102,10 +103,7 @@ inline std::size_t least_block_bytes(const Subject& subject) {
 
 inline testing::NodeCheck check_database(const Subject& subject,
                                          const testing::NodeCheckSettings& settings) {
-    if (!subject.has_answers && !subject.are_equal)
-        return {false,
-                "Copies of this on-disk machine cannot be compared: let apply return what it "
-                "has found in the database, or write an operator==."};
+    if (!subject.can_be_compared()) return {false, cannot_be_compared};
     testing::NodeCheck check = MachineCheck<DatabaseCheck>(subject, settings).run();
     if (check)
         check.text =
@@ -123,16 +121,17 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
             return {false, fmt::format("{} takes a number, not '{}'", name, text)};
     if (subject.is_on_disk) return check_database(subject, settings);
     if (auto alone = MachineCheck<MemoryCheck>(subject, settings).run(); !alone) return alone;
-    const std::size_t least_bytes = least_block_bytes(subject);
+    const Subject simulated = with_version_in_state(subject);
+    const std::size_t least_bytes = least_block_bytes(simulated);
     std::uint64_t answers = 0, recoveries = 0;
     for (std::uint64_t i = 0; i < settings.schedules; ++i) {
         Schedule schedule = draw_schedule(settings.seed + i);
         for (std::size_t* bytes :
              {&schedule.setup.tuning.block_bytes, &schedule.setup.tuning.chunk_bytes})
             *bytes = std::max(*bytes, least_bytes);
-        const RunResult result = run_schedule(subject, schedule);
+        const RunResult result = run_schedule(simulated, schedule);
         if (!result.law.empty())
-            return {false, shrink_and_describe(subject, schedule, result, settings.shrink_time)};
+            return {false, shrink_and_describe(simulated, schedule, result, settings.shrink_time)};
         answers += result.answers;
         recoveries += result.has_recovered;
     }

@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include "../api/request.hpp"
+#include "../codec/shape.hpp"
 
 namespace little_raft::testing {
 
@@ -13,6 +14,16 @@ struct NodeCheckSettings {
     std::uint64_t schedules = 20;
     std::uint64_t rounds = 50;  ///< Lists of commands with which the machine is tried alone.
     Duration shrink_time = std::chrono::seconds(20);  ///< At most, after a failure.
+};
+
+struct NodeRecordSettings {
+    std::uint64_t seed = 1;
+    std::uint64_t rounds = 20;  ///< Lists of commands. List n has up to 4n commands.
+};
+
+struct NodeUpgradeCheckSettings {
+    /// False accepts answers of another type. Exceptions, timers and states are still compared.
+    bool compare_answers = true;
 };
 
 struct NodeCheck {
@@ -36,6 +47,10 @@ struct StateView {
     bool has_unordered = false, is_complete = false;
 };
 
+inline constexpr const char* cannot_be_compared =
+    "Copies of this on-disk machine cannot be compared: let apply return what it has found in the "
+    "database, or write an operator==.";
+
 struct Subject {
     struct Instance {
         std::shared_ptr<void> machine;
@@ -44,6 +59,11 @@ struct Subject {
         Answer apply(std::string_view command, const NodeApplyContext& context) const {
             return service.apply_in_context ? service.apply_in_context(command, context)
                                             : service.apply(command);
+        }
+        /// False if the machine has no on_node_upgrade.
+        bool upgrade(const NodeApplyContext& context) const {
+            if (service.on_upgrade) service.on_upgrade(context);
+            return bool(service.on_upgrade);
         }
         /// As for a replica, an exception counts as no timer unless it stops that.
         std::optional<WallTime> next_timer() const {
@@ -60,9 +80,16 @@ struct Subject {
 
     bool is_on_disk = false;
     bool has_answers = false;  ///< Its apply does not return void.
+    bool has_timers = false;
+    bool saves_itself = false;      ///< Its snapshots have a format of its own.
+    bool draws_by_version = false;  ///< The generator takes the version in force.
+    std::uint64_t version_min = 1, version = 1;
+    Shape answer_shape;  ///< Empty if apply returns void.
 
     std::function<Instance()> make_machine;
     std::function<std::string(std::uint64_t seed)> make_command;
+    /// For a version in force. make_command draws for the lowest version.
+    std::function<std::string(std::uint64_t seed, std::uint64_t version)> make_command_for;
     std::function<std::string(std::string_view command)> describe_command;
     /// The same text for equal answers.
     std::function<std::string(const Answer&)> describe_answer;
@@ -70,6 +97,7 @@ struct Subject {
     /// The machine's operator==, if that decides.
     std::function<bool(const Instance&, const Instance&)> are_equal;
 
+    bool can_be_compared() const { return !is_on_disk || has_answers || are_equal; }
     bool have_same_state(const Instance& a, const Instance& b) const {
         return are_equal ? are_equal(a, b) : view(a).members == view(b).members;
     }

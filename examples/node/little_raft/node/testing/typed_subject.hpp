@@ -8,12 +8,20 @@
 
 namespace little_raft::node::detail::simulation {
 
+/// A second parameter with a default value is not the version.
+template <class Generator, class Command>
+concept DrawsByVersion = !std::is_invocable_r_v<Command, Generator&, Random&> &&
+                         std::is_invocable_r_v<Command, Generator&, Random&, std::uint64_t>;
+
 template <class Command, class Generator>
-Command generate(Generator& generator, std::uint64_t seed) {
+Command generate(Generator& generator, std::uint64_t seed, [[maybe_unused]] std::uint64_t version) {
     constexpr int rapidcheck_size = 100;
     if constexpr (std::is_invocable_r_v<Command, Generator&, Random&>) {
         Random random(seed);
         return generator(random);
+    } else if constexpr (DrawsByVersion<Generator, Command>) {
+        Random random(seed);
+        return generator(random, version);
     } else {
         static_assert(
             requires { generator(seed, rapidcheck_size).value(); },
@@ -32,10 +40,8 @@ std::string describe_answer(const Answer& answer) {
         return Describer().describe(decoded<AnswerOf<M>>(answer.bytes, "the answer"));
 }
 
-/// `make` returns a std::shared_ptr<M>.
-template <class M, class Generator>
-Subject make_subject(Generator generator, auto make) {
-    using Command = typename M::Command;
+template <class M>
+void add_state_comparison(Subject& subject) {
     using Instance = Subject::Instance;
     // A machine that saves itself may have a cache. Its operator== says what counts.
     constexpr bool saves_itself =
@@ -44,21 +50,7 @@ Subject make_subject(Generator generator, auto make) {
         return *static_cast<const M*>(instance.machine.get());
     };
 
-    Subject subject;
-    subject.is_on_disk = IsOnDisk<M>;
-    subject.has_answers = !std::is_void_v<AnswerOf<M>>;
-    subject.make_machine = [make] {
-        const std::shared_ptr<M> machine = make();
-        return Instance{machine, service_of(*machine)};
-    };
-    subject.make_command = [generator](std::uint64_t seed) mutable {
-        return node::to_bytes(generate<Command>(generator, seed));
-    };
-    subject.describe_command = [](std::string_view bytes) -> std::string {
-        const auto command = from_bytes<Command>(bytes);
-        return command ? Describer().describe(*command) : "<it cannot be decoded>";
-    };
-    subject.describe_answer = describe_answer<M>;
+    subject.saves_itself = saves_itself;
     subject.view = [](const Instance&) { return StateView{}; };
     if constexpr (saves_itself && std::equality_comparable<M>) {
         subject.are_equal = [](const Instance& a, const Instance& b) {
@@ -71,6 +63,44 @@ Subject make_subject(Generator generator, auto make) {
             return StateView{std::move(members), describer.has_unordered, !describer.is_partial};
         };
     }
+}
+
+/// A subject without a generator. `make` returns a std::shared_ptr<M>.
+template <class M>
+Subject subject_of(auto make) {
+    Subject subject;
+    subject.is_on_disk = IsOnDisk<M>;
+    subject.has_answers = !std::is_void_v<AnswerOf<M>>;
+    subject.has_timers = HasTimers<M>;
+    if constexpr (DeclaresVersion<M>) {
+        subject.version_min = declared_version_min<M>();
+        subject.version = declared_version<M>();
+    }
+    if constexpr (!std::is_void_v<AnswerOf<M>>)
+        subject.answer_shape = ShapeBuilder::shape_of<AnswerOf<M>>();
+    subject.make_machine = [make] {
+        const std::shared_ptr<M> machine = make();
+        return Subject::Instance{machine, service_of(*machine)};
+    };
+    subject.describe_command = [](std::string_view bytes) -> std::string {
+        const auto command = from_bytes<typename M::Command>(bytes);
+        return command ? Describer().describe(*command) : "<it cannot be decoded>";
+    };
+    subject.describe_answer = describe_answer<M>;
+    add_state_comparison<M>(subject);
+    return subject;
+}
+
+template <class M, class Generator>
+Subject make_subject(Generator generator, auto make) {
+    using Command = typename M::Command;
+    Subject subject = subject_of<M>(std::move(make));
+    subject.draws_by_version = DrawsByVersion<Generator, Command>;
+    subject.make_command_for = [generator](std::uint64_t seed, std::uint64_t version) mutable {
+        return node::to_bytes(generate<Command>(generator, seed, version));
+    };
+    subject.make_command = [make_for = subject.make_command_for, version = subject.version_min](
+                               std::uint64_t seed) { return make_for(seed, version); };
     return subject;
 }
 

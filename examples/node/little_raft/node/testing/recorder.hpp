@@ -1,0 +1,105 @@
+// Runs lists of commands on a machine, and notes its reactions and snapshots.
+#ifndef LITTLE_RAFT_NODE_TESTING_RECORDER_HPP
+#define LITTLE_RAFT_NODE_TESTING_RECORDER_HPP
+
+#include "database_copy.hpp"
+#include "record_format.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// If apply throws, the answer is the text of the exception.
+inline Reaction react(const MachineCopy& copy, const RecordedInput& input) {
+    const NodeApplyContext context = input.context();
+    const std::optional<Answer> answer = copy.run({input.kind, input.command}, context);
+    Reaction reaction{Reaction::not_called};
+    if (answer) reaction = {answer->threw ? Reaction::threw : Reaction::returned, answer->bytes};
+    if (const std::optional<WallTime> due = copy.next_timer(context.time)) {
+        // time_point::min() differs between standard libraries.
+        reaction.next_timer = std::chrono::ceil<std::chrono::microseconds>(
+            std::max(*due, WallTime()).time_since_epoch());
+    }
+    return reaction;
+}
+
+inline RecordedInput with_context(const Subject& subject, const MachineInput& input,
+                                  const NodeApplyContext& context) {
+    return {input.kind,
+            input.bytes,
+            describe_input(subject, input, context.version),
+            context.number,
+            context.term.value,
+            std::string(context.cluster),
+            std::chrono::floor<std::chrono::microseconds>(context.time.time_since_epoch()),
+            context.version};
+}
+
+/// Copy is MachineCopy or DatabaseCopy.
+template <class Copy>
+class ListRecorder {
+ public:
+    ListRecorder(const Subject& subject, const CommandList& commands)
+        : subject_(subject), commands_(commands) {}
+
+    RecordedList run() && {
+        add_snapshot(subject_.version_min);
+        for (const NodeApplyContext& context : contexts_of(subject_, commands_)) {
+            RecordedInput input = with_context(subject_, commands_[list_.inputs.size()], context);
+            input.reaction = react(copy_, input);
+            // The text may hold an address, and the file must be the same in each run.
+            if (input.reaction.kind == Reaction::threw) input.reaction.answer.clear();
+            list_.inputs.push_back(std::move(input));
+            if (is_snapshot_due()) add_snapshot(context.version);
+        }
+        return std::move(list_);
+    }
+
+ private:
+    /// A snapshot after each input lets a report name the command that leaves another state. Large
+    /// states and databases get fewer. A program that has dropped the old rules begins its replay
+    /// with the snapshot after the last upgrade.
+    bool is_snapshot_due() const {
+        constexpr std::size_t bytes_per_input = 4096;
+        const std::size_t count = list_.inputs.size();
+        const RecordedInput& last = list_.inputs.back();
+        if (count == commands_.size()) return true;
+        if (last.kind == MachineInput::upgrade && last.version == subject_.version) return true;
+        if (subject_.is_on_disk) return count == commands_.size() / 2;
+        return snapshot_bytes_ <= count * bytes_per_input;
+    }
+
+    void add_snapshot(std::uint64_t version) {
+        list_.snapshots.push_back(
+            {list_.inputs.size(), version, copy_.take_snapshot(), copy_.position()});
+        for (const auto& [name, bytes] : list_.snapshots.back().files)
+            snapshot_bytes_ += bytes.size();
+    }
+
+    const Subject& subject_;
+    const CommandList& commands_;
+    Copy copy_{subject_};
+    RecordedList list_;
+    std::size_t snapshot_bytes_ = 0;
+};
+
+/// A record without lists.
+inline ReleaseRecord describe_release(const Subject& subject) {
+    const auto shape = decoded<MachineShape>(subject.make_machine().service.shape, "the shape");
+    return {subject.version_min, subject.version, subject.is_on_disk,
+            shape.command,       shape.state,     subject.answer_shape};
+}
+
+inline ReleaseRecord record_release(const Subject& subject,
+                                    const testing::NodeRecordSettings& settings) {
+    ReleaseRecord record = describe_release(subject);
+    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
+        const CommandList commands = draw_inputs(subject, settings.seed, round);
+        record.lists.push_back(subject.is_on_disk
+                                   ? ListRecorder<DatabaseCopy>(subject, commands).run()
+                                   : ListRecorder<MachineCopy>(subject, commands).run());
+    }
+    return record;
+}
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_TESTING_RECORDER_HPP

@@ -1,0 +1,118 @@
+// Whether a program can follow the release that made a record.
+#ifndef LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
+#define LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
+
+#include "../codec/shape_change.hpp"
+#include "list_replay.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class UpgradeCheck {
+ public:
+    /// Reports call the record `name`.
+    UpgradeCheck(const Subject& subject, const ReleaseRecord& record, std::string name,
+                 const testing::NodeUpgradeCheckSettings& settings)
+        : subject_(subject), record_(record), name_(std::move(name)), settings_(settings) {}
+
+    testing::NodeCheck run() const {
+        try {
+            require_version();
+            require_stored_types();
+            if (settings_.compare_answers) require_answer_type();
+            return {true, subject_.is_on_disk ? replay<DatabaseCopy>() : replay<MachineCopy>()};
+        } catch (const ReplayFailure& failure) {
+            return report(failure);
+        } catch (const std::exception& thrown) {
+            return report({{"the machine throws outside apply", "check_node may tell more."},
+                           fmt::format("The exception says: {}\n", thrown.what())});
+        }
+    }
+
+ private:
+    testing::NodeCheck report(const ReplayFailure& failure) const {
+        return {false,
+                fmt::format("This program cannot follow the release that recorded {}, because "
+                            "{}.\n{}{}\n",
+                            name_, failure.fault.cause, failure.detail, failure.fault.advice)};
+    }
+
+    void require_version() const {
+        const std::string detail = fmt::format(
+            "The record has version {}. This program has node_version_min {} and "
+            "node_version {}.\n",
+            record_.version, subject_.version_min, subject_.version);
+        if (record_.version < subject_.version_min)
+            throw ReplayFailure{{"it has dropped the rules of that release",
+                                 "If no cluster needs those rules any more, delete the record and "
+                                 "this check. Otherwise keep the rules, and lower "
+                                 "node_version_min."},
+                                detail};
+        if (record_.version > subject_.version)
+            throw ReplayFailure{{"that release has a later version",
+                                 "Check against the record of an earlier release, and never lower "
+                                 "node_version."},
+                                detail};
+    }
+
+    /// A node refuses to start after the same changes.
+    void require_stored_types() const {
+        const ReleaseRecord program = describe_release(subject_);
+        if (record_.is_on_disk != program.is_on_disk)
+            throw ReplayFailure{{"its snapshots are of another kind",
+                                 "A machine cannot gain or lose NodeStateOnDisk by an upgrade."},
+                                fmt::format("The recorded machine kept its state {}.\n",
+                                            record_.is_on_disk ? "on disk" : "in memory")};
+        require_readable(record_.command_shape, program.command_shape, "The command",
+                         {"it would misread old commands", upgrade_faults::keep_old_types});
+        require_readable(record_.state_shape, program.state_shape, "The state",
+                         {"it would misread old snapshots", upgrade_faults::keep_old_types});
+    }
+
+    void require_answer_type() const {
+        constexpr UpgradeFault fault{
+            "the type of the answers has changed",
+            "A retry with a key could get a kept answer of the old type. If you accept that, pass "
+            "{.compare_answers = false}."};
+        const Shape &recorded = record_.answer_shape, &present = subject_.answer_shape;
+        if (recorded.empty() != present.empty())
+            throw ReplayFailure{fault, recorded.empty()
+                                           ? "apply returned void, and now returns a value.\n"
+                                           : "apply returned a value, and now returns void.\n"};
+        if (!recorded.empty()) require_readable(recorded, present, "The answer", fault);
+    }
+
+    static void require_readable(const Shape& recorded, const Shape& present, const char* root,
+                                 const UpgradeFault& fault) {
+        if (const auto misreading = ShapeChange::find_misreading(recorded, present, root))
+            throw ReplayFailure{fault, *misreading + ".\n"};
+    }
+
+    /// Returns how much was checked. Migrations come last, or they would get the blame for a
+    /// snapshot that loads wrongly.
+    template <class Copy>
+    std::string replay() const {
+        std::size_t inputs = 0, snapshots = 0;
+        for (const RecordedList& list : record_.lists) {
+            ListReplay<Copy> list_replay(subject_, record_, list, settings_.compare_answers);
+            list_replay.check_recorded_versions();
+            inputs += list_replay.count_inputs();
+            snapshots += list_replay.count_snapshots();
+        }
+        std::string text = fmt::format("{}: {} commands and {} snapshots of version {}", name_,
+                                       inputs, snapshots, record_.version);
+        if (record_.version == subject_.version) return text;
+        for (const RecordedList& list : record_.lists)
+            ListReplay<Copy>(subject_, record_, list, settings_.compare_answers).check_migration();
+        return fmt::format("{}, and {} migrations to version {}", text, record_.lists.size(),
+                           subject_.version);
+    }
+
+    const Subject& subject_;
+    const ReleaseRecord& record_;
+    std::string name_;
+    testing::NodeUpgradeCheckSettings settings_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
