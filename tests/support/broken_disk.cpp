@@ -6,20 +6,31 @@
 // - a file `fail` makes every sync fail with EIO, `fail_directories` those of directories alone;
 // - a file `hang` makes every sync wait until it is removed;
 // - the file `synced` lists what was synced, a path in each line, if it is there;
+// - the file `direct` gets a line for each direct append, if it is there;
+// - a file `no_direct` refuses direct appends, as many containers do;
+// - the file `names` tells how to take back what was created, renamed or removed in the replica's
+//   directory since that was synced. The files `gone.*` are links to what was removed;
 // - the files `undo.*` tell how to take back what was written to a file since its last sync.
 //   Each is a list of records, struct UndoRecord and the old bytes; broken_disk.hpp takes it back.
 // KV_BROKEN_DISK_LAST_SYNC=N kills the process when it asks for its Nth sync.
+// A direct append counts as a write and a sync.
 #include "broken_disk.hpp"
 
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/aio_abi.h>
+#include <pthread.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
 #include <csignal>
+#include <cstdarg>
 #include <cstdlib>
+#include <map>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -28,16 +39,23 @@ namespace {
 
 using kv_tests::UndoRecord;
 
-std::mutex mutex;
+std::recursive_mutex mutex;
 
 std::string setting(const char* name) {
     const char* value = std::getenv(name);
     return value ? value : "";
 }
 
-bool there(const char* name) {
-    static const std::string directory = setting("KV_BROKEN_DISK_CONTROL");
-    return access((directory + "/" + name).c_str(), F_OK) == 0;
+std::string in_control(const std::string& name) {
+    return setting("KV_BROKEN_DISK_CONTROL") + "/" + name;
+}
+
+bool there(const char* name) { return access(in_control(name).c_str(), F_OK) == 0; }
+
+/// The function that this library hides.
+template <class Function>
+Function* next(const char* name) {
+    return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
 }
 
 std::string path_of(int fd) {
@@ -50,12 +68,11 @@ std::string path_of(int fd) {
 /// of shared memory anew after a crash, so it never syncs that. Nor is the hint `synced` ever
 /// synced.
 std::string journal_of(int fd) {
-    static const std::string disk = setting("KV_BROKEN_DISK") + "/";
-    static const std::string control = setting("KV_BROKEN_DISK_CONTROL");
+    const std::string disk = setting("KV_BROKEN_DISK") + "/";
     std::string file = path_of(fd);
     if (!file.starts_with(disk) || file.ends_with("-shm") || file.ends_with("/synced")) return {};
     std::string name = kv_tests::journal_name(fd, "", AT_EMPTY_PATH);
-    return name.empty() ? name : control + "/" + name;
+    return name.empty() ? name : in_control(name);
 }
 
 void write_whole(int fd, const void* bytes, std::size_t size) {
@@ -88,20 +105,74 @@ void remember(int fd, off_t offset, std::size_t count) {
     close(out);
 }
 
-/// Adds it to the list, if one is kept.
-void note_synced(int fd) {
-    static const std::string list = setting("KV_BROKEN_DISK_CONTROL") + "/synced";
-    int out = open(list.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
+/// Without O_CREAT in the flags, it does nothing if the list is not there.
+void add_line(const char* list, std::string line, int flags = 0) {
+    int out = open(in_control(list).c_str(), O_WRONLY | O_APPEND | O_CLOEXEC | flags, 0644);
     if (out < 0) return;
-    std::string line = path_of(fd) + "\n";
+    line += "\n";
     write_whole(out, line.data(), line.size());
     close(out);
 }
 
-int sync_file(long call, int fd) {
+// ----- Names -------------------------------------------------------------------------------------
+
+/// The name of a file of the storage that is in the replica's directory; empty for any other path.
+std::string stored_name(const std::filesystem::path& path) {
+    const std::string name = path.filename();
+    const bool is_of_log = name.starts_with("raft.") && !name.starts_with("raft.db");
+    if (!is_of_log && !name.starts_with("spare.") && !name.starts_with("snapshot") &&
+        !name.starts_with("replica"))
+        return {};
+    std::error_code absent;
+    return equivalent(path.parent_path(), setting("KV_BROKEN_DISK"), absent) ? name : "";
+}
+
+/// Before a name comes to mean another file, or none. Returns the record that takes this back.
+std::string remember_name(const char* path) {
+    static int links = 0;
+    const std::string name = stored_name(path);
+    const std::string kept = "gone." + std::to_string(getpid()) + "." + std::to_string(++links);
+    if (access(path, F_OK) != 0) return name + " " + kv_tests::no_file + " ";
+    return link(path, in_control(kept).c_str()) == 0 ? name + " " + kept + " " : "";
+}
+
+/// Runs `change`, which gives one or two paths another meaning at once.
+int change_names(const char* path, const char* other, const auto& change) {
+    if (stored_name(path).empty() || (other && stored_name(other).empty())) return change();
+    std::lock_guard lock(mutex);
+    add_line("names", remember_name(path) + (other ? remember_name(other) : ""), O_CREAT);
+    return change();
+}
+
+int open_file(const char* path, int flags, va_list more) {
+    static auto* const real = next<int(const char*, int, ...)>("open64");
+    const bool has_mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE;
+    const mode_t mode = has_mode ? va_arg(more, mode_t) : 0;
+    auto do_open = [&] { return real(path, flags, mode); };
+    const bool creates = (flags & O_CREAT) && access(path, F_OK) != 0;
+    return creates ? change_names(path, nullptr, do_open) : do_open();
+}
+
+void on_directory_synced(int fd) {
+    std::error_code absent;
+    if (std::filesystem::equivalent(path_of(fd), setting("KV_BROKEN_DISK"), absent))
+        kv_tests::forget_names(in_control(""));
+}
+
+// ----- Syncs and writes --------------------------------------------------------------------------
+
+void count_sync() {
     static std::atomic<int> syncs = 0;
     if (std::to_string(++syncs) == setting("KV_BROKEN_DISK_LAST_SYNC")) std::raise(SIGKILL);
+}
+
+void wait_while_hung() {
     while (there("hang")) usleep(5'000);
+}
+
+int sync_file(long call, int fd) {
+    count_sync();
+    wait_while_hung();
     struct stat status;
     bool is_directory = fstat(fd, &status) == 0 && S_ISDIR(status.st_mode);
     if (there("fail") || (is_directory && there("fail_directories"))) {
@@ -112,7 +183,8 @@ int sync_file(long call, int fd) {
     long result = syscall(call, fd);
     std::string journal = result == 0 ? journal_of(fd) : "";
     if (!journal.empty()) unlink(journal.c_str());
-    if (result == 0) note_synced(fd);
+    if (result == 0 && is_directory) on_directory_synced(fd);
+    if (result == 0) add_line("synced", path_of(fd));
     return static_cast<int>(result);
 }
 
@@ -133,9 +205,119 @@ int truncate_file(int fd, off_t size) {
     return static_cast<int>(syscall(SYS_ftruncate, fd, size));
 }
 
+// ----- Direct appends ----------------------------------------------------------------------------
+
+struct Append {
+    long context;
+    iocb request;
+    std::string journal;
+    off_t journal_size;  // Before this append.
+};
+
+/// Those that are under way, by their contexts.
+std::map<long, Append>& appends() {
+    static auto* const all = new std::map<long, Append>;  // Threads may outlast the statics.
+    return *all;
+}
+
+long call_system(long number, long a, long b, long c, long d = 0, long e = 0, long f = 0) {
+    static std::atomic<long (*)(long, ...)> real = nullptr;  // A guard would call syscall().
+    if (!real) real = next<long(long, ...)>("syscall");
+    return real.load()(number, a, b, c, d, e, f);
+}
+
+/// Without RWF_NOWAIT, so that the tests take this path on any file system.
+long submit_to_system(Append& append) {
+    append.request.aio_rw_flags &= ~RWF_NOWAIT;
+    iocb* requests[] = {&append.request};
+    return call_system(SYS_io_submit, append.context, 1, reinterpret_cast<long>(requests));
+}
+
+void* submit_when_mended(void* append) {
+    wait_while_hung();
+    std::lock_guard lock(mutex);
+    if (submit_to_system(*static_cast<Append*>(append)) != 1) std::abort();
+    return nullptr;
+}
+
+/// The bytes are written at once, and are durable only when the process has seen the append end.
+long submit(long context, const iocb& request) {
+    if (!(request.aio_rw_flags & RWF_NOWAIT)) wait_while_hung();
+    std::lock_guard lock(mutex);
+    const int fd = static_cast<int>(request.aio_fildes);
+    Append& append = appends()[context] = {context, request, journal_of(fd), 0};
+    if (struct stat status; stat(append.journal.c_str(), &status) == 0)
+        append.journal_size = status.st_size;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel's struct holds addresses as numbers.
+    write_at(fd, reinterpret_cast<void*>(request.aio_buf), request.aio_nbytes, request.aio_offset);
+    count_sync();
+    if (!there("hang")) return submit_to_system(append);
+    pthread_t thread;
+    if (pthread_create(&thread, nullptr, submit_when_mended, &append) != 0) std::abort();
+    pthread_detach(thread);
+    return 1;
+}
+
+void on_append_ended(long context, io_event& event) {
+    std::lock_guard lock(mutex);
+    const Append& append = appends().at(context);
+    if (!(append.request.aio_rw_flags & RWF_DSYNC)) return;
+    if (there("fail")) event.res = -EIO;
+    if (event.res < 0) return;
+    std::error_code absent;
+    const auto size = static_cast<std::uintmax_t>(append.journal_size);
+    if (size == 0) std::filesystem::remove(append.journal, absent);
+    if (size > 0) std::filesystem::resize_file(append.journal, size, absent);
+    const std::string path = path_of(static_cast<int>(append.request.aio_fildes));
+    for (const char* list : {"synced", "direct"}) add_line(list, path);
+}
+
 }  // namespace
 
+// The system's headers may define these names inline, or as other names.
+int open_by_name(const char* path, int flags, ...) __asm__("open");
+int open64_by_name(const char* path, int flags, ...) __asm__("open64");
+
+int open_by_name(const char* path, int flags, ...) {
+    va_list more;
+    va_start(more, flags);
+    const int fd = open_file(path, flags, more);
+    va_end(more);
+    return fd;
+}
+int open64_by_name(const char* path, int flags, ...) __attribute__((alias("open")));
+
 extern "C" {
+
+long syscall(long number, ...) noexcept {
+    va_list more;
+    va_start(more, number);
+    long given[6];
+    for (long& argument : given) argument = va_arg(more, long);
+    va_end(more);
+    if (number == SYS_io_setup && there("no_direct")) {
+        errno = ENOSYS;
+        return -1;
+    }
+    // NOLINTBEGIN(performance-no-int-to-ptr): a system call takes addresses as numbers.
+    if (number == SYS_io_submit) return submit(given[0], **reinterpret_cast<iocb**>(given[2]));
+    const long result =
+        call_system(number, given[0], given[1], given[2], given[3], given[4], given[5]);
+    if (number == SYS_io_getevents && result == 1)
+        on_append_ended(given[0], *reinterpret_cast<io_event*>(given[3]));
+    // NOLINTEND(performance-no-int-to-ptr)
+    return result;
+}
+
+int rename(const char* from, const char* to) noexcept {
+    return change_names(from, to, [&] { return renameat(AT_FDCWD, from, AT_FDCWD, to); });
+}
+int unlink(const char* path) noexcept {
+    return change_names(path, nullptr, [&] { return unlinkat(AT_FDCWD, path, 0); });
+}
+int remove(const char* path) noexcept {
+    return unlink(path) == 0 ? 0 : errno == EISDIR ? rmdir(path) : -1;
+}
 
 int fsync(int fd) { return sync_file(SYS_fsync, fd); }
 int fdatasync(int fd) { return sync_file(SYS_fdatasync, fd); }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,18 @@ inline std::string journal_name(int directory, const char* path, int flags) {
     if (!S_ISREG(status.stx_mode)) return {};
     return "undo." + std::to_string(status.stx_ino) + "." +
            std::to_string(status.stx_btime.tv_sec) + "." + std::to_string(status.stx_btime.tv_nsec);
+}
+
+/// Each line of the file `names` is one change: pairs of a name and of the link to the file that
+/// had this name before, or else this word.
+inline constexpr const char* no_file = "none";
+
+/// The names in the replica's directory are durable as they are.
+inline void forget_names(const std::filesystem::path& control) {
+    std::ifstream names(control / "names");
+    unlink((control / "names").c_str());
+    for (std::string name, link; names >> name >> link;)
+        if (link != no_file) unlink((control / link).c_str());
 }
 
 /// One replica's disk, seen from the tests.
@@ -62,10 +75,10 @@ class BrokenDisk {
     }
 
     /// Takes back what was not synced, of a replica that does not run; `kept` is the share of its
-    /// writes to each file, oldest first, that reached the disk nevertheless. Gives how many were
-    /// taken back.
+    /// writes to each file and of its changes of names, oldest first, that reached the disk
+    /// nevertheless. Gives how many were taken back.
     std::size_t lose_power(double kept) {
-        std::size_t undone = 0;
+        std::size_t undone = undo_names(kept);
         for (const auto& entry : std::filesystem::recursive_directory_iterator(disk_)) {
             std::string name = journal_name(AT_FDCWD, entry.path().c_str(), 0);
             auto journal = control_ / name;
@@ -84,6 +97,22 @@ class BrokenDisk {
         UndoRecord record;
         std::string bytes;
     };
+
+    std::size_t undo_names(double kept) {
+        std::vector<std::string> changes;
+        std::ifstream names(control_ / "names");
+        for (std::string line; std::getline(names, line) && !names.eof();) changes.push_back(line);
+        auto first = static_cast<std::size_t>(static_cast<double>(changes.size()) * kept);
+        for (std::size_t i = changes.size(); i-- > first;) {
+            std::istringstream change(changes[i]);
+            for (std::string name, link; change >> name >> link;) {
+                std::filesystem::remove(disk_ / name);
+                if (link != no_file) std::filesystem::rename(control_ / link, disk_ / name);
+            }
+        }
+        forget_names(control_);
+        return changes.size() - first;
+    }
 
     static std::size_t undo(const std::filesystem::path& path, const std::filesystem::path& journal,
                             double kept) {

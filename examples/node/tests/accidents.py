@@ -10,7 +10,7 @@ import subprocess
 
 from cluster import BROKEN_DISK, SERVICE
 from harness import PORT, TIMEOUT, wait_until
-from processes import ends, filled, main, offline
+from processes import ends, filled, last_segment, main, offline
 
 
 def inspect(i, status=0):
@@ -70,7 +70,8 @@ def test_inspect(c):
     term, last, identity = map(c[1].status, ("term", "applied", "identity"))
     assert inspect(1, status=1) == {}, "it is in use"
     c[1].kill()
-    with open("data1/raft.1", "ab") as segment:
+    last_name = last_segment(1).name
+    with open(f"data1/{last_name}", "ab") as segment:
         segment.write(b"a torn write")
     before = contents(1)
     found = inspect(1)
@@ -78,7 +79,7 @@ def test_inspect(c):
     assert found["last entry"] == f"term {term}, index {last}" != found["snapshot"] != "none"
     assert (found["identity"], found["members"], found["damage"]) == (identity, f"1={c.address(1)}", "none")
     assert "torn" in found["at the next start"]
-    for name in "replica", "snapshot", "raft.index", "raft.1":
+    for name in "replica", "snapshot", "raft.index", last_name:
         path = pathlib.Path("data1", name)
         path.write_bytes(b"damage" + before[name][6:])
         assert name in inspect(1, status=1)["damage"]

@@ -64,11 +64,50 @@ def test_kills(c):
             c.start_all([])
 
 
-def test_power(c):
+def last_segment(i):
+    return max(pathlib.Path(f"data{i}").glob("raft.*[0-9]"), key=lambda path: int(path.suffix[1:]))
+
+
+def start_on_broken_disks(c, *controls):
     c.broken_disks = True
+    for i in 1, 2, 3:
+        os.mkdir(f"control{i}")
+        for name in "direct", *controls:
+            pathlib.Path(f"control{i}/{name}").touch()
     c.start_all()
+
+
+def appends_directly(i):
+    return os.path.getsize(f"control{i}/direct") > 0
+
+
+def system_has_direct_appends():
+    kind = subprocess.check_output(["stat", "--file-system", "--format=%T", "."], text=True).strip()
+    return kind in ("ext2/ext3", "xfs") and os.path.exists("/proc/sys/fs/aio-nr")
+
+
+def test_power(c):
+    start_on_broken_disks(c)
+    lose_power_under_load(c, until=lambda: all(map(appends_directly, c)) or not system_has_direct_appends())
+
+
+def test_power_without_direct_appends(c):
+    start_on_broken_disks(c, "no_direct")
+    lose_power_under_load(c)
+    assert not any(map(appends_directly, c))
+
+
+def test_power_through_the_page_cache(c):
+    os.environ["LITTLE_RAFT_DIRECT_IO"] = "0"
+    start_on_broken_disks(c)
+    lose_power_under_load(c)
+    assert not any(map(appends_directly, c))
+
+
+def lose_power_under_load(c, until=lambda: True):
     undone = 0
     with Workload(c) as load:
+        wait_until(until, "the replicas append in the intended way")
         for hangs, kept in (False, "0"), (True, "0"), (False, "0.5"), (True, "0.5"):
             # While the syncs hang, writes pile up that must not be acknowledged.
             if hangs:
@@ -92,7 +131,7 @@ def test_disk_fills(c):
     with Workload(c) as load:
         for step in 0, 1:
             i = (c.leader() + step - 1) % 3 + 1
-            size = os.path.getsize(f"data{i}/raft.1") + 100
+            size = min(os.path.getsize(last_segment(i)), 1 << 20) + 100
             resource.prlimit(c[i].process.pid, resource.RLIMIT_FSIZE, (size, size))
             c[i].says("File too large")
             ends(c[i], 1, "cannot write")

@@ -9,6 +9,7 @@
 #include "../storage/storage.hpp"
 #include "../transport/transport.hpp"
 #include "administration.hpp"
+#include "append_watcher.hpp"
 #include "auto_join.hpp"
 #include "bootstrap.hpp"
 #include "cluster_id.hpp"
@@ -70,6 +71,7 @@ class Driver {
           options_(std::move(options)),
           timer_(executor),
           storage_(program.open_storage([this] { wake(); })),
+          append_watcher_(executor, storage_.enable_direct_appends(), [this] { on_append_end(); }),
           transport_(io, program.transport_options(start_of(storage_)), executor),
           machine_(program.make_machine(
               storage_, LoopSignals{[this] { wake(); }, std::bind_front(&Driver::fail, this)})) {
@@ -164,6 +166,7 @@ class Driver {
     void end(const std::string& fault) {
         if (!std::exchange(alive_, nullptr)) return;
         timer_.cancel();
+        append_watcher_.stop();
         connections().stop();
         if (monitor_) publish_report(!fault.empty());
         program_.on_end(fault);
@@ -185,6 +188,11 @@ class Driver {
         storage.refuse_unfinished_restore();
         storage.refuse_missing_snapshot();
         return storage.start();
+    }
+
+    void on_append_end() {
+        storage_.poll_direct_append();
+        if (storage_.has_ended()) wake();
     }
 
     bool leads() const { return status().leader == options_.id; }
@@ -405,6 +413,7 @@ class Driver {
     std::string fault_;  // Of the machine.
 
     Storage storage_;
+    AppendWatcher<typename Env::Disk::DirectWriter> append_watcher_;
     const std::vector<Member> initial_members_ =
         storage_.start().members.value_or(std::vector<Member>());
     Transport transport_;

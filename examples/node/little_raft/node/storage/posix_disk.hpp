@@ -4,16 +4,21 @@
 #define LITTLE_RAFT_NODE_POSIX_DISK_HPP
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
+#include <array>
+#include <climits>
 #include <csignal>
 #include <filesystem>
 #include <span>
 
 #include "../util/host.hpp"
+#include "direct_writer.hpp"
 #include "disk_error.hpp"
 
 namespace little_raft::node {
@@ -34,6 +39,8 @@ class File {
     File(const File&) = delete;
     ~File() { ::close(fd_); }
 
+    const std::string& path() const { return path_; }
+    int descriptor() const { return fd_; }
     std::uint64_t size() const {
         struct stat status {};
         if (::fstat(fd_, &status) != 0) throw DiskError::of_errno("cannot read " + path_);
@@ -64,11 +71,25 @@ class File {
         while (!bytes.empty()) {
             ssize_t written = ::pwrite(fd_, bytes.data(), bytes.size(), offset_);
             if (written < 0 && errno == EINTR) continue;
+            // The device may need a larger alignment.
+            if (written < 0 && errno == EINVAL && bypasses_cache_ && set_direct(false)) continue;
             if (written < 0) throw DiskError::of_errno("cannot write " + path_);
             bytes.remove_prefix(static_cast<std::size_t>(written));
             offset_ += written;
         }
     }
+    /// Later writes go straight to the disk, if the file system allows that. Their addresses,
+    /// offsets and sizes should be multiples of 4096.
+    void bypass_cache() {
+        if (detail::is_direct_io_disabled() || is_in_memory() || !set_direct(true)) return;
+        // A direct write would have to wait until the cached pages of its range are gone.
+        ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
+        link_ = "/proc/self/fd/" + std::to_string(fd_);
+        PathBuffer buffer;
+        place_ = read_link(buffer);
+        require_in_place();
+    }
+    bool bypasses_cache() const { return bypasses_cache_; }
     void sync() {
         if (::fsync(fd_) != 0) throw DiskError::of_errno("cannot sync " + path_);
     }
@@ -129,8 +150,35 @@ class File {
         if (!exists || found.st_dev != opened_.st_dev || found.st_ino != opened_.st_ino)
             throw DiskError::of_removal(path_);
     }
+    /// For the loop. To follow a path may need the disk, but the kernel knows from memory where an
+    /// open file is, and whether it was deleted. False: ask require_in_place().
+    /// Precondition: bypasses_cache().
+    bool is_surely_in_place() const {
+        PathBuffer buffer;
+        return !place_.empty() && read_link(buffer) == place_;
+    }
 
  private:
+    using PathBuffer = std::array<char, PATH_MAX>;
+
+    bool is_in_memory() const {
+        struct statfs system {};
+        return ::fstatfs(fd_, &system) == 0 && system.f_type == TMPFS_MAGIC;
+    }
+
+    bool set_direct(bool is_direct) {
+        const int flags = ::fcntl(fd_, F_GETFL) & ~O_DIRECT;
+        if (::fcntl(fd_, F_SETFL, is_direct ? flags | O_DIRECT : flags) != 0) return false;
+        bypasses_cache_ = is_direct;
+        return true;
+    }
+
+    /// Empty if /proc is not mounted.
+    std::string_view read_link(PathBuffer& into) const {
+        const ssize_t size = ::readlink(link_.c_str(), into.data(), into.size());
+        return {into.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
+    }
+
     /// It does not ask for the file's times. After that, Linux would stamp each write anew, and
     /// each sync would have to write the inode too.
     bool identify(struct stat& found) const {
@@ -148,6 +196,8 @@ class File {
     int fd_;
     struct stat opened_ {};
     off_t offset_ = 0;
+    bool bypasses_cache_ = false;
+    std::string link_, place_;  // The descriptor's link in /proc, and where it led at first.
 };
 
 /// Makes durable which files a directory has.
@@ -182,6 +232,7 @@ namespace detail {
 template <class D>
 concept Disk = Host<D> && requires(const std::string& path) {
     typename D::File;
+    typename D::DirectWriter;
     { D::exists(path) } -> std::same_as<bool>;
     { D::list(path) } -> std::same_as<std::vector<std::string>>;
     { D::list_directories(path) } -> std::same_as<std::vector<std::string>>;
@@ -201,6 +252,7 @@ concept Disk = Host<D> && requires(const std::string& path) {
 /// Members throw if the disk refuses, unless they say otherwise.
 struct PosixDisk : SystemHost {
     using File = node::File;
+    using DirectWriter = AioWriter;
 
     static bool exists(const std::string& path) { return std::filesystem::exists(path); }
     /// The names of the regular files.

@@ -1,28 +1,31 @@
 // Batches of bytes that are appended to files, each with one write and one sync.
 //
-//     raft.index   which segments there are, and how many bytes of each are known to be whole
-//     raft.N       a segment: batches of marker, size, checksum and content; then maybe zeros
-//     synced       see SyncedSize
-//
-// A checksum covers the one before it, so no batch can be left out or moved. The marker is drawn at
-// random when the log is made, so no client can put it into a batch.
+//     raft.index      see SegmentIndex
+//     raft.N          a segment; see segment_format.hpp
+//     raft.N.packed   a full segment without its padding; see PackedCopy
+//     spare.N         see SpareSegments
+//     synced          see SyncedSize
 //
 // Safety: a batch is written only when the one before it is durable. So only the last one can be
 // torn. A wrong checksum is damage if the marker stands anywhere behind it, or if the index or
 // `synced` knows that the batch was whole. The index is written at each start, each clean stop and
 // each new segment.
 //
-// Batches share sectors. So the disk must leave the bytes outside a write as they were, even when
-// power fails during that write.
+// In the first format, batches share sectors. So the disk must leave the bytes outside a write as
+// they were, even when power fails during that write. In the second format, an append touches no
+// block of an earlier batch.
 #ifndef LITTLE_RAFT_NODE_SEGMENTS_HPP
 #define LITTLE_RAFT_NODE_SEGMENTS_HPP
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "../util/logger.hpp"
 #include "../util/numbers.hpp"
-#include "files.hpp"
+#include "segment_index.hpp"
+#include "segment_writer.hpp"
+#include "spare_segments.hpp"
 #include "synced_size.hpp"
 
 namespace little_raft::node {
@@ -40,20 +43,22 @@ class BasicSegments {
 
  public:
     using OnBatch = std::function<void(std::uint64_t segment, std::string_view content)>;
+    /// Appends the content of a batch to a string.
+    using WriteContent = std::function<void(std::string&)>;
 
     /// Reads all batches and makes them durable. A damaged log is left as it is.
     BasicSegments(std::string directory, std::uint64_t segment_bytes, const Logger& log,
                   const OnBatch& on_batch, LogAccess access = LogAccess::read_write)
         : directory_(std::move(directory)), segment_bytes_(segment_bytes), access_(access) {
-        auto stored = index_file_.template read_value<Contents>();
+        auto stored = SegmentIndex::file_in<Disk>(directory_).template read_value<SegmentIndex>();
         if (!stored || stored->segments.empty()) {
             create();
             return;
         }
         index_ = std::move(*stored);
-        for (Segment& segment : index_.segments) read(segment, log, on_batch);
+        uses_second_format_ = index_.segments.back().has_second_format();
+        for (SegmentRecord& segment : index_.segments) read(segment, log, on_batch);
         if (access_ == LogAccess::read_only) return;
-        file_ = std::make_unique<File>(path_of(last()), O_WRONLY);
         seal();
         remove_unlisted();
     }
@@ -63,67 +68,81 @@ class BasicSegments {
     /// The segment that was written to last.
     std::uint64_t last() const { return index_.segments.back().number; }
 
-    /// `write` appends the content to a string. The batch is durable when this returns.
-    void append(const std::function<void(std::string&)>& write) {
-        if (index_.segments.back().size >= segment_bytes_)
-            unless_short_of_descriptors([&] { begin_segment(last() + 1); });
-        std::uint64_t& end = index_.segments.back().size;
-        batch_.assign(marker()).resize(head_size);
-        write(batch_);
-        const std::uint64_t size = batch_.size();
-        for (std::size_t i = 0; i < 8; ++i)
-            batch_[marker_size + i] = static_cast<char>(size >> (8 * i));
-        checksum_ = checksum_of(batch_);
-        batch_.replace(checksum_at, checksum_size, checksum_);
-        // To sync a file that grew costs several times as much, so small batches find zeros ready.
-        if (end + size > file_size_ && size < zeros_max / 4)
-            batch_.append(std::min(end, zeros_max), '\0');
-        file_->seek(end);
-        file_->write(batch_);
-        file_->sync_data();
-        file_->require_in_place();
-        unless_short_of_descriptors([&] { synced_.write(marker(), last(), end); });
-        file_size_ = std::max(file_size_, end + batch_.size());
-        // The log is read only at a start, and pages that are used again cost less than new ones.
-        if (const std::uint64_t units = (end + size) / cache_unit; units > end / cache_unit)
-            file_->drop_from_cache(0, units * cache_unit);
-        end += size;
-        if (batch_.capacity() > 4 * zeros_max) std::string().swap(batch_);
+    /// The next batch begins a segment in the second format. Version 0.2.0 cannot open the log
+    /// afterwards.
+    void use_second_format() { uses_second_format_ = true; }
+
+    /// The batch is durable when this returns.
+    void append(const WriteContent& write) {
+        begin_segment_if_due();
+        stage(write);
+        write_staged();
     }
+
+    // ----- The steps of append() -----------------------------------------------------------------
+
+    void begin_segment_if_due() {
+        if (!is_segment_due()) return;
+        const std::optional<std::string> copy = writer_->take_packed_copy();
+        if (unless_short_of_descriptors([&] { begin_segment(last() + 1); }) && copy) pack(*copy);
+    }
+    void stage(const WriteContent& write) { writer_->stage(write); }
+    void write_staged() {
+        writer_->write_staged();
+        const std::uint64_t before = std::exchange(index_.segments.back().size, writer_->size());
+        unless_short_of_descriptors([&] { synced_.write(marker(), last(), before); });
+    }
+
+    // ----- Instead of write_staged(), without waiting for the disk; see SegmentWriter ------------
+
+    bool takes_direct_appends() const {
+        return !is_segment_due() && writer_->takes_direct_appends();
+    }
+    bool submit_staged(typename Disk::DirectWriter& direct) {
+        return synced_.can_write_soon() && writer_->submit_staged(direct);
+    }
+    bool end_submitted(DirectResult result) {
+        if (!writer_->end_submitted(result)) return false;
+        const std::uint64_t before = std::exchange(index_.segments.back().size, writer_->size());
+        synced_.write_soon(marker(), last(), before);
+        return true;
+    }
+
+    // ----- The log as a whole --------------------------------------------------------------------
 
     /// Precondition: segment <= last().
     void remove_before(std::uint64_t segment) {
-        const std::uint64_t first = index_.segments.front().number;
-        if (first >= segment) return;
-        Contents shorter = index_;
-        std::erase_if(shorter.segments,
-                      [&](const Segment& other) { return other.number < segment; });
+        if (index_.segments.front().number >= segment) return;
+        const auto kept =
+            std::find_if(index_.segments.begin(), index_.segments.end(),
+                         [&](const SegmentRecord& other) { return other.number >= segment; });
+        const std::vector<SegmentRecord> removed(index_.segments.begin(), kept);
+        SegmentIndex shorter{marker(), {kept, index_.segments.end()}};
         if (!unless_short_of_descriptors([&] { replace_index(std::move(shorter)); })) return;
-        for (std::uint64_t number = first; number < segment; ++number)
-            Disk::remove(path_of(number));
+        for (const SegmentRecord& old : removed) retire(old);
     }
 
     /// Records that all batches are whole, so that damage to the last one is noticed, too.
     void seal() {
-        file_size_ = index_.segments.back().size;
-        file_->truncate(file_size_);
-        file_->sync();
-        file_->require_in_place();
-        index_file_.write(to_bytes(index_));
+        writer_->trim();
+        writer_->sync();
+        writer_->require_in_place();
+        index_.write_to<Disk>(directory_);
         synced_.remove();
+        spares_.remove_all();
     }
 
     /// Throws if a file of the log is gone.
     void require_files() const {
-        require_present<Disk>(index_file_.path);
-        for (const Segment& segment : index_.segments)
-            require_present<Disk>(path_of(segment.number));
+        require_present<Disk>(index_path());
+        for (const SegmentRecord& segment : index_.segments)
+            require_present<Disk>(path_of(segment));
     }
 
     /// Whether anything was ever appended in this directory.
     static bool has_batches(const std::string& directory) {
         for (const std::string& name : Disk::list(directory))
-            if (number_of(name) && Disk::size_of(directory + "/" + name) > 0) return true;
+            if (is_segment(name) && Disk::size_of(directory + "/" + name) > 0) return true;
         return false;
     }
 
@@ -131,117 +150,152 @@ class BasicSegments {
     static void destroy(const std::string& directory) {
         Disk::remove(directory + "/raft.index");
         for (const std::string& name : Disk::list(directory))
-            if (number_of(name)) Disk::remove(directory + "/" + name);
+            if (is_segment(name)) Disk::remove(directory + "/" + name);
+        SpareSegments<Disk>(directory, 0).remove_all();
     }
 
  private:
-    struct Segment {
-        std::uint64_t number, size;
-    };
-    struct Contents {
-        std::string marker;
-        std::vector<Segment> segments;
-    };
+    static constexpr std::string_view packed_suffix = ".packed";
 
-    static constexpr std::size_t marker_size = 8, checksum_at = 16, checksum_size = 8,
-                                 head_size = 24;
-    static constexpr std::uint64_t zeros_max = std::uint64_t{512} << 10;
-    static constexpr std::uint64_t cache_unit = std::uint64_t{512} << 10;
-
-    std::string path_of(std::uint64_t segment) const {
-        return fmt::format("{}/raft.{}", directory_, segment);
+    std::string index_path() const { return SegmentIndex::file_in<Disk>(directory_).path; }
+    std::string path_of(const SegmentRecord& segment) const {
+        return fmt::format("{}/raft.{}{}", directory_, segment.number,
+                           segment.is_packed ? packed_suffix : "");
     }
-    static std::optional<std::uint64_t> number_of(const std::string& name) {
-        return name.starts_with("raft.") ? to_positive(name.substr(5)) : std::nullopt;
-    }
-
-    /// Of the batch that comes next.
-    std::string checksum_of(std::string_view batch) const {
-        return sha256({checksum_, batch.substr(0, checksum_at), batch.substr(head_size)})
-            .substr(0, checksum_size);
+    static bool is_segment(std::string_view name) {
+        if (name.ends_with(packed_suffix)) name.remove_suffix(packed_suffix.size());
+        return name.starts_with("raft.") && to_positive(name.substr(5));
     }
 
     void create() {
         if (access_ == LogAccess::read_only || has_batches(directory_))
-            throw DiskError::of_damage(index_file_.path + " is missing");
-        index_.marker = Disk::random_bytes(marker_size);
+            throw DiskError::of_damage(index_path() + " is missing");
+        index_.marker = Disk::random_bytes(log_marker_size);
         begin_segment(1);
     }
 
-    void replace_index(Contents next) {
-        index_file_.write(to_bytes(next));
+    void replace_index(SegmentIndex next) {
+        next.write_to<Disk>(directory_);
         index_ = std::move(next);
     }
 
+    bool is_segment_due() const {
+        const SegmentRecord& segment = index_.segments.back();
+        return segment.size >= segment_bytes_ || segment.has_second_format() != uses_second_format_;
+    }
+
     void begin_segment(std::uint64_t number) {
-        if (file_) file_->require_in_place();
-        auto next = std::make_unique<File>(path_of(number), O_WRONLY | O_CREAT | O_TRUNC);
+        if (writer_) writer_->require_in_place();
+        SegmentRecord next{number, 0, uses_second_format_ ? Disk::tuning().log_block_bytes : 0};
+        const std::string path = path_of(next);
+        Disk::remove(path);  // An earlier attempt may have lacked descriptors.
+        next.is_reused = spares_.reuse_as(path);
+        auto file = std::make_unique<File>(path, O_WRONLY | O_CREAT);
         // Safety: the index never names a file that a crash can lose.
         File(directory_, O_RDONLY | O_DIRECTORY).sync();
-        const std::uint64_t used = file_ ? index_.segments.back().size : 0;
-        Contents longer = index_;
-        longer.segments.push_back({number, 0});
+        const bool trims = writer_ && !index_.segments.back().has_second_format();
+        SegmentIndex longer = index_;
+        longer.segments.push_back(next);
         replace_index(std::move(longer));
-        if (file_) file_->truncate(used);
-        file_ = std::move(next);
-        checksum_ = std::to_string(number);
-        file_size_ = 0;
+        if (trims) writer_->trim();
+        writer_.emplace(std::move(file), next, BatchChain(marker(), next),
+                        PackedCopy(next, segment_bytes_), buffer_);
+    }
+
+    /// Replaces the segment before the last by its copy. During a shortage it stays as it is.
+    void pack(std::string_view copy) {
+        SegmentIndex changed = index_;
+        SegmentRecord& packed = changed.segments[changed.segments.size() - 2];
+        const SegmentRecord padded = packed;
+        packed = {padded.number, copy.size(), padded.block_bytes, false, /*is_packed=*/true};
+        const std::string path = path_of(packed);
+        try {
+            write_new_file(path, copy);
+            replace_index(std::move(changed));
+        } catch (const DiskError& error) {
+            if (!error.is_shortage()) throw;
+            return Disk::discard(path);
+        }
+        retire(padded);
+    }
+
+    void write_new_file(const std::string& path, std::string_view bytes) const {
+        File directory(directory_, O_RDONLY | O_DIRECTORY);
+        File file(path, O_WRONLY | O_CREAT | O_TRUNC);
+        file.write(bytes);
+        file.sync();
+        file.drop_from_cache(0, bytes.size());
+        sync_renamed(directory);
+    }
+
+    /// For a segment that the index no longer names.
+    void retire(const SegmentRecord& segment) {
+        if (!segment.has_padding()) return Disk::remove(path_of(segment));
+        spares_.keep(path_of(segment), segment.number);
     }
 
     void remove_unlisted() const {
+        std::set<std::string> listed;
+        for (const SegmentRecord& segment : index_.segments) listed.insert(path_of(segment));
         for (const std::string& name : Disk::list(directory_))
-            if (auto number = number_of(name); number && *number < index_.segments[0].number)
-                Disk::remove(path_of(*number));
+            if (is_segment(name) && !listed.contains(directory_ + "/" + name))
+                Disk::remove(directory_ + "/" + name);
     }
 
-    /// The content of the batch that `rest` begins with, if that is whole.
-    std::optional<std::string_view> take_batch(std::string_view& rest) {
-        if (rest.size() < head_size || !rest.starts_with(marker())) return std::nullopt;
-        std::uint64_t size = 0;
-        for (std::size_t i = 8; i-- > 0;)
-            size = size << 8 | static_cast<unsigned char>(rest[marker_size + i]);
-        if (size < head_size || size > rest.size()) return std::nullopt;
-        std::string_view batch = rest.substr(0, size);
-        if (batch.substr(checksum_at, checksum_size) != checksum_of(batch)) return std::nullopt;
-        checksum_ = batch.substr(checksum_at, checksum_size);
-        rest.remove_prefix(size);
-        return batch.substr(head_size);
+    // ----- At a start ----------------------------------------------------------------------------
+
+    /// A crash may have come before the index named the next segment. Then the file is empty, or it
+    /// is a spare file, whose batches have other markers.
+    void refuse_outdated_index() const {
+        for (const bool is_packed : {false, true}) {
+            const std::string next = path_of({.number = last() + 1, .is_packed = is_packed});
+            if (!Disk::exists(next) || Disk::size_of(next) == 0) continue;
+            std::string head(log_marker_size, '\0');
+            File(next, O_RDONLY).read(0, head);
+            if (!uses_second_format_ || head == segment_marker(marker(), last() + 1))
+                throw DiskError::of_damage(index_path() + " is older than " + next);
+        }
     }
 
-    void read(Segment& segment, const Logger& log, const OnBatch& on_batch) {
-        const std::string path = path_of(segment.number), next = path_of(last() + 1);
+    void read(SegmentRecord& segment, const Logger& log, const OnBatch& on_batch) {
+        const std::string path = path_of(segment);
         if (!Disk::exists(path)) throw DiskError::of_damage(path + " is missing");
-        if (Disk::exists(next) && Disk::size_of(next) > 0)
-            throw DiskError::of_damage(index_file_.path + " is older than " + next);
+        if (segment.number == index_.segments.front().number) refuse_outdated_index();
         const std::string bytes = File(path, O_RDONLY).read_all();
         std::string_view rest = bytes;
-        checksum_ = std::to_string(segment.number);
-        while (auto content = take_batch(rest)) on_batch(segment.number, *content);
-        const std::uint64_t whole = bytes.size() - rest.size();
-        const std::uint64_t durable =
-            std::max(segment.size, synced_.read(marker(), segment.number));
-        if (whole < durable || rest.find(marker(), 1) != rest.npos)
+        BatchChain chain(marker(), segment);
+        PackedCopy copy(segment, segment_bytes_);
+        std::uint64_t whole = 0, last_begins = 0;
+        while (const auto batch = chain.take(rest)) {
+            on_batch(segment.number, batch->substr(chain.head_size()));
+            last_begins = std::exchange(whole, bytes.size() - rest.size());
+            if (segment.number == last()) copy.add(*batch, whole);
+        }
+        // `synced` counts the padding.
+        const std::uint64_t synced = segment.is_packed ? 0 : synced_.read(marker(), segment.number);
+        if (whole < std::max(segment.size, synced) || rest.find(chain.marker(), 1) != rest.npos)
             throw DiskError::of_damage(fmt::format("{} is damaged at byte {}", path, whole));
-        if (rest.find_first_not_of('\0') != rest.npos)
+        if (chain.shows_torn_write(rest))
             log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
-        if (access_ == LogAccess::read_only) return;
+        if (access_ == LogAccess::read_only || segment.number != last()) return;
         // After a sync that failed, the system may show bytes that it will never write by itself.
-        File file(path, O_WRONLY);
-        file.seek(segment.size);
-        file.write(std::string_view(bytes).substr(segment.size, whole - segment.size));
+        const std::uint64_t durable = std::max(segment.size, last_begins);
+        auto file = std::make_unique<File>(path, O_WRONLY);
+        file->seek(durable);
+        file->write(std::string_view(bytes).substr(durable, whole - durable));
         segment.size = whole;
+        writer_.emplace(std::move(file), segment, std::move(chain), std::move(copy), buffer_);
     }
 
     std::string directory_;
     std::uint64_t segment_bytes_;
     LogAccess access_;
+    bool uses_second_format_ = false;
     SyncedSize<Disk> synced_{directory_};
-    BasicCheckedFile<Disk> index_file_{directory_ + "/raft.index", "little_raft log 1\n"};
-    Contents index_;
-    std::unique_ptr<File> file_;   // The last segment,
-    std::uint64_t file_size_ = 0;  // ... with its zeros.
-    std::string checksum_;         // Of the last batch.
-    std::string batch_;            // Kept for its memory.
+    SpareSegments<Disk> spares_{directory_, segment_bytes_};
+    SegmentIndex index_;
+    BatchBuffer buffer_;
+    std::optional<SegmentWriter<Disk>> writer_;
 };
 
 }  // namespace detail

@@ -1,5 +1,5 @@
-// What a replica keeps on disk. It syncs in a thread of its own, so that the replica goes on
-// meanwhile.
+// What a replica keeps on disk. The replica goes on during a sync: a thread of the storage waits
+// for the disk, or the loop submits a direct append and later hears of its end.
 //
 //     raft.index, raft.N   term, vote and log; see Segments
 //     snapshot             the last one; see SnapshotStore
@@ -69,6 +69,7 @@ class DiskStorage {
     DiskStorage(const StorageOptions& options, std::function<void()> ended)
         : ended_(std::move(ended)),
           directory_(Disk::absolute(options.directory)),
+          cluster_version_of_log_blocks_(options.cluster_version_of_log_blocks),
           lock_(directory_) {
         auto found = Origin::read_from<Disk>(directory_);
         if (found) require_version(found->cluster_version, options.cluster_version_max);
@@ -94,6 +95,7 @@ class DiskStorage {
     /// Waits for the sync that is on. Nothing may be written afterwards.
     void close() {
         if (closes_.exchange(true)) return;
+        await_direct_append();
         worker_.post([this] { attempt([this] { log_->seal(); }); });
         worker_.stop();
     }
@@ -137,7 +139,10 @@ class DiskStorage {
     /// For a program that has no loop. Throws DiskError if the sync fails.
     void sync_and_wait() {
         std::optional<bool> written;
-        while (!(written = sync())) worker_.drain();
+        while (!(written = sync())) {
+            await_direct_append();
+            worker_.drain();
+        }
         if (!*written) throw DiskError(error());
     }
 
@@ -290,6 +295,16 @@ class DiskStorage {
         if (std::exchange(origin_.node_version, version) != version) save_origin();
     }
 
+    // ----- Direct appends ------------------------------------------------------------------------
+
+    /// From now on, the loop submits small batches itself where the system allows that. The caller
+    /// must watch the writer, and call poll_direct_append() when a write has ended.
+    typename Disk::DirectWriter& enable_direct_appends() { return direct_.emplace(); }
+    void poll_direct_append() {
+        if (!is_submitted_) return;
+        if (const auto result = direct_->poll()) end_direct_append(*result);
+    }
+
     // ----- What the loop asks --------------------------------------------------------------------
 
     /// True once a sync has ended of which the replica has not heard yet.
@@ -311,6 +326,7 @@ class DiskStorage {
         std::uint64_t syncs = 0;
         std::chrono::microseconds last{};   ///< How long the last one took, its writes included,
         std::chrono::microseconds usual{};  ///< ... and how long they usually do.
+        std::uint64_t direct_appends = 0;   ///< The syncs that needed no thread.
     };
     Figures figures() {
         std::lock_guard lock(mutex_);
@@ -322,7 +338,11 @@ class DiskStorage {
     struct Job : LogChanges<T, Config> {
         std::shared_ptr<const Snapshot> snapshot;
         std::shared_ptr<Draft> received;
+        bool uses_log_blocks = false;
     };
+
+    /// To encode a larger batch would hold up the loop for longer than to wake the thread.
+    static constexpr std::size_t direct_bytes_max = std::size_t{256} << 10;
 
     void log_size(const Logger& log) const {
         double of_log = 0, of_snapshot = 0;
@@ -381,8 +401,10 @@ class DiskStorage {
 
     void save_origin(bool is_hint = false) {
         origin_writer_.save(origin_, is_hint);
+        ++origin_jobs_;
         worker_.post([this] {
             attempt([this] { await_descriptors([this] { origin_writer_.flush(); }); });
+            --origin_jobs_;
             ended_();
         });
     }
@@ -390,23 +412,66 @@ class DiskStorage {
     void begin() {
         before_sync();
         job_ = std::exchange(next_, {});
+        // Safety: the job that records the version precedes this job.
+        job_.uses_log_blocks = cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;
         sync_began_ = Disk::now();
-        worker_.post([this] { write_job(); });
+        if (may_append_directly()) return begin_direct_append();
+        worker_.post([this] { run_job([this] { write(); }); });
+    }
+
+    /// Whatever needs more than one write to the last segment is left to the thread.
+    bool may_append_directly() {
+        if (!direct_ || !direct_->is_available() || has_failed_) return false;
+        // Safety: a batch must not overtake the file `replica`, or a snapshot.
+        if (origin_jobs_ > 0 || job_.snapshot || job_.received || job_.compacted) return false;
+        if (sync_began_ >= next_file_check_) return false;
+        if (!log_->segments().takes_direct_appends()) return false;
+        std::size_t bytes = 0;
+        for (const auto& entry : job_.entries) bytes += bytes_of(entry);
+        return bytes <= direct_bytes_max;
+    }
+
+    void begin_direct_append() {
+        attempt([this] {
+            log_->stage(job_);
+            is_submitted_ = log_->segments().submit_staged(*direct_);
+        });
+        if (!is_submitted_) leave_staged_to_thread();
+    }
+
+    void end_direct_append(detail::DirectResult result) {
+        is_submitted_ = false;
+        bool is_durable = false;
+        attempt([&] { is_durable = log_->segments().end_submitted(result); });
+        if (!is_durable && !has_failed_) return leave_staged_to_thread();
+        count_sync(sync_began_, /*is_direct=*/true);
+        works_ = false;
+    }
+
+    void await_direct_append() {
+        if (is_submitted_) end_direct_append(direct_->wait());
+    }
+
+    void leave_staged_to_thread() {
+        worker_.post([this] { run_job([this] { log_->write_staged(); }); });
     }
 
     // ----- In the background ---------------------------------------------------------------------
 
-    void write_job() {
+    void run_job(const std::function<void()>& job) {
         const Time began = Disk::now();
-        attempt([this] { write(); });
-        count_sync(std::chrono::duration_cast<std::chrono::microseconds>(Disk::now() - began));
+        attempt(job);
+        count_sync(began, /*is_direct=*/false);
         works_ = false;
         ended_();
     }
 
-    void count_sync(std::chrono::microseconds took) {
+    void count_sync(Time began, bool is_direct) {
+        const auto took =
+            std::chrono::duration_cast<std::chrono::microseconds>(Disk::now() - began);
         std::lock_guard lock(mutex_);
+        figures_.direct_appends += is_direct;
         ++figures_.syncs;
         figures_.last = took;
         figures_.usual += (took - figures_.usual) / 8;
@@ -447,6 +512,7 @@ class DiskStorage {
                     *write_draft(*snapshot, snapshots_.begin_received(head_of(*snapshot))));
             });
         if (job_.received) await_descriptors([this] { snapshots_.install(*job_.received); });
+        if (job_.uses_log_blocks) log_->segments().use_second_format();
         log_->write(job_);
         if (Disk::now() >= next_file_check_) require_files();
     }
@@ -463,12 +529,13 @@ class DiskStorage {
     Time opened_ = Disk::now();
     std::function<void()> ended_;
     std::string directory_;
+    std::uint64_t cluster_version_of_log_blocks_;
     detail::BasicDirectoryLock<Disk> lock_;
     Snapshots snapshots_{directory_, lock_};
     std::mutex draft_mutex_;  // Of write_snapshot.
     std::string origin_path_ = Origin::file_in<Disk>(directory_).path;
     detail::OriginWriter<Disk> origin_writer_{directory_, lock_};
-    std::optional<detail::Wal<T, Config, Disk>> log_;  // After the constructor, for the worker.
+    std::optional<detail::Wal<T, Config, Disk>> log_;  // For whoever runs the sync.
     StoredState<T, Config> stored_;                    // Until load() takes it.
     Time next_file_check_ = {};
     bool has_log_ = false;
@@ -481,6 +548,9 @@ class DiskStorage {
     bool busy_ = false;  // The replica waits for a sync.
     Time sync_began_ = {};
     std::atomic<bool> works_ = false, has_failed_ = false, closes_ = false;
+    std::atomic<int> origin_jobs_ = 0;  // That have not ended.
+    std::optional<typename Disk::DirectWriter> direct_;
+    bool is_submitted_ = false;  // The sync that is on is a direct append.
 
     std::mutex mutex_;  // Of the next two.
     std::string error_;

@@ -50,6 +50,7 @@ class Wal {
     }
 
     const std::string& marker() const { return segments_.marker(); }
+    BasicSegments<Disk>& segments() { return segments_; }
     void seal() { segments_.seal(); }
     void require_files() const { segments_.require_files(); }
 
@@ -64,12 +65,19 @@ class Wal {
 
     /// All of it is durable when this returns. A crash leaves all of it or nothing.
     void write(const LogChanges<T, Config>& changes) {
+        segments_.begin_segment_if_due();
+        stage(changes);
+        write_staged();
+    }
+
+    /// The first half of write(). It does not touch the disk.
+    void stage(const LogChanges<T, Config>& changes) {
         if (changes.vote) std::tie(term_, voted_for_) = *changes.vote;
         if (changes.compacted) compact(*changes.compacted);
         const Index first = changes.first.value_or(last_ + 1);
         if (first <= base_.index || first > last_ + 1)
             throw DiskError("entries were appended that do not continue the log");
-        segments_.append([&](std::string& batch) {
+        segments_.stage([&](std::string& batch) {
             std::size_t bytes = batch.size() + 128;
             for (const auto& entry : changes.entries) bytes += bytes_of(entry);
             make_room(batch, bytes);
@@ -81,6 +89,11 @@ class Wal {
         });
         note_terms(first, changes.entries);
         ends_[segments_.last()] = last_ = first + changes.entries.size() - 1;
+    }
+
+    /// The second half.
+    void write_staged() {
+        segments_.write_staged();
         while (ends_.size() > 1 && ends_.begin()->second <= base_.index) ends_.erase(ends_.begin());
         segments_.remove_before(ends_.begin()->first);
     }

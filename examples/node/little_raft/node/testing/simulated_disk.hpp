@@ -7,6 +7,7 @@
 
 #include <span>
 
+#include "../storage/direct_writer.hpp"
 #include "fiber.hpp"
 #include "volume.hpp"
 
@@ -122,6 +123,12 @@ inline Volume& operate(const std::string& what) {
     return volume;
 }
 
+/// The same for the whole life of a process.
+inline Volume::Appends appends_of(const Process& process) {
+    const auto draw = mix(static_cast<std::uint64_t>(process.clock_offset.count()), 0) % 6;
+    return process.volume.appends.value_or(Volume::Appends{std::min(static_cast<int>(draw), 2)});
+}
+
 class SimulatedFile {
  public:
     SimulatedFile(const std::string& path, int flags) : path_(path), inode_(volume_.find(path)) {
@@ -140,6 +147,7 @@ class SimulatedFile {
         if (holds_lock_) inode_->is_locked = false;
     }
 
+    const std::string& path() const { return path_; }
     std::uint64_t size() const { return inode_->visible.size(); }
     std::size_t read(std::uint64_t offset, std::span<char> into) const {
         return inode_->visible.copy(into.data(), into.size(), std::min(offset, size()));
@@ -154,7 +162,7 @@ class SimulatedFile {
         const std::string_view fitting =
             bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
         Process::current->scheduler.note(fitting);
-        inode_->change({offset_, std::string(fitting)});
+        inode_->change({offset_, std::string(fitting), bypasses_cache_});
         volume_.use_bandwidth(fitting, Process::current->scheduler.now());
         offset_ += fitting.size();
         if (fitting.size() == bytes.size()) return;
@@ -165,6 +173,10 @@ class SimulatedFile {
         operate("cut " + path_);
         inode_->change({size, std::nullopt});
     }
+    void bypass_cache() {
+        bypasses_cache_ = appends_of(*Process::current) != Volume::Appends::through_cache;
+    }
+    bool bypasses_cache() const { return bypasses_cache_; }
     void sync() {
         if (volume_.begin_operation(path_)) return inode_->sync();
         // As in Linux, what failed stays visible, and no later sync writes it.
@@ -180,20 +192,81 @@ class SimulatedFile {
     void free_if_deleted() const {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
     void require_in_place() const {
-        if (volume_.find(path_) != inode_) throw DiskError::of_removal(path_);
+        if (!is_surely_in_place()) throw DiskError::of_removal(path_);
     }
+    bool is_surely_in_place() const { return volume_.find(path_) == inode_; }
 
  private:
     Volume& volume_ = Process::current->volume;
     std::string path_;
     std::shared_ptr<Inode> inode_;
     std::size_t offset_ = 0;
-    bool holds_lock_ = false;
+    bool holds_lock_ = false, bypasses_cache_ = false;
+};
+
+/// As AioWriter. The bytes reach the disk in one job, and become durable at its end.
+class SimulatedDirectWriter {
+ public:
+    /// Called on the loop when a write has ended.
+    std::function<void()> on_end;
+
+    bool is_available() const { return appends_of(process_) == Volume::Appends::direct_on_loop; }
+
+    bool submit(SimulatedFile& file, std::uint64_t offset, std::string_view bytes) {
+        if (offset + bytes.size() > file.size())
+            throw std::logic_error("a direct append that extends its file blocks the loop");
+        if (process_.random.one_in(32)) return false;
+        worker_.post([this, &file, offset, bytes] {
+            result_ = write(file, offset, bytes);
+            process_.scheduler.after(
+                {}, [life = std::weak_ptr(self_)] { tell_loop(life); }, &process_);
+        });
+        return true;
+    }
+    std::optional<DirectResult> poll() { return std::exchange(result_, std::nullopt); }
+    DirectResult wait() {
+        worker_.drain();
+        return poll().value();
+    }
+
+ private:
+    static void tell_loop(const std::weak_ptr<SimulatedDirectWriter*>& life) {
+        if (const auto self = life.lock(); self && (*self)->on_end) (*self)->on_end();
+    }
+
+    /// Now and then the system declines a write, of which a part may have reached the disk.
+    DirectResult write(SimulatedFile& file, std::uint64_t offset, std::string_view bytes) {
+        const bool declines = process_.random.one_in(16);
+        try {
+            file.seek(offset);
+            file.write(declines ? bytes.substr(0, bytes.size() / 2) : bytes);
+            if (declines) return {};
+            file.sync_data();
+        } catch (const DiskError& error) {
+            return {.error = error.code};
+        }
+        ++process_.volume.direct_appends;
+        return {.is_durable = true};
+    }
+
+    Process& process_ = *Process::current;
+    std::shared_ptr<SimulatedDirectWriter*> self_ = std::make_shared<SimulatedDirectWriter*>(this);
+    std::optional<DirectResult> result_;
+    SimulatedWorker worker_;  // Last, because its jobs use the others.
 };
 
 /// Satisfies Disk.
 struct SimulatedDisk : SimulatedHost {
     using File = SimulatedFile;
+    using DirectWriter = SimulatedDirectWriter;
+
+    /// The log's blocks and its spare files suit the small segments of a run.
+    static Tuning tuning() {
+        Tuning lowered = SimulatedHost::tuning();
+        lowered.log_block_bytes = Inode::block_bytes;
+        lowered.spare_segments_max = 2;
+        return lowered;
+    }
 
     static bool exists(const std::string& path) { return volume().find(path) != nullptr; }
     static std::vector<std::string> list(const std::string& directory) {

@@ -17,7 +17,10 @@ struct Inode {
     struct Change {
         std::size_t offset;
         std::optional<std::string> bytes;
+        bool is_direct = false;
     };
+    /// A direct write that is torn may ruin each block that it touches, as a whole.
+    static constexpr std::size_t block_bytes = 128;
 
     void change(Change change) {
         apply(change, visible);
@@ -43,7 +46,8 @@ struct Inode {
     void lose_sectors(Random& random) {
         constexpr std::size_t sector = 64;  // Small, so that small batches tear, too.
         const std::uint64_t kept_of_four = random.below(5);
-        for (const auto& [offset, bytes] : std::exchange(unsynced, {})) {
+        for (const auto& [offset, bytes, is_direct] : std::exchange(unsynced, {})) {
+            if (is_direct && kept_of_four % 2 == 1) ruin_blocks(offset, bytes->size());
             if (!bytes && random.below(4) < kept_of_four) durable.resize(offset);
             for (std::size_t at = 0; bytes && at < bytes->size();) {
                 const std::size_t size = sector - (offset + at) % sector;
@@ -53,6 +57,12 @@ struct Inode {
             }
         }
         visible = durable;
+    }
+
+    void ruin_blocks(std::size_t offset, std::size_t size) {
+        const std::size_t end = std::min(offset + size, durable.size());
+        for (std::size_t at = offset - offset % block_bytes; at < end; at += block_bytes)
+            apply({at, std::string(block_bytes, '?')}, durable);
     }
 
     static void apply(const Change& change, std::string& to) {
@@ -89,6 +99,10 @@ class Volume {
     };
 
     Faults faults;
+    /// How a process can append to its log. Nothing: each process draws a way.
+    enum class Appends { through_cache, direct_in_job, direct_on_loop };
+    std::optional<Appends> appends;
+    std::uint64_t direct_appends = 0;    ///< That have ended on the loop.
     Duration least_latency = {};         ///< Of a job.
     std::uint64_t bytes_per_second = 0;  ///< See Bandwidths::disk.
     Time busy_until = {};                ///< With the bytes that were written so far.

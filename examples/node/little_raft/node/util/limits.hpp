@@ -42,6 +42,10 @@ struct Tuning {
     std::size_t kept_answer_bytes_max = std::size_t{8} << 20;
     /// The commands that a replica proposes before it has measured anything; see FlightWindow.
     std::size_t first_window = 16;
+    /// In the log's second format, each batch begins at a multiple of this.
+    std::uint64_t log_block_bytes = 4096;
+    /// The spare files of the log take at most the room of so many segments.
+    std::uint64_t spare_segments_max = 16;
 };
 
 }  // namespace detail

@@ -1,0 +1,41 @@
+// The batches of the last segment without their padding.
+//
+// A single small command takes a whole block. So that the log does not grow by a block for each
+// command, a full segment that is mostly padding is replaced by this copy.
+#ifndef LITTLE_RAFT_NODE_PACKED_COPY_HPP
+#define LITTLE_RAFT_NODE_PACKED_COPY_HPP
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "segment_format.hpp"
+
+namespace little_raft::node::detail {
+
+class PackedCopy {
+ public:
+    PackedCopy(const SegmentRecord& segment, std::uint64_t segment_bytes)
+        : allowance_(segment_bytes / 16) {
+        if (segment.has_padding()) bytes_.emplace();
+    }
+
+    /// With this batch and its padding, the segment has `segment_size` bytes. The copy is given up
+    /// as soon as it is well above half of that, so that large batches are not copied in vain.
+    void add(std::string_view batch, std::uint64_t segment_size) {
+        if (bytes_ && bytes_->size() + batch.size() > segment_size / 2 + allowance_) bytes_.reset();
+        if (bytes_) bytes_->append(batch);
+    }
+
+    /// Nothing if packing does not pay.
+    std::optional<std::string> take() { return std::exchange(bytes_, std::nullopt); }
+
+ private:
+    std::uint64_t allowance_;
+    std::optional<std::string> bytes_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_PACKED_COPY_HPP

@@ -1,0 +1,49 @@
+// The file `raft.index`: which segments the log has, and how many bytes of each are known to be
+// whole.
+#ifndef LITTLE_RAFT_NODE_SEGMENT_INDEX_HPP
+#define LITTLE_RAFT_NODE_SEGMENT_INDEX_HPP
+
+#include <vector>
+
+#include "files.hpp"
+#include "segment_format.hpp"
+
+namespace little_raft::node::detail {
+
+struct SegmentIndex {
+    std::string marker;
+    /// By their numbers. No segment in the first format follows a segment in the second.
+    std::vector<SegmentRecord> segments;
+
+    /// Version 0.2.0 refuses the second format, which is written once a segment has it.
+    template <class Disk>
+    static BasicCheckedFile<Disk> file_in(const std::string& directory) {
+        return {directory + "/raft.index", "little_raft log 1\n", "little_raft log 2\n"};
+    }
+
+    template <class Disk>
+    void write_to(const std::string& directory) const {
+        auto file = file_in<Disk>(directory);
+        if (!segments.back().has_second_format()) return file.write(to_bytes(in_first_format()));
+        file.format = file.other_format;
+        file.write(to_bytes(*this));
+    }
+
+    struct FirstFormat {
+        struct Segment {
+            std::uint64_t number, size;
+        };
+        std::string marker;
+        std::vector<Segment> segments;
+    };
+    FirstFormat in_first_format() const {
+        FirstFormat index{marker, {}};
+        for (const SegmentRecord& segment : segments)
+            index.segments.push_back({segment.number, segment.size});
+        return index;
+    }
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SEGMENT_INDEX_HPP
