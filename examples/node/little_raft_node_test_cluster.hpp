@@ -181,13 +181,26 @@ class NodeTestCluster {
         if (!nodes_[index]) throw misuse(index, "is stopped");
     }
 
-    /// The first start and each new cluster version need all replicas.
+    /// The version of the machine that comes into force once all replicas run.
+    std::uint64_t reachable_node_version() {
+        std::uint64_t version = 1;
+        if constexpr (node::detail::DeclaresVersion<M>)
+            if (site_.cluster_version() >= node::detail::version_of_programs)
+                version = node::detail::declared_version<M>();
+        for (std::size_t index = 0; index < size(); ++index)
+            version = std::min(version, options(index).hold_version.value_or(version));
+        return version;
+    }
+
+    /// The first start and each new version need all replicas.
     void wait_for_beginning() {
         const Time deadline = deadline_after(site_.settings.timeout);
+        const std::uint64_t node_version = reachable_node_version();
         for (std::size_t index = 0; index < size(); ++index)
             for (;;) {
                 const NodeStatus status = nodes_[index]->status();
-                if (!status.identity.empty() && status.cluster_version >= site_.cluster_version())
+                if (!status.identity.empty() && status.cluster_version >= site_.cluster_version() &&
+                    status.node_version >= node_version)
                     break;
                 if (status.stopped || !pause_before(deadline))
                     throw failure("the cluster has not begun");

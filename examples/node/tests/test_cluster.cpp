@@ -14,6 +14,12 @@ struct Words {
     std::set<std::string> all;
 };
 
+struct Versioned {
+    static constexpr std::uint64_t node_version = 3;
+    using Command = int;
+    std::uint64_t apply(int, const NodeApplyContext& context) { return context.version; }
+};
+
 bool has_applied(Node<Words>& replica, const std::string& word) {
     return replica.read_local(&Words::all).get().contains(word);
 }
@@ -344,6 +350,22 @@ TEST_CASE("test_clusters_run_side_by_side") {
     for (std::size_t sum = 0; sum < 4; ++sum)
         sums.push_back(std::async(std::launch::async, count_to, sum));
     for (std::size_t sum = 0; sum < 4; ++sum) CHECK(sums[sum].get() == sum);
+}
+
+TEST_CASE("test_cluster_begins_at_the_highest_version") {
+    NodeTestCluster<Versioned> nodes;
+    for (std::size_t i = 0; i < nodes.size(); ++i) CHECK(nodes[i].status().node_version == 3);
+}
+
+TEST_CASE("test_cluster_begins_at_a_held_version") {
+    const auto hold = [](std::size_t, NodeOptions& options) {
+        options.hold_version = 2;
+        options.timeout = 60s;
+    };
+    NodeTestCluster<Versioned> nodes({.configure = hold});
+    CHECK(nodes[0].submit(0).get() == 2);
+    nodes[0].release_version().get();
+    CHECK(nodes[0].submit(0).get() == 3);
 }
 
 TEST_CASE("test_cluster_dials_no_other_cluster") {
