@@ -3,6 +3,7 @@ import contextlib
 import ctypes
 import json
 import os
+import random
 import select
 import signal
 import subprocess
@@ -84,10 +85,15 @@ class Replica:
             raise Failure(f"a replica ended with status {self.process.returncode}")
 
 
-def own_host(first: int) -> str:
+def own_host() -> str:
     """An address on loopback that no other run has."""
     pid = os.getpid()
-    return f"127.{first + (pid >> 16)}.{pid >> 8 & 255}.{pid & 255}"
+    return f"127.{128 + (pid >> 16)}.{pid >> 8 & 255}.{pid & 255}"
+
+
+def random_host() -> str:
+    """One of eight million addresses on loopback, so that a run can have several clusters with the same ports."""
+    return f"127.{random.randrange(1, 128)}.{random.randrange(256)}.{random.randrange(1, 255)}"
 
 
 def leader_first(replicas: list[Replica]) -> list[Replica]:
@@ -104,8 +110,8 @@ def leader_first(replicas: list[Replica]) -> list[Replica]:
 def cluster(program: Command, more: str, timeout: float, relay: Path | None = None,
             round_trip_ms: int = 0) -> Iterator[list[Replica]]:
     """Yields the replicas of a new cluster, the leader first. Each order must end within `timeout` seconds."""
-    host = own_host(128)
-    bind = own_host(192) if round_trip_ms else host
+    host = random_host()
+    bind = random_host() if round_trip_ms else host
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with contextlib.ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=OUT)))
