@@ -4,6 +4,8 @@
 // instantiates few machines.
 #include "journal.hpp"
 #include "little_raft/node/engine/state/replicated_state.hpp"
+#include "little_raft/node/operations/metrics.hpp"
+#include "little_raft/node/operations/status.hpp"
 
 namespace {
 
@@ -310,6 +312,41 @@ TEST_CASE("versions_are_shown_by_inspect") {
     CHECK(eventually([&] { return cluster.status(1).raft.snapshot.index >= applied; }));
     cluster.stop(1);
     CHECK(has(cluster.recover(inspect, {1, 1}), lines));
+}
+
+TEST_CASE("versions_are_shown_by_status_and_metrics") {
+    using namespace node::detail;
+    Report report{.members = {{.id = {1}, .address = "a:1", .program = {3, 2, "runs with a hold"}},
+                              {.id = {2}, .address = "b:1"}},
+                  .node_version = 2};
+    const std::vector<std::string> lines = status_table(report);
+    const std::string table = fmt::format("{}", fmt::join(lines, "\n"));
+    CHECK(has(table,
+              "version 2 of the state machine is in force\nthe upgrade waits for replica 1, which "
+              "runs with a hold"));
+    CHECK(has(table, "VERSION  LAG\n1   a:1      learner    not connected  3        -\n"));
+    const std::string json = status_json(report).text();
+    CHECK(has(json, R"("node_version":3,"hold_version":2,"holds_back":"runs with a hold")"));
+    CHECK(has(json, R"("node_version":null,"hold_version":null,"holds_back":"")"));
+    const std::string metrics = metrics_text(report, "");
+    CHECK(has(metrics, "\nnode_version 2\n"));
+    CHECK(has(metrics, "\nmember_node_version{member=\"1\"} 3\n#"));
+    CHECK(has(metrics,
+              "member_holds_upgrade{member=\"1\"} 1\nmember_holds_upgrade{member=\"2\"} 0\n"));
+}
+
+TEST_CASE("versions_backup_names_the_lowest_cluster_version") {
+    using namespace node::detail;
+    Words machine;
+    ReplicatedState state(node::service_of(machine), [](const SessionReply&) {});
+    const auto cluster_version_after = [&](const node::Proposal& entry) {
+        state.apply(entry, [] { return false; });
+        ReplicatedState restored(node::service_of(machine), [](const SessionReply&) {});
+        restored.load_own(state.save_own_for_backup());
+        return restored.cluster.version;
+    };
+    CHECK(cluster_version_after({.command = RaiseClusterVersion{version_of_programs}}) == 1);
+    CHECK(cluster_version_after({.command = RaiseNodeVersion{2}}) == version_of_programs);
 }
 
 TEST_CASE("versions_entries_in_any_order") {
