@@ -88,6 +88,7 @@ class PeerConnections {
         introduction.starts_tls = endpoint_.introduction.starts_tls;
         introduction.abilities = endpoint_.introduction.abilities;
         introduction.placement = endpoint_.introduction.placement;
+        introduction.program = endpoint_.introduction.program;
         endpoint_.introduction = std::move(introduction);
         on_new_introduction();
     }
@@ -97,17 +98,23 @@ class PeerConnections {
         endpoint_.introduction.placement = notice;
         tell_all();
     }
+    /// Also closes the connections of replicas whose programs no longer fit.
+    void announce_program(const ProgramNotice& notice) {
+        if (std::exchange(endpoint_.introduction.program, notice) != notice) on_new_introduction();
+    }
+    /// What this replica, or a connected replica, says of itself. Otherwise null.
+    const Introduction* introduction_of(ReplicaId id) const {
+        if (id == endpoint_.options.id) return &endpoint_.introduction;
+        const Session* session = listener_.find(id);
+        return session && session->said ? &*session->said : nullptr;
+    }
     /// Called with each introduction.
     std::function<void(ReplicaId, const std::optional<PlacementNotice>&)> on_placement_notice =
         [](ReplicaId, const auto&) {};
     /// This replica's --priority, or the priority that a connected replica has announced. Otherwise
     /// 0.
     std::uint64_t priority_of(ReplicaId id) const {
-        const Introduction* said = &endpoint_.introduction;
-        if (id != endpoint_.options.id) {
-            const Session* session = listener_.find(id);
-            said = session && session->said ? &*session->said : nullptr;
-        }
+        const Introduction* said = introduction_of(id);
         return said && said->placement ? said->placement->priority : 0;
     }
     /// While this is set, this replica's requests for pre-votes are dropped.

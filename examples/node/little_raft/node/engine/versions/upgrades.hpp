@@ -51,8 +51,9 @@ class Upgrades {
     /// news for the replica.
     bool advance(Time now) {
         if (own_ != ProgramVersions{})
-            announce({own_, storage_.identity().empty() ? 0 : storage_.node_version()});
-        const VersionSurvey survey(cluster_, status_.id, context_.view, connections_);
+            connections_.announce_program(
+                {own_, storage_.identity().empty() ? 0 : storage_.node_version()});
+        const VersionSurvey survey(cluster_, context_.view, connections_);
         if (survey != published_) publish(survey);
         if (!admits_calls_) admits_calls_ = has_waited_for_upgrades(survey, now);
         if (const std::uint64_t version = releases_.advance(survey)) ask_leader(version, now);
@@ -64,11 +65,6 @@ class Upgrades {
     static constexpr std::chrono::milliseconds repeat_after{100};
 
     bool leads() const { return status_.leader == status_.id; }
-
-    void announce(const ProgramNotice& notice) {
-        Introduction said = connections_.introduction();
-        if (std::exchange(said.program, notice) != notice) connections_.introduce(std::move(said));
-    }
 
     void publish(const VersionSurvey& survey) {
         published_ = survey;

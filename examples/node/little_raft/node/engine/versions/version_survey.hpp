@@ -12,13 +12,12 @@ class VersionSurvey {
     enum class Holds { count, are_released };
 
     /// A connected member counts with what its process says, and any other with its record.
-    VersionSurvey(const ClusterState& cluster, ReplicaId own, const auto& view,
-                  const auto& connections)
+    VersionSurvey(const ClusterState& cluster, const auto& view, const auto& connections)
         : in_force_(cluster.node_version) {
         members_.reserve(view.members().size());
         for (const auto& [id, address] : view.members()) {
             Program& member = members_.emplace_back(Program{id});
-            if (const auto said = introduction_of(id, own, connections)) {
+            if (const Introduction* said = connections.introduction_of(id)) {
                 member.is_connected = true;
                 member.knows_versions = said->version_max >= version_of_programs;
                 member.versions = said->program_or_default().program;
@@ -85,14 +84,6 @@ class VersionSurvey {
 
         friend bool operator==(const Program&, const Program&) = default;
     };
-
-    static std::optional<Introduction> introduction_of(ReplicaId id, ReplicaId own,
-                                                       const auto& connections) {
-        if (id == own) return connections.introduction();
-        for (const auto& peer : connections.peers())
-            if (peer.id == id) return peer.said;
-        return std::nullopt;
-    }
 
     /// Precondition: the member is connected.
     std::uint64_t limit_of(const Program& member, Holds holds) const {
