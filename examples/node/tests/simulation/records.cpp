@@ -1,6 +1,7 @@
 // What record_node, check_node_upgrade and check_node say of the releases of a machine.
 #include <doctest/doctest.h>
 
+#include "../../../../tests/support/paths.hpp"
 #include "little_raft/node/testing/database_copy.hpp"
 #include "little_raft/node/testing/known_members.hpp"
 #include "little_raft/node/testing/record_format.hpp"
@@ -13,7 +14,7 @@ using namespace little_raft::testing;
 using namespace releases;
 namespace internal = node::detail::simulation;
 
-const fs::path records = RECORDS_DIRECTORY;
+const fs::path records = test_paths::in_sources("examples/node/tests/simulation");
 
 void require_pass(const NodeCheck& check, const std::string& part = "") {
     CHECK_MESSAGE(check.passed, check.text);
@@ -64,7 +65,7 @@ constexpr std::string_view unequal_migration = "because the migration gives diff
 
 }  // namespace
 
-// The file was written by the first release that had record_node. Never record it again.
+// These files pin the format. The first release with record_node wrote them; never replace them.
 TEST_CASE("reads_a_checked_in_record") {
     const NodeCheck check = check_node_upgrade<Ledger<>>(records / "ledger-1.golden");
     CHECK_MESSAGE(check.passed, check.text);
@@ -73,6 +74,13 @@ TEST_CASE("reads_a_checked_in_record") {
                    {changed_command,
                     "In the record, command 1 under version 1 answers {63, {1}, 0}. Now it answers "
                     "{61, {1}, 0}:\n   1  #0 {1, 64}\n"});
+}
+
+TEST_CASE("reads_a_checked_in_record_with_timers_and_an_upgrade") {
+    const fs::path file = records / "reminders-2.golden";
+    require_pass(check_node_upgrade<Reminders<2>>(file), "of version 2");
+    const WithMistake scope(Mistake::changed_effect);
+    require_report(check_node_upgrade<Reminders<2>>(file), {"the next timer"});
 }
 
 TEST_CASE("a_record_is_small_and_the_same_each_time") {
@@ -90,7 +98,7 @@ TEST_CASE("a_record_is_small_and_the_same_each_time") {
 TEST_CASE("a_large_state_gets_fewer_snapshots") {
     struct Large {
         using Command = int;
-        void apply(int more) { bytes[static_cast<std::size_t>(more)] = 'y'; }
+        void apply(Command more) { bytes[static_cast<std::size_t>(more)] = 'y'; }
         std::string bytes;
     };
     const RecordFile file;
