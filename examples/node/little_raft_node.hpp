@@ -395,6 +395,11 @@ class Node {
         return future;
     }
 
+    static constexpr std::uint64_t latest_version() {
+        if constexpr (node::detail::DeclaresVersion<M>) return node::detail::declared_version<M>();
+        return node::detail::first_node_version;
+    }
+
     /// False: the call has ended.
     bool encode(Call& call, const Command& command) {
         try {
@@ -416,10 +421,14 @@ class Node {
     void ask_with_command(Call& call, const Command& command, const NodeSubmitOptions& how) {
         if (how.key.size() > node::detail::key_bytes_max)
             return call.fail(NodeError::refused, "the key takes over 255 bytes");
+        if (how.needs_version > latest_version())
+            return call.fail(NodeError::refused,
+                             "needs_version is above this program's node_version");
         if (!encode(call, command)) return;
-        call.has_conditions = !how.key.empty() || how.in_term;
+        call.has_conditions = !how.key.empty() || how.in_term || how.needs_version > 1;
         if (call.has_conditions)
-            call.bytes.insert(0, node::to_bytes(node::detail::Conditions{how.key, how.in_term}));
+            call.bytes.insert(0, node::to_bytes(node::detail::Conditions{how.key, how.in_term,
+                                                                         how.needs_version}));
         ask(call, how.timeout);
     }
 

@@ -174,7 +174,7 @@ TEST_CASE("types_are_checked_at_start") {
     CHECK(Unsigned(usual).read(value).get() == 2);  // No state is stored yet.
     Signed::recover(alone);
     CHECK(OtherCommand(usual).read(value).get() == 2);  // No command is stored any more.
-    Node<Empty>{usual}.stop();  // The snapshot still has the member that this version lacks.
+    CHECK_THROWS_WITH(Node<Empty>{usual}, doctest::Contains("the snapshot holds member 1"));
     CHECK_THROWS_WITH(Unsigned{usual}, doctest::Contains("the state, member 1"));
     CHECK_THROWS_WITH(Unsigned::recover(restore), doctest::Contains("the state, member 1"));
     CHECK_NOTHROW(Signed::recover(restore));
@@ -188,6 +188,7 @@ TEST_CASE("types_are_checked_at_start") {
     std::filesystem::remove(usual.directory + "/types");
     CHECK(Signed(usual).read(value).get() == 2);
 
+    alone.accept_changed_types = true;
     Node<Empty>::recover(alone);  // Its snapshot lacks the member, so the position is free again.
     CHECK(Unsigned(usual).read(value).get() == 0);
 }

@@ -109,6 +109,10 @@ void add_database(Service& service, M& machine) {
                         [&machine](const std::string& path) { machine.checkpoint(Path(path)); },
                         [&machine] { return std::string(std::as_const(machine).position()); },
                         [&machine] { machine.close(); }};
+    service.decodes = [](std::string_view bytes) {
+        return detail::with_blank<typename M::Command>(
+            [bytes](auto& command) { return detail::decode_into(command, bytes); });
+    };
 }
 
 template <class M>
@@ -190,18 +194,54 @@ void add_state_digest(Service& service, const M& machine) {
     }
 }
 
-/// Names are left out, because compilers spell them differently.
+/// Stands for all that the Digest of a value depends on: not for names or the widths of integers,
+/// nor for which parts have the same C++ type. Each round covers another level. Never 0.
+inline std::uint64_t identify_type(const DescribedType& type) {
+    constexpr int levels = 64;
+    std::vector<std::uint64_t> of_parts(type.shape.size());
+    for (int level = 0; level < levels; ++level) {
+        const std::vector<std::uint64_t> below = of_parts;
+        for (std::uint32_t place = 0; place < type.shape.size(); ++place) {
+            const ShapePart& part = type.shape[place];
+            const PartDetails& details = type.details_of(place);
+            Digest digest;
+            digest.add(part.kind).add(part.length).add(part.unit).add(part.clock);
+            digest.add(details.has_keys)
+                .add(part.kind == ShapePart::floating_point ? details.bits : 0);
+            for (const std::uint32_t child : part.children) digest.add(below[child]);
+            of_parts[place] = digest.value();
+        }
+    }
+    return Digest().add(Digest::digest_format).add(of_parts.empty() ? 0 : of_parts[0]).value() | 1;
+}
+
+/// Names are left out, because compilers spell them differently. Version 0.2.0 computes the same.
 template <class M>
-std::uint64_t identify_program(const MachineShape& shape) {
+std::uint64_t identify_program(const MachineShape& shape, const Shape& answer) {
     std::vector<Shape> shapes{shape.command, shape.state};
-    if constexpr (!std::is_void_v<AnswerOf<M>>)
-        shapes.push_back(ShapeBuilder::shape_of<AnswerOf<M>>());
+    if (!answer.empty()) shapes.push_back(answer);
     for (Shape& each : shapes)
         for (ShapePart& part : each) part.name.clear();
     const bool members[] = {TakesContext<M>, HasTimers<M>, HasOwnDigest<M>};
     Digest digest;
     for (const bool has : members) digest.add(has);
     return digest.add_number(Digest::digest_format).add_bytes(node::to_bytes(shapes)).value();
+}
+
+template <class M>
+void add_types(Service& service, const DescribedType& state) {
+    const DescribedType command = ShapeBuilder::type_of<typename M::Command>();
+    DescribedType answer;
+    if constexpr (!std::is_void_v<AnswerOf<M>>) answer = ShapeBuilder::type_of<AnswerOf<M>>();
+    const MachineShape shape{command.shape, state.shape, command.details, state.details,
+                             HasTimers<M>};
+    service.shape = node::to_bytes(shape);
+    service.program = identify_program<M>(shape, answer.shape);
+    service.answer_type = identify_type(answer);
+    // Any other program may compute node_digest() in another way.
+    service.state_type = HasOwnDigest<M>
+                             ? Digest().add(service.program).add(service.version_max).value() | 1
+                             : identify_type(state);
 }
 
 inline void add_bytes_from_streams(Service& service) {
@@ -232,8 +272,7 @@ template <class M>
 Service service_of(M& machine) {
     Service service;
     detail::add_apply(service, machine);
-    detail::MachineShape shape{detail::ShapeBuilder::shape_of<typename M::Command>(),
-                               {{detail::ShapePart::saved_by_user}}};
+    detail::DescribedType state{{{detail::ShapePart::saved_by_user}}, {{}}};
     if constexpr (detail::IsOnDisk<M>) {
         detail::add_database(service, machine);
     } else if constexpr (detail::SavesToStream<M>) {
@@ -242,15 +281,14 @@ Service service_of(M& machine) {
         detail::add_own_bytes(service, machine);
     } else {
         detail::add_members(service, machine);
-        shape.state = detail::ShapeBuilder::shape_of<M>();
+        state = detail::ShapeBuilder::type_of<M>(&machine);
     }
     if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
-    service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(shape.state);
+    service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(state.shape);
     if constexpr (detail::HasTimers<M>) detail::add_timers(service, machine);
     if constexpr (detail::DeclaresVersion<M>) detail::add_versions(service, machine);
     detail::add_state_digest(service, std::as_const(machine));
-    service.program = detail::identify_program<M>(shape);
-    service.shape = node::to_bytes(shape);
+    detail::add_types<M>(service, state);
     return service;
 }
 

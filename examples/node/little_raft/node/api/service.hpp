@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "../codec/streams.hpp"
+#include "../codec/type_history.hpp"
 #include "../util/program_versions.hpp"
 #include "machine_types.hpp"
 #include "service_types.hpp"
@@ -18,7 +19,12 @@ struct Answer {
     /// It was applied, but a database had it from before a restart, or the answer was not kept. If
     /// the command has a key, the bytes are a detail::KeyUse, by which the answer can be looked up.
     bool is_gone = false;
-    enum Refusal : unsigned char { none, term_is_over, too_many_keys } refusal = none;
+    enum Refusal : unsigned char {
+        none,
+        term_is_over,
+        too_many_keys,
+        version_is_too_low
+    } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.
 };
 
@@ -33,6 +39,9 @@ using WallTime = std::chrono::system_clock::time_point;
 struct Conditions {
     std::string key = {};
     std::optional<NodeLeadership> in_term = {};
+    /// Version 0.2.0 ignores it. So before version_of_programs, only a command whose need is met
+    /// gets into the log.
+    std::uint64_t needs_version = 0;
 };
 
 struct StateDigest {
@@ -68,7 +77,7 @@ struct Service {
     std::function<Answer(const NodeApplyContext&)> on_timer = {};
     std::function<detail::StateDigest()> digest_state = {};
     bool digests_off_loop = false;
-    /// Stands for the machine's types. Only replicas with the same one compare their digests.
+    /// Stands for the machine's types. See are_comparable().
     std::uint64_t program = 0;
     /// Called on the loop, when leader work may begin and when it must end.
     std::function<void(const std::optional<NodeLeadership>&)> on_leadership = {};
@@ -76,6 +85,11 @@ struct Service {
     std::uint64_t version_min = detail::first_node_version,
                   version_max = detail::first_node_version;
     std::function<void(const NodeApplyContext&)> on_upgrade = {};
+    /// These stand for what the digests of answers and of the state depend on. 0: unknown.
+    std::uint64_t answer_type = 0, state_type = 0;
+    /// Of an on-disk machine: whether it can read a command. The commands must follow `shape`.
+    std::function<bool(std::string_view command)> decodes = {};
+    detail::TypeHistory type_history = {};  ///< The engine sets it.
 
     detail::ProgramVersions versions(std::uint64_t hold = 0) const {
         return {version_min, version_max, hold};

@@ -26,6 +26,8 @@ struct NodeSubmitOptions {
     /// The command is refused unless that leader puts it into the log.
     std::optional<NodeLeadership> in_term = {};
     std::optional<Duration> timeout = {};  ///< Empty: as in NodeOptions.
+    /// The command is not done while a lower version of the machine is in force.
+    std::uint64_t needs_version = 0;
 };
 
 /// This replica and another one have applied the same commands, and have come to different results.

@@ -3,6 +3,8 @@
 #define LITTLE_RAFT_NODE_SHAPE_HPP
 
 #include "codec.hpp"
+#include "digest.hpp"
+#include "enumerators.hpp"
 
 namespace little_raft::node::detail {
 
@@ -36,8 +38,35 @@ struct ShapePart {
 /// The type itself comes first. A recursive type refers back to an earlier part.
 using Shape = std::vector<ShapePart>;
 
+/// Which values a part holds. Zero or empty means unknown. This is a stored format. It is separate
+/// from ShapePart, because replicas of version 0.2.0 compare digests of shapes with this version.
+struct PartDetails {
+    std::uint64_t bits = 0;                    ///< Of a number.
+    std::uint64_t enumerators = 0;             ///< See enumerators_of().
+    bool has_keys = false;                     ///< Of a container: its Digest ignores the order.
+    std::vector<std::uint64_t> defaults = {};  ///< Of a struct: the Digest of each member.
+};
+
+/// A shape with the details of each part. Version 0.2.0 has recorded no details. This is a stored
+/// format.
+struct DescribedType {
+    Shape shape = {};
+    std::vector<PartDetails> details = {};
+
+    const PartDetails& details_of(std::uint32_t place) const {
+        static const PartDetails unknown;
+        return place < details.size() ? details[place] : unknown;
+    }
+};
+
+/// This is a stored format, and a format on the wire.
 struct MachineShape {
     Shape command, state;
+    std::vector<PartDetails> command_details = {}, state_details = {};
+    bool has_timers = false;
+
+    DescribedType command_type() const { return {command, command_details}; }
+    DescribedType state_type() const { return {state, state_details}; }
 };
 
 /// As g++ and clang++ print it, without RTTI.
@@ -52,9 +81,14 @@ class ShapeBuilder {
  public:
     template <class T>
     static Shape shape_of() {
+        return type_of<T>().shape;
+    }
+    /// The members of `initial`, if it is given, count as the defaults of the struct T.
+    template <class T>
+    static DescribedType type_of(const T* initial = nullptr) {
         ShapeBuilder builder;
-        builder.add<T>();
-        return std::move(builder.shape_);
+        builder.add<T>(initial);
+        return std::move(builder.type_);
     }
 
  private:
@@ -71,13 +105,14 @@ class ShapeBuilder {
     static inline char tag = 0;
 
     template <class T>
-    std::uint32_t add() {
+    std::uint32_t add(const T* initial = nullptr) {
         const auto [place, is_new] =
-            places_.emplace(&tag<T>, static_cast<std::uint32_t>(shape_.size()));
+            places_.emplace(&tag<T>, static_cast<std::uint32_t>(type_.shape.size()));
         if (is_new) {
-            shape_.emplace_back();
+            type_.shape.emplace_back();
+            type_.details.push_back(details_of<std::remove_cv_t<T>>(initial));
             ShapePart part = describe<std::remove_cv_t<T>>();
-            shape_[place->second] = std::move(part);
+            type_.shape[place->second] = std::move(part);
         }
         return place->second;
     }
@@ -121,6 +156,38 @@ class ShapeBuilder {
         }
     }
 
+    /// It calls no encode() of the user's.
+    template <class T>
+    static PartDetails details_of([[maybe_unused]] const T* initial = nullptr) {
+        if constexpr (codec::EncodesItself<T> || codec::Tuple<T>) {
+            return {};
+        } else if constexpr (std::is_enum_v<T>) {
+            return {details_of<std::underlying_type_t<T>>().bits, enumerators_of<T>()};
+        } else if constexpr (std::is_arithmetic_v<T>) {
+            return {std::is_same_v<T, bool> ? 1 : 8 * sizeof(T)};
+        } else if constexpr (codec::is_a<T, std::chrono::duration> ||
+                             codec::is_a<T, std::chrono::time_point>) {
+            return details_of<typename T::rep>();
+        } else if constexpr (codec::Container<T>) {
+            constexpr bool has_keys = requires { typename T::key_type; };
+            return {.has_keys = has_keys};
+        } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
+            if (initial) return {.defaults = digests_of_members(*initial)};
+            if constexpr (std::is_default_constructible_v<T>) {
+                const auto blank = std::make_unique<const T>();
+                return {.defaults = digests_of_members(*blank)};
+            }
+        }
+        return {};
+    }
+
+    template <class T>
+    static std::vector<std::uint64_t> digests_of_members(const T& value) {
+        return node::with_fields(value, [](const auto&... member) {
+            return std::vector<std::uint64_t>{Digest().add(member).value()...};
+        });
+    }
+
     template <class T>
     ShapePart describe_time() {
         ShapePart part = describe<typename T::rep>();
@@ -148,7 +215,7 @@ class ShapeBuilder {
         return part;
     }
 
-    Shape shape_;
+    DescribedType type_;
     std::map<const char*, std::uint32_t> places_;
 };
 

@@ -18,6 +18,30 @@ class ShapeChange {
         return ShapeChange(written, reading).compare(0, 0, root);
     }
 
+    /// Whether the part at `old_place` would be misread, apart from its children.
+    static bool misreads_part(const Shape& written, std::uint32_t old_place, const Shape& reading,
+                              std::uint32_t new_place) {
+        const ShapePart &was = written.at(old_place), &is = reading.at(new_place);
+        return !reads(was, is) || ShapeChange(written, reading).find_moved_alternative(was, is);
+    }
+
+    static bool is_counted(const ShapePart& part) {
+        return optional <= part.kind && part.kind <= tuple;
+    }
+    static bool has_length(const ShapePart& part) {
+        return part.kind == array || part.kind == tuple;
+    }
+
+    /// A container's one child stands for each element of a tuple.
+    static std::size_t common_children(const ShapePart& was, const ShapePart& is) {
+        const std::size_t fewer = std::min(was.children.size(), is.children.size());
+        return fewer > 0 && is_counted(is) ? std::max(was.children.size(), is.children.size())
+                                           : fewer;
+    }
+    static std::uint32_t child(const ShapePart& part, std::size_t i) {
+        return part.children.at(std::min(i, part.children.size() - 1));
+    }
+
  private:
     using enum ShapePart::Kind;
 
@@ -94,22 +118,6 @@ class ShapeChange {
     }
     static bool is_bytes(const ShapePart& part) {
         return part.kind == encoded_by_user || part.kind == string || part.kind == plain_struct;
-    }
-    static bool is_counted(const ShapePart& part) {
-        return optional <= part.kind && part.kind <= tuple;
-    }
-    static bool has_length(const ShapePart& part) {
-        return part.kind == array || part.kind == tuple;
-    }
-
-    /// A container's one child stands for each element of a tuple.
-    static std::size_t common_children(const ShapePart& was, const ShapePart& is) {
-        const std::size_t fewer = std::min(was.children.size(), is.children.size());
-        return fewer > 0 && is_counted(is) ? std::max(was.children.size(), is.children.size())
-                                           : fewer;
-    }
-    static std::uint32_t child(const ShapePart& part, std::size_t i) {
-        return part.children[std::min(i, part.children.size() - 1)];
     }
 
     static std::string name_of_child(const ShapePart& part, std::size_t i) {

@@ -118,7 +118,7 @@ class BasicLoop {
     Machine make_machine(Storage& storage, const LoopSignals& signals) {
         check_node_version(storage, service_.versions());
         types_.emplace(storage, options_, service_.shape);
-        return {std::move(service_), storage, proposer_, log_, signals};
+        return {types_->with_history(std::move(service_)), storage, proposer_, log_, signals};
     }
     static std::string command_at(const typename Connections::Peer& peer) {
         return fmt::format("on replica {}:", peer.id.value);
@@ -151,6 +151,7 @@ class BasicLoop {
         if (now >= expire_at_) {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
+            calls_.follow_members();
             refuse_gated(now);
             expire(now, why_late());
             publish_overload(now);

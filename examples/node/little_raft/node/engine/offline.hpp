@@ -29,7 +29,7 @@ class OfflineReplica {
     OfflineReplica(const NodeOptions& options, const Service& service)
         : options_(options),
           types_(checked_storage(service), options, service.shape),
-          machine_(service, storage_, no_commands_, {options.on_event}) {
+          machine_(types_.with_history(service), storage_, no_commands_, {options.on_event}) {
         machine_.files().use_scratch_database();
         machine_.leave_node_version_unrecorded();
     }

@@ -25,10 +25,16 @@ struct VersionRelease {
     std::uint64_t version = 0;
 };
 
+/// The sender's Service::shape.
+struct ShapeNotice {
+    std::string shape = {};
+    bool wants_reply = false;
+};
+
 /// A replica ignores the kinds of later versions.
-using PeerMessage =
-    std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice,
-                 MissedEntries, AnswerRequest, AnswerReply, MemberProgram, VersionRelease>;
+using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
+                                 SaveNotice, MissedEntries, AnswerRequest, AnswerReply,
+                                 MemberProgram, VersionRelease, ShapeNotice>;
 using SendToPeer = std::function<void(ReplicaId, const PeerMessage&)>;
 
 }  // namespace little_raft::node::detail

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_CALLS_HPP
 
 #include "../engine_context.hpp"
+#include "member_types.hpp"
 
 namespace little_raft::node::detail {
 
@@ -17,6 +18,7 @@ class Calls {
     /// Context and proposer outlive this.
     Calls(const EngineContext<Env>& context, Proposer& proposer)
         : context_(context), proposer_(proposer) {
+        proposer_.screen_commands(gate_);
         if (has_database_) proposer_.look_up_gone_answers(answer_exchange_);
     }
 
@@ -64,7 +66,10 @@ class Calls {
         if (leader != status_.id && !context_.view.is_connected(leader)) return news;
         const std::pair way(status_.term, context_.counters.connects);
         if (way.first != way_.first) proposer_.on_new_leader();
-        if (std::exchange(way_, way) != way) proposer_.propose_at_once();
+        if (std::exchange(way_, way) != way) {
+            proposer_.propose_at_once();
+            member_types_.advance();
+        }
         while (auto proposal = proposer_.next(now)) {
             propose(std::move(*proposal));
             news |= leader == status_.id;
@@ -85,7 +90,12 @@ class Calls {
             context_.send(from, answer_exchange_.reply_to(*request));
         if (auto* reply = std::get_if<AnswerReply>(&message))
             answer_exchange_.on(from, std::move(*reply));
+        if (auto* notice = std::get_if<ShapeNotice>(&message))
+            member_types_.on(from, std::move(*notice));
     }
+
+    /// Called now and then, and after each change of the ClusterState.
+    void follow_members() { member_types_.advance(); }
 
     /// Called after each poll.
     void look_up_answers(Time now) {
@@ -115,6 +125,8 @@ class Calls {
     const bool has_database_ = machine_.state().service().database.has_value();
     AnswerExchange answer_exchange_{machine_.state().runner().keys, status_.id,
                                     context_.options.election_timeout, context_.send};
+    CommandGate gate_{machine_.state().runner().keys};
+    MemberTypes<Env> member_types_{context_, gate_};
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
     std::uint64_t commands_taken_ = 0, refusals_ = 0;
 };

@@ -79,11 +79,14 @@ class FlowControl {
     }
 
     /// Answers come at the end of a batch. So where batches can follow each other, a backlog goes
-    /// in several batches, which keep the cluster busy.
-    CommandGroup take_batch(std::uint64_t sequence, bool pipelines, Time now) {
+    /// in several batches, which keep the cluster busy. `screen(group)` may remove commands. If it
+    /// leaves none, there is no batch.
+    CommandGroup take_batch(std::uint64_t sequence, bool pipelines, Time now, const auto& screen) {
         const bool has_backlog = waiting.work() > window.room();
         const std::uint64_t share = has_backlog && pipelines ? window.size() / 4 : UINT64_MAX;
         CommandGroup group = waiting.take_first(std::min(window.room(), share));
+        screen(group);
+        if (group.commands.empty()) return group;
         window.on_proposed(sequence, group.work(), group.commands.size(), now);
         in_flight_bytes_ += group.cost;
         batch_made_at_ = now;

@@ -20,6 +20,7 @@
 #include "../../util/crypto.hpp"
 #include "../state/session_table.hpp"
 #include "answer_exchange.hpp"
+#include "command_gate.hpp"
 #include "flow_control.hpp"
 
 namespace little_raft::node {
@@ -56,6 +57,8 @@ class Proposer {
     /// All commands then wait for the cluster version that stamps them, as those with conditions
     /// do.
     void set_needs_time(bool needs_time) { needs_time_ = needs_time; }
+    /// The gate then decides which commands go into a batch. It outlives all calls of next().
+    void screen_commands(CommandGate& gate) { gate_ = &gate; }
     /// A batch with gone answers then waits for the exchange, which outlives all further replies.
     void look_up_gone_answers(AnswerExchange& exchange) { exchange_ = &exchange; }
     /// The exchange has asked the other members. The session answers again when the batch is
@@ -251,12 +254,25 @@ class Proposer {
 
     bool maybe_make_batch(Time now) {
         if (!in_flight_.empty() && !pipelines_) return false;
-        if (!flow_.prepare_batch(in_flight_.size(), now)) return false;
-        if (!stamps_ && (needs_time_ || flow_.waiting.first_has_conditions())) return false;
-        CommandGroup group = flow_.take_batch(sequence_ + 1, pipelines_, now);
-        SharedBytes commands = group.take_batch();
-        in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
-        return true;
+        const bool screens = gate_ && gate_->is_active();
+        while (flow_.prepare_batch(in_flight_.size(), now)) {
+            if (!stamps_ && (needs_time_ || flow_.waiting.first_has_conditions())) return false;
+            CommandGroup group =
+                flow_.take_batch(sequence_ + 1, pipelines_, now, [&](CommandGroup& taken) {
+                    if (screens) screen(taken);
+                });
+            if (group.commands.empty()) continue;
+            SharedBytes commands = group.take_batch();
+            in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
+            return true;
+        }
+        return false;
+    }
+
+    void screen(CommandGroup& group) const {
+        group.refuse([&](const PendingCommand& command, std::string_view bytes) {
+            return gate_->refusal_of({bytes, command.has_conditions});
+        });
     }
 
     /// Calls end in the order of their submission, so a batch whose predecessor was applied within
@@ -292,6 +308,8 @@ class Proposer {
         if (answer.refusal == Answer::too_many_keys)
             return fail(ended, NodeError::not_done,
                         "not done: too many idempotency keys are in use");
+        if (answer.refusal == Answer::version_is_too_low)
+            return fail(ended, NodeError::not_done, "not done: " + answer.bytes);
         succeed(ended, answer.bytes);
     }
 
@@ -321,6 +339,7 @@ class Proposer {
     std::function<std::uint64_t()> draw_nonce_;
     std::uint64_t sessions_max_;
     AnswerExchange* exchange_ = nullptr;
+    CommandGate* gate_ = nullptr;
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     FlowControl flow_;

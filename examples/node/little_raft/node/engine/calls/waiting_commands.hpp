@@ -82,6 +82,18 @@ struct CommandGroup {
         return head;
     }
 
+    /// Ends a command as not done if `refusal_of(command, bytes)` returns the text of an error.
+    void refuse(const auto& refusal_of) {
+        CommandGroup kept;
+        visit([&](PendingCommand& command, std::string_view bytes) {
+            if (const auto why = refusal_of(command, bytes))
+                return fail(command.ended, NodeError::not_done, *why);
+            const bool is_small = !command.own_bytes;
+            kept.add(std::move(command), is_small ? bytes : std::string_view());
+        });
+        *this = std::move(kept);
+    }
+
     /// Calls `use(command, bytes)` for each.
     void visit(const auto& use) {
         std::string_view small = small_commands;
@@ -151,15 +163,12 @@ class WaitingCommands {
     void end_if(const auto& has_any, const auto& ends, const std::string& why) {
         for (CommandGroup& group : groups_) {
             if (!has_any(group)) continue;
-            CommandGroup kept;
-            group.visit([&](PendingCommand& command, std::string_view bytes) {
-                if (ends(command)) return fail(command.ended, NodeError::not_done, why);
-                const bool is_small = !command.own_bytes;
-                kept.add(std::move(command), is_small ? bytes : std::string_view());
+            const std::size_t cost = group.cost, count = group.commands.size();
+            group.refuse([&](const PendingCommand& command, std::string_view) {
+                return ends(command) ? &why : nullptr;
             });
-            cost_ -= group.cost - kept.cost;
-            count_ -= group.commands.size() - kept.commands.size();
-            group = std::move(kept);
+            cost_ -= cost - group.cost;
+            count_ -= count - group.commands.size();
         }
         std::erase_if(groups_, [](const CommandGroup& group) { return group.commands.empty(); });
     }

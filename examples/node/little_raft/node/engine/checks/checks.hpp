@@ -17,9 +17,8 @@ class Checks {
         : view_(context.view),
           divergences_(context.status.id, context.log),
           file_(directory, divergences_, context.log),
-          answers_(context.machine.state().runner().history,
-                   context.machine.state().service().program, context.status, divergences_,
-                   context.send),
+          answers_(context.machine.state().runner().history, context.machine.state().service(),
+                   context.status, divergences_, context.send),
           verifications_(context.machine, context.status, divergences_,
                          2 * context.options.election_timeout,
                          {std::move(propose), context.send, context.send}) {}

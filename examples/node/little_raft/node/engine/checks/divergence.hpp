@@ -2,7 +2,7 @@
 //
 // A leader and each other member tell each other the digest of what they have answered since their
 // last report. The receiver compares it once it has applied that range, if it did so in this
-// process and with the same types. Reports are not in the log, and one that is lost is not
+// process and its answers have the same type. Reports are not in the log, and a lost report is not
 // repeated.
 #ifndef LITTLE_RAFT_NODE_DIVERGENCE_HPP
 #define LITTLE_RAFT_NODE_DIVERGENCE_HPP
@@ -50,9 +50,9 @@ class Divergences {
  private:
     void log(const NodeDivergence& found) const {
         log_.error(
-            "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Is "
-            "apply not deterministic, or is a member missing from save? Replace the one that is "
-            "wrong",
+            "replicas {} and {} have diverged: their {} commands {} to {} (entries {} to {}). Do "
+            "they run programs with different rules, is apply not deterministic, or is a member "
+            "missing from save? Correct the program, and then replace the replica that is wrong",
             own_.value, found.other.value,
             found.of_state ? "states differ after" : "answers differ within", found.first_command,
             found.last_command, found.first_command / numbers_per_entry,
@@ -70,16 +70,17 @@ class AnswerComparison {
     using Send = std::function<void(ReplicaId, const AnswerReport&)>;
 
     /// History, status and divergences outlive this.
-    AnswerComparison(const AnswerHistory& history, std::uint64_t program, const Status& status,
+    AnswerComparison(const AnswerHistory& history, const Service& service, const Status& status,
                      Divergences& divergences, Send send)
         : history_(history),
-          program_(program),
+          program_(service.program),
+          answer_type_(service.answer_type),
           status_(status),
           divergences_(divergences),
           send_(std::move(send)) {}
 
     void on(ReplicaId from, const AnswerReport& report) {
-        if (report.program != program_) return;
+        if (!are_comparable(answer_type_, report.answer_type, report.program == program_)) return;
         std::deque<AnswerReport>& waiting = peers_[from].waiting;
         if (waiting.size() < waiting_max) waiting.push_back(report);
     }
@@ -118,7 +119,7 @@ class AnswerComparison {
         const Index after =
             std::max(history_.begin(), std::exchange(peers_[id].reported_up_to, history_.end()));
         if (const auto digest = history_.digest_of(after, history_.end()))
-            send_(id, {program_, after, history_.end(), *digest});
+            send_(id, {program_, after, history_.end(), *digest, answer_type_});
     }
 
     /// The other one learns of a difference from the reply.
@@ -126,11 +127,11 @@ class AnswerComparison {
         const auto own = history_.digest_of(report.after, report.last);
         if (own && *own != report.digest &&
             divergences_.add(other, report.after, report.last, false))
-            send_(other, {program_, report.after, report.last, *own});
+            send_(other, {program_, report.after, report.last, *own, answer_type_});
     }
 
     const AnswerHistory& history_;
-    std::uint64_t program_;
+    std::uint64_t program_, answer_type_;
     const Status& status_;
     Divergences& divergences_;
     Send send_;

@@ -48,11 +48,13 @@ class Verifications {
         if (theirs.index > status_.last_applied) return;  // It is asked again.
         const StateReport own = own_report(theirs.index);
         if (theirs.wants_reply) ways_.send(from, own);
-        const std::string obstacle = theirs.program != own.program
-                                         ? "it runs a program with other types"
+        const bool is_alike =
+            are_comparable(own.state_type, theirs.state_type, theirs.program == own.program);
+        const std::string obstacle = !is_alike
+                                         ? "it runs a program with other types or another version"
                                      : !theirs.digest ? theirs.why_not
                                                       : own.why_not;
-        const bool is_compared = theirs.program == own.program && theirs.digest && own.digest;
+        const bool is_compared = is_alike && theirs.digest && own.digest;
         const bool is_same = is_compared && theirs.digest->value == own.digest->value;
         if (is_compared) note(from, own, is_same);
         if (!asked_ || asked_->result.index != theirs.index || !asked_->heard.insert(from).second)
@@ -108,7 +110,7 @@ class Verifications {
 
     StateReport own_report(Index index) const {
         auto [digest, why_not] = machine_.digests().result_at(index);
-        return {service_.program, index, digest, std::move(why_not)};
+        return {service_.program, index, digest, std::move(why_not), false, service_.state_type};
     }
 
     /// Each copy of the entry stops all replicas for a while, so a replica with a backlog sends

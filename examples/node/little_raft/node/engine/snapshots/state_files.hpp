@@ -75,7 +75,9 @@ class StateFiles {
     Save begin_save(Target target) {
         if (is_in_doubt()) throw std::runtime_error("the cluster's identity is not known yet");
         state_.cluster.saved_at = Disk::wall_time();
-        std::string own = state_.save_own();
+        state_.cluster.types_of_writer = state_.runner().types.describe_snapshot();
+        std::string own =
+            target == Target::backup ? state_.save_own_for_backup() : state_.save_own();
         const StreamLimits limits{Disk::tuning().block_bytes, state_.allows_huge_structs()};
         if (database_)
             return {true, [this, own = std::move(own), target](Draft& draft, auto& on_bytes,
@@ -107,20 +109,26 @@ class StateFiles {
     /// For a leader's snapshot. The node's own part is loaded on return.
     Load begin_load(const OpenSnapshot& snapshot, std::string_view front) {
         const CheckpointFront checkpoint = load_own(front);
+        const std::uint64_t begin = size_of_bytes(front.size());
+        const auto check_types = prepare_type_check(snapshot, begin, /*is_stored_here=*/false);
         state_.runner().skip_up_to({});  // The database is about to be replaced.
         if (database_)
             return {[=, this](const OnBytes& on_bytes) {
+                        check_types(on_bytes);
                         database_->restore(snapshot, checkpoint, on_bytes);
                         remove_unused_checkpoints();
                     },
                     [this, at = checkpoint.position] { skip_up_to(at, at); }};
-        const std::uint64_t begin = size_of_bytes(front.size());
         if (service_.read_state && service_.streams_off_loop)
             return {[=, this](const OnBytes& on_bytes) {
+                check_types(on_bytes);
                 read_state(snapshot, begin, returning_free_memory(on_bytes));
             }};
         const auto bytes = std::make_shared<std::string>();
-        return {[=](const OnBytes& on_bytes) { *bytes = read_rest(snapshot, begin, on_bytes); },
+        return {[=](const OnBytes& on_bytes) {
+                    check_types(on_bytes);
+                    *bytes = read_rest(snapshot, begin, on_bytes);
+                },
                 [this, bytes] { service_.load(*bytes); }};
     }
 
@@ -130,6 +138,7 @@ class StateFiles {
         SnapshotReader<Membership, Disk> reader(snapshot);
         StreamReader in = reader.stream(0);
         const CheckpointFront checkpoint = load_own(in.bytes());
+        prepare_type_check(snapshot, in.offset(), /*is_stored_here=*/true)(on_bytes);
         if (database_) {
             database_->open(snapshot, checkpoint, state_.runner().cluster(), on_bytes);
             skip_up_to(database_->position(), checkpoint.position);
@@ -207,8 +216,31 @@ class StateFiles {
         return checkpoint;
     }
 
+    /// Called after load_own(). The result throws if this program would drop a part of the user's
+    /// state, which starts at `begin`. It runs before the machine is touched, in any thread.
+    std::function<void(const OnBytes&)> prepare_type_check(const OpenSnapshot& snapshot,
+                                                           std::uint64_t begin,
+                                                           bool is_stored_here) {
+        const auto check = state_.runner().types.on_snapshot(
+            state_.cluster.types_of_writer, snapshot->head().last_included.index, is_stored_here);
+        return [=](const OnBytes& on_bytes) {
+            check([&](const auto& use) {
+                SnapshotReader<Membership, Disk> reader(snapshot);
+                // It can be cancelled, but its bytes do not count as loaded.
+                const OnBytes on_checked = [&](std::uint64_t) { on_bytes(0); };
+                StreamReader in = reader.stream(begin, on_checked);
+                use(in);
+            });
+        };
+    }
+
     void open_database() {
+        const bool existed = database_->exists();
         database_->open(to_hex(storage_.identity()));
+        // An empty database is at the node_version_min of the program that has made it.
+        if (existed && service_.version_max > first_node_version &&
+            database_->position().number == 0)
+            database_->discard();
         skip_up_to(database_->position(), {});
     }
 

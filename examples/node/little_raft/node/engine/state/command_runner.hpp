@@ -12,6 +12,7 @@
 #include "database.hpp"
 #include "key_table.hpp"
 #include "proposal.hpp"
+#include "type_guard.hpp"
 
 namespace little_raft::node::detail {
 
@@ -19,16 +20,24 @@ namespace little_raft::node::detail {
 /// is the same on all replicas without being stored.
 inline constexpr std::uint64_t numbers_per_entry = 1'000'000;
 
+inline std::string describe_needed_version(std::uint64_t needed, std::uint64_t in_force) {
+    return fmt::format(
+        "the command needs version {} of the state machine, and version {} is in force", needed,
+        in_force);
+}
+
 class CommandRunner {
  public:
     /// The service outlives this.
     CommandRunner(const Service& service, const Tuning& tuning)
         : keys(tuning),
+          types(service),
           call_timer(service.on_timer),
           service_(service),
           version_(service.version_min) {}
 
     KeyTable keys;
+    TypeGuard types;
     AnswerHistory history;
     /// For recovery. Called before each command, timer and upgrade hook; false leaves it out.
     std::function<bool(const CommandId&)> before_command;
@@ -65,6 +74,8 @@ class CommandRunner {
         time_ = time;
         digest_ = Digest().add_number(position.index.value);
         has_skipped_ = false;
+        types.begin_entry(position.index);
+        has_checks_ = before_command || service_.database || types.watches_commands();
     }
     void end_entry() {
         if (has_skipped_) return history.clear();
@@ -81,7 +92,8 @@ class CommandRunner {
         // Safety: if it skipped the entry, its state would differ from the others' for ever.
         if (!service_.on_timer)
             throw std::runtime_error(
-                "the log has a timer, and this program has no on_timer; is it of another version?");
+                "the log has a timer, and this program has no on_timer: start the program that "
+                "has set the timer, or a later one");
         const CommandId id = CommandId::of_timer(position_.index.value);
         const bool is_skipped = before_command && !before_command(id);
         if (is_skipped) require_skippable(id, context.number);
@@ -143,10 +155,13 @@ class CommandRunner {
         codec::take(in, conditions, 0);
         if (in.failed())
             throw std::runtime_error("this program cannot read the conditions of a command");
-        const auto& [key, in_term] = conditions;
+        const auto& [key, in_term, needs_version] = conditions;
         if (!key.empty() && keys.find(key)) return keys.answer_to_retry(key);
         if (in_term && (in_term->term != position_.term || in_term->cluster != cluster_))
             return {.bytes = {}, .refusal = Answer::term_is_over};
+        if (needs_version > version_)
+            return {.bytes = describe_needed_version(needs_version, version_),
+                    .refusal = Answer::version_is_too_low};
         if (!key.empty() && !keys.make_room(time_))
             return {.bytes = {}, .refusal = Answer::too_many_keys};
         Answer answer = apply(id, bytes.substr(bytes.size() - in.remaining()));
@@ -156,24 +171,43 @@ class CommandRunner {
     }
 
     Answer apply(const CommandId& id, std::string_view bytes) {
-        const bool is_skipped = before_command && !before_command(id);
-        if (is_skipped) require_skippable(id, context_of(id.offset).number);
-        if (service_.database && is_in_database(context_of(id.offset).number))
-            return {.bytes = {}, .is_gone = true};
-        if (is_skipped) return {"the command was skipped", true};
+        if (has_checks_)
+            if (std::optional<Answer> answer = answer_without_applying(id, bytes))
+                return std::move(*answer);
         try {
             Answer answer = call(bytes, id.offset);
             if (service_.database && !std::exchange(has_checked_position_, true))
                 require_position();
             return answer;
         } catch (const Unreadable& wrong) {
-            throw std::runtime_error(fmt::format(
-                "command {} was not applied (start the program that submitted it, or a later one; "
-                "the log keeps the command): {}",
-                id.text(), wrong.what()));
+            throw_not_applied(id, wrong);
         } catch (const std::exception& wrong) {
             throw_failure(id, wrong);
         }
+    }
+
+    /// Nothing: the command is to be applied.
+    std::optional<Answer> answer_without_applying(const CommandId& id, std::string_view bytes) {
+        const std::uint64_t number = context_of(id.offset).number;
+        if (before_command && !before_command(id)) {
+            require_skippable(id, number);
+            return Answer{"the command was skipped", true};
+        }
+        const bool is_applied = service_.database && is_in_database(number);
+        try {
+            if (types.watches_commands()) types.on_command(bytes, is_applied);
+        } catch (const Unreadable& wrong) {
+            throw_not_applied(id, wrong);
+        }
+        if (is_applied) return Answer{.bytes = {}, .is_gone = true};
+        return std::nullopt;
+    }
+
+    [[noreturn]] static void throw_not_applied(const CommandId& id, const Unreadable& wrong) {
+        throw std::runtime_error(fmt::format(
+            "command {} was not applied (start the program that submitted it, or a later one; "
+            "the log keeps the command): {}",
+            id.text(), wrong.what()));
     }
 
     /// A timer that was left out stays due, so later entries leave it out too.
@@ -240,6 +274,7 @@ class CommandRunner {
     std::chrono::microseconds time_ = {};
     Digest digest_;
     bool has_skipped_ = false;
+    bool has_checks_ = false;  // False: each command goes straight to the machine.
 };
 
 }  // namespace little_raft::node::detail

@@ -66,15 +66,20 @@ class Database {
 
     DatabasePosition position() const { return DatabasePosition::parse(calls_.position()); }
 
+    bool exists() const { return Disk::exists(directory_); }
+    /// Replaces it with an empty database.
+    void discard() {
+        replace([] {});
+    }
+
     /// For a machine with timers, before open().
     void track_timers() { timer_mark_.emplace(directory_ + ".timers"); }
 
     /// At a start without a snapshot. `cluster` is this cluster's identity, if that is known.
     void open(std::string_view cluster) {
         using Mark = TimerMark<Disk>;
-        const auto mark =
-            timer_mark_ && Disk::exists(directory_) ? timer_mark_->read() : Mark::covered;
-        if (Disk::exists(marker_)) return replace([] {});
+        const auto mark = timer_mark_ && exists() ? timer_mark_->read() : Mark::covered;
+        if (Disk::exists(marker_)) return discard();
         if (mark == Mark::in_doubt) return discard_for_timers();
         open_existing();
         // Nothing is known of the timers of version 0.2.0. Another cluster's database is left
@@ -137,7 +142,7 @@ class Database {
 
     void discard_for_timers() {
         log_.info("{} may have timers beyond its position, so it is rebuilt", directory_);
-        replace([] {});
+        discard();
     }
 
     void open_existing() {

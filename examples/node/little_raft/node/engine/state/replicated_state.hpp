@@ -48,10 +48,6 @@ class ReplicatedState {
     std::function<void(ClientId, std::uint64_t sequence, const Answers&)> on_early_answers =
         [](ClientId, std::uint64_t, const Answers&) {};
 
-    /// Called when the programs in `cluster` may have changed: by an entry, a snapshot or a
-    /// removal.
-    std::function<void()> on_programs = [] {};
-
     const Service& service() const { return service_; }
     CommandRunner& runner() { return runner_; }
     /// Earlier programs cannot read them. They have no part in a cluster that a recovery begins.
@@ -283,6 +279,9 @@ class ReplicatedState {
         cluster.shape_in_force.clear();
         take_shape_in_force(cluster.programs);
     }
+
+    /// Called when the programs in `cluster` may have changed.
+    void on_programs() { runner_.types.set_registered(cluster.programs); }
 
     void take_shape_in_force(const ProgramRegister& programs) {
         for (const auto& [id, program] : programs)

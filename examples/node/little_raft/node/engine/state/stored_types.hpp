@@ -4,7 +4,8 @@
 #define LITTLE_RAFT_NODE_STORED_TYPES_HPP
 
 #include "../../api/options.hpp"
-#include "../../codec/shape_change.hpp"
+#include "../../codec/loss_check.hpp"
+#include "../../codec/type_history.hpp"
 #include "../../storage/storage.hpp"
 #include "proposal.hpp"
 
@@ -19,21 +20,31 @@ class StoredTypes {
     StoredTypes(const DiskStorage<Proposal, Membership, Disk>& storage, const NodeOptions& options,
                 const std::string& shape)
         : StoredTypes(storage.directory() + "/types", shape) {
-        if (options.accept_changed_types || !options.restore.empty()) return;
+        history_.accepts_snapshots = options.accept_changed_types;
+        if (!options.restore.empty()) {
+            if (!options.accept_changed_types) history_ = check_backup(options.restore, shape);
+            return;
+        }
         log_ = {options.on_event};
         bool has_commands = false;
         auto note = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
         last_index_ = storage.follow_found_log(note).last.index;
         snapshot_index_ = storage.found_snapshot_index();
-        check(has_commands, snapshot_index_ > Index{});
+        if (options.accept_changed_types)
+            contents_.accepted_up_to = std::max(last_index_, snapshot_index_);
+        else
+            check(has_commands, snapshot_index_ > Index{});
+        history_.accepted_up_to = contents_.accepted_up_to.value;
     }
 
     /// Throws DiskError if the directory's file is damaged.
     static void check_file(const std::string& directory) {
         StoredTypes(directory + "/types", {}).read();
     }
-    static void check_backup(const std::string& backup, const std::string& shape) {
-        StoredTypes(backup + ".types", shape).check(false, true);
+    static TypeHistory check_backup(const std::string& backup, const std::string& shape) {
+        StoredTypes types(backup + ".types", shape);
+        types.check(false, true);
+        return types.history_;
     }
     static void record_backup(const std::string& backup, const std::string& shape) {
         Disk::discard(backup + ".types.new");  // An existing draft would keep its mode and owner.
@@ -41,6 +52,11 @@ class StoredTypes {
     }
 
     const std::string& shape() const { return shape_; }
+    /// The service, with what the file says about earlier programs.
+    Service with_history(Service service) const {
+        service.type_history = history_;
+        return service;
+    }
     void record() const {
         if (!is_recorded_) file_.write(to_bytes(contents_));
     }
@@ -49,18 +65,25 @@ class StoredTypes {
     struct Version {
         Shape shape;
         std::optional<Index> replaced_at = {};  // Where the log ended when the next one started.
+        std::vector<PartDetails> details = {};
+
+        DescribedType type() const { return {shape, details}; }
     };
     /// The latest comes first. An earlier one stays until a snapshot has replaced all that it
     /// wrote.
     struct Contents {
         std::vector<Version> commands, states;
+        // See TypeHistory. Version 0.2.0 ignores these two.
+        DescribedType previous_command = {};
+        Index accepted_up_to = {};
     };
 
     StoredTypes(std::string path, std::string shape)
         : file_{std::move(path), "little_raft types 1\n"}, shape_(std::move(shape)) {
         const Shape unknown{{ShapePart::saved_by_user}};
         auto own = from_bytes<MachineShape>(shape_).value_or(MachineShape{unknown, unknown});
-        contents_ = {{Version{std::move(own.command)}}, {Version{std::move(own.state)}}};
+        contents_ = {{Version{own.command, {}, own.command_details}},
+                     {Version{own.state, {}, own.state_details}}};
     }
 
     void check(bool has_commands, bool has_state) {
@@ -68,7 +91,22 @@ class StoredTypes {
         if (!stored) return;
         check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
         check_and_keep(has_state, stored->states, contents_.states, "the state");
+        contents_.accepted_up_to = stored->accepted_up_to;
+        contents_.previous_command = previous_command(*stored);
         is_recorded_ = to_bytes(*stored) == to_bytes(contents_);
+        history_.previous_command = contents_.previous_command;
+        for (const Version& version : contents_.commands)
+            if (version.replaced_at)
+                history_.commands.push_back({version.type(), version.replaced_at->value});
+        for (const Version& version : contents_.states)
+            if (version.replaced_at) history_.states.push_back(version.type());
+    }
+
+    DescribedType previous_command(const Contents& stored) const {
+        if (stored.commands.empty()) return {};
+        const DescribedType last = stored.commands.front().type();
+        const bool has_grown = LossCheck(contents_.commands.front().type(), last).can_lose();
+        return has_grown ? last : stored.previous_command;
     }
 
     std::optional<Contents> read() const {
@@ -85,7 +123,9 @@ class StoredTypes {
                         std::vector<Version>& kept, const std::string& root) const {
         for (const Version& earlier : stored) {
             const Index replaced_at = earlier.replaced_at.value_or(last_index_);
-            if (earlier.shape == kept.front().shape || replaced_at < snapshot_index_) continue;
+            const bool is_same = earlier.shape == kept.front().shape &&
+                                 !LossCheck(earlier.type(), kept.front().type()).can_lose();
+            if (is_same || replaced_at < snapshot_index_) continue;
             const auto place =
                 ShapeChange::find_misreading(earlier.shape, kept.front().shape, root);
             if (place && has_data)
@@ -95,10 +135,11 @@ class StoredTypes {
                     file_.path, *place));
             if (place)
                 log_.warn(
-                    "{}. None is stored here, but this program would misread one from a replica "
-                    "with the earlier types",
+                    "{}. None is stored here, but this program cannot share a cluster with a "
+                    "replica "
+                    "that has the earlier types",
                     *place);
-            if (has_data) kept.push_back({earlier.shape, replaced_at});
+            if (has_data) kept.push_back({earlier.shape, replaced_at, earlier.details});
         }
     }
 
@@ -107,6 +148,7 @@ class StoredTypes {
     BasicCheckedFile<Disk> file_;
     std::string shape_;
     Contents contents_;
+    TypeHistory history_;
     bool is_recorded_ = false;
 };
 

@@ -1,0 +1,197 @@
+// Whether a program would read a value whole that another program has written. It follows the bytes
+// along the descriptions of both types, so it needs neither type.
+#ifndef LITTLE_RAFT_NODE_LOSS_CHECK_HPP
+#define LITTLE_RAFT_NODE_LOSS_CHECK_HPP
+
+#include <functional>
+#include <limits>
+
+#include "default_check.hpp"
+
+namespace little_raft::node::detail {
+
+/// Calls `visit(written_place, reading_place)` once for each two parts that meet when a value is
+/// read. If `visit` returns false, their children are left out.
+void for_each_meeting(const Shape& written, const Shape& reading, const auto& visit) {
+    using Places = std::pair<std::uint32_t, std::uint32_t>;
+    if (written.empty() || reading.empty()) return;
+    std::set<Places> seen;
+    for (std::vector<Places> waiting{{0, 0}}; !waiting.empty();) {
+        const Places places = waiting.back();
+        waiting.pop_back();
+        if (!seen.insert(places).second || !visit(places.first, places.second)) continue;
+        const ShapePart &was = written.at(places.first), &is = reading.at(places.second);
+        for (std::size_t i = 0; i < ShapeChange::common_children(was, is); ++i)
+            waiting.emplace_back(ShapeChange::child(was, i), ShapeChange::child(is, i));
+    }
+}
+
+/// The bit of this encoded number in PartDetails::enumerators, or 0.
+inline std::uint64_t enumerator_bit(const ShapePart& part, std::uint64_t number) {
+    const bool has_sign = part.kind == ShapePart::signed_number;
+    if (has_sign && number % 2 == 1) return 0;
+    const std::uint64_t value = has_sign ? number / 2 : number;
+    return value < enumerator_limit ? std::uint64_t{1} << value : 0;
+}
+
+/// The enumerators that the writer has and the reader lacks.
+inline std::uint64_t missing_enumerators(const PartDetails& written, const PartDetails& reading) {
+    return reading.enumerators == 0 ? 0 : written.enumerators & ~reading.enumerators;
+}
+
+/// These name what a reader lacks, for messages. `index` counts from 0.
+inline std::string describe_child(const Shape& shape, const ShapePart& part, std::size_t index) {
+    if (part.kind != ShapePart::variant)
+        return fmt::format("member {} of {}", index + 1, part.name);
+    const std::string& name = shape.at(part.children.at(index)).name;
+    return fmt::format("alternative {}{}", index + 1, name.empty() ? "" : " (" + name + ")");
+}
+inline std::string describe_enumerator(const ShapePart& part, std::uint64_t bits) {
+    return fmt::format("the enumerator {} of {}", std::countr_zero(bits), part.name);
+}
+
+class LossCheck {
+ public:
+    struct Result {
+        /// The first part of the value that the reader would drop, refuse or misread.
+        std::optional<std::string> loss = {};
+        /// False: the bytes are of another type than the written one, or have further members.
+        bool fits_writer = true;
+    };
+
+    LossCheck(DescribedType written, DescribedType reading)
+        : written_(std::move(written)), reading_(std::move(reading)) {
+        for_each_meeting(written_.shape, reading_.shape, std::bind_front(&LossCheck::note, this));
+    }
+
+    /// False: the reader reads every value whole, as far as the descriptions show.
+    bool can_lose() const { return can_lose_; }
+    /// Whether a part has another meaning for the reader.
+    bool can_misread() const { return !misread_.empty(); }
+
+    /// Reads one value. In is a Reader or a StreamReader. Precondition: can_lose().
+    template <class In>
+    Result check(In& in) const {
+        Result result;
+        walk(in, {0, 0, 0}, result);
+        result.fits_writer &= result.loss || in.complete();
+        return result;
+    }
+    std::optional<std::string> find_loss(std::string_view bytes) const {
+        Reader in(bytes);
+        return can_lose_ ? check(in).loss : std::nullopt;
+    }
+
+ private:
+    struct Place {
+        std::uint32_t written, reading;
+        int depth;
+    };
+
+    bool note(std::uint32_t written, std::uint32_t reading) {
+        const ShapePart &was = written_.shape.at(written), &is = reading_.shape.at(reading);
+        if (was.kind == ShapePart::saved_by_user || is.kind == ShapePart::saved_by_user)
+            return false;
+        if (ShapeChange::misreads_part(written_.shape, written, reading_.shape, reading)) {
+            misread_.emplace(written, reading);
+            can_lose_ = true;
+            return false;
+        }
+        if (is.kind == ShapePart::encoded_by_user) return false;
+        const PartDetails &had = written_.details_of(written), &has = reading_.details_of(reading);
+        if (ShapeChange::is_counted(is))
+            can_lose_ |= was.kind != is.kind &&
+                         (is.kind == ShapePart::optional || ShapeChange::has_length(is));
+        else
+            can_lose_ |= was.children.size() > is.children.size();
+        can_lose_ |= (has.bits != 0 && had.bits > has.bits) || missing_enumerators(had, has) != 0;
+        return true;
+    }
+
+    Place child_of(Place at, std::size_t i) const {
+        return {ShapeChange::child(written_.shape[at.written], i),
+                ShapeChange::child(reading_.shape[at.reading], i), at.depth + 1};
+    }
+
+    /// The first loss ends the walk.
+    static void lose(auto& in, Result& result, std::string what) {
+        if (!in.failed()) result.loss = std::move(what);
+        in.refuse();
+    }
+
+    template <class In>
+    void walk(In& in, Place at, Result& result) const {
+        const ShapePart &was = written_.shape.at(at.written), &is = reading_.shape.at(at.reading);
+        if (at.depth > shape_depth_max) return in.refuse();
+        if (misread_.contains({at.written, at.reading}))
+            return lose(in, result, "a value whose type has changed");
+        if (ShapeChange::is_counted(was)) return walk_items(in, at, result);
+        if (was.kind == ShapePart::variant) return walk_alternative(in, at, result);
+        if (was.kind == ShapePart::plain_struct)
+            return in.nested([&](In& inner) {
+                if (is.kind == ShapePart::plain_struct) walk_members(inner, at, result);
+            });
+        if (was.kind == ShapePart::string || was.kind == ShapePart::encoded_by_user)
+            return void(in.bytes());
+        walk_number(in, at, result);
+    }
+
+    template <class In>
+    void walk_items(In& in, Place at, Result& result) const {
+        const ShapePart &was = written_.shape[at.written], &is = reading_.shape[at.reading];
+        const std::uint64_t count = in.number_below(in.remaining());
+        if (ShapeChange::has_length(is) ? count != is.length
+                                        : is.kind == ShapePart::optional && count > 1)
+            return lose(in, result, fmt::format("a container of {} items", count));
+        if (count > 0 && ShapeChange::common_children(was, is) == 0) return in.refuse();
+        for (std::uint64_t i = 0; i < count && !in.failed(); ++i) walk(in, child_of(at, i), result);
+    }
+
+    template <class In>
+    void walk_alternative(In& in, Place at, Result& result) const {
+        const ShapePart &was = written_.shape[at.written], &is = reading_.shape[at.reading];
+        const std::uint64_t index = in.number_below(was.children.size());
+        if (in.failed()) return;
+        if (index < is.children.size()) return walk(in, child_of(at, index), result);
+        lose(in, result, describe_child(written_.shape, was, index));
+    }
+
+    template <class In>
+    void walk_members(In& in, Place at, Result& result) const {
+        const ShapePart &was = written_.shape[at.written], &is = reading_.shape[at.reading];
+        for (std::size_t i = 0; i < was.children.size() && in.has_more(); ++i) {
+            if (i < is.children.size())
+                walk(in, child_of(at, i), result);
+            else if (!DefaultCheck::takes_default(in, written_, at.written, i))
+                lose(in, result, describe_child(written_.shape, was, i));
+        }
+        if (in.has_more()) result.fits_writer = false;
+    }
+
+    template <class In>
+    void walk_number(In& in, Place at, Result& result) const {
+        const ShapePart& was = written_.shape[at.written];
+        const PartDetails& has = reading_.details_of(at.reading);
+        const std::uint64_t number = in.number();
+        if (!fits(was, number, has.bits))
+            return lose(in, result, fmt::format("a number that needs more than {} bits", has.bits));
+        const std::uint64_t missing = missing_enumerators(written_.details_of(at.written), has);
+        if (const std::uint64_t bit = missing & enumerator_bit(was, number))
+            lose(in, result, describe_enumerator(was, bit));
+    }
+
+    /// A signed number takes as many bits encoded as it does in memory.
+    static bool fits(const ShapePart& part, std::uint64_t number, std::uint64_t bits) {
+        if (bits == 0 || bits >= std::numeric_limits<std::uint64_t>::digits) return true;
+        if (part.kind != ShapePart::floating_point) return number >> bits == 0;
+        return codec::to_number(codec::from_number<float>(number)) == number;
+    }
+
+    DescribedType written_, reading_;
+    std::set<std::pair<std::uint32_t, std::uint32_t>> misread_;
+    bool can_lose_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_LOSS_CHECK_HPP

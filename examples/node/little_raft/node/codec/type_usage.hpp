@@ -1,0 +1,99 @@
+// Which alternatives, members and enumerators of a type have been used. The node cannot look into
+// a database, so it records this of the commands that have changed the database.
+#ifndef LITTLE_RAFT_NODE_TYPE_USAGE_HPP
+#define LITTLE_RAFT_NODE_TYPE_USAGE_HPP
+
+#include "loss_check.hpp"
+
+namespace little_raft::node::detail {
+
+class TypeUsage {
+ public:
+    /// Of one part of a shape. This and the next are a stored format.
+    struct Use {
+        /// Up to the last alternative that was held, or the last member that was not at its
+        /// default.
+        std::uint64_t children = 0;
+        std::uint64_t enumerators = 0;
+    };
+    struct Record {
+        Shape shape = {};
+        std::vector<Use> uses = {};
+    };
+
+    explicit TypeUsage(DescribedType type) : type_(std::move(type)), uses_(type_.shape.size()) {}
+
+    Record record() const { return {type_.shape, uses_}; }
+
+    void add(std::string_view bytes) {
+        Reader in(bytes);
+        walk(in, 0, 0);
+    }
+
+    /// Adds what another program has recorded. Returns a used part that this type lacks, if any.
+    std::optional<std::string> merge(const Record& other) {
+        std::optional<std::string> lacking;
+        for_each_meeting(other.shape, type_.shape, [&](std::uint32_t theirs, std::uint32_t own) {
+            const ShapePart &was = other.shape.at(theirs), &is = type_.shape.at(own);
+            if (ShapeChange::is_counted(was) && ShapeChange::is_counted(is)) return true;
+            if (was.kind != is.kind) return false;
+            const Use& used = other.uses.at(theirs);
+            const PartDetails& has = type_.details_of(own);
+            if (used.children > is.children.size())
+                lacking = describe_child(other.shape, was, used.children - 1);
+            if (const auto bits = missing_enumerators({.enumerators = used.enumerators}, has))
+                lacking = describe_enumerator(was, bits);
+            use_children(own, std::min<std::uint64_t>(used.children, is.children.size()));
+            uses_[own].enumerators |= used.enumerators & has.enumerators;
+            return true;
+        });
+        return lacking;
+    }
+
+ private:
+    void use_children(std::uint32_t place, std::uint64_t count) {
+        uses_[place].children = std::max(uses_[place].children, count);
+    }
+
+    void walk(Reader& in, std::uint32_t place, int depth) {
+        const ShapePart& part = type_.shape[place];
+        if (depth > shape_depth_max) return in.refuse();
+        if (part.kind == ShapePart::plain_struct) {
+            Reader members(in.bytes());
+            walk_members(members, place, depth + 1);
+        } else if (part.kind == ShapePart::string || part.kind == ShapePart::encoded_by_user) {
+            in.bytes();
+        } else if (part.kind == ShapePart::variant) {
+            const std::uint64_t index = in.number_below(part.children.size());
+            use_children(place, index + 1);
+            walk(in, part.children[index], depth + 1);
+        } else if (ShapeChange::is_counted(part)) {
+            const std::uint64_t count = in.number();
+            for (std::uint64_t i = 0; i < count && !in.failed(); ++i)
+                walk(in, ShapeChange::child(part, i), depth + 1);
+        } else {
+            uses_[place].enumerators |=
+                enumerator_bit(part, in.number()) & type_.details_of(place).enumerators;
+        }
+    }
+
+    void walk_members(Reader& in, std::uint32_t place, int depth) {
+        const std::vector<std::uint32_t>& members = type_.shape[place].children;
+        for (std::size_t i = 0; i < members.size() && in.has_more(); ++i) {
+            Reader after = in;
+            if (i >= uses_[place].children && DefaultCheck::takes_default(after, type_, place, i)) {
+                in = after;
+                continue;
+            }
+            use_children(place, i + 1);
+            walk(in, members[i], depth);
+        }
+    }
+
+    DescribedType type_;
+    std::vector<Use> uses_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_TYPE_USAGE_HPP

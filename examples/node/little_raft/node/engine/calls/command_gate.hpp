@@ -1,0 +1,90 @@
+// Keeps a command out of the log if some member would not read it whole, or would ignore its
+// needs_version.
+//
+// A command is checked once, when its batch is made. A batch that is repeated stays as it is,
+// because it may be in the log already. TypeGuard protects a member that is rolled back meanwhile.
+#ifndef LITTLE_RAFT_NODE_COMMAND_GATE_HPP
+#define LITTLE_RAFT_NODE_COMMAND_GATE_HPP
+
+#include <fmt/ranges.h>
+
+#include "../state/command_runner.hpp"
+
+namespace little_raft::node::detail {
+
+class CommandGate {
+ public:
+    /// A program that does not read all of this program's commands whole.
+    struct OtherProgram {
+        LossCheck check;
+        /// Those that run it. Empty: it is the program to which a member may be rolled back.
+        std::vector<std::uint64_t> members = {};
+        bool is_presumed = false;  ///< These members have not said what they run.
+    };
+    struct Versions {
+        std::uint64_t in_force = 1, own = 1;
+        bool is_checked_in_log = false;  ///< All members compare needs_version when they apply.
+    };
+
+    /// The keys outlive this.
+    explicit CommandGate(const KeyTable& keys) : keys_(keys) {}
+
+    void set_programs(std::vector<OtherProgram> programs) { programs_ = std::move(programs); }
+    void set_versions(const Versions& versions) { versions_ = versions; }
+
+    /// False: every command passes, so refusal_of() need not be called.
+    bool is_active() const { return !programs_.empty() || versions_.in_force < versions_.own; }
+
+    /// The text of the error, if the command is not done.
+    std::optional<std::string> refusal_of(const BatchItem& item) const {
+        const auto [conditions, command] = split(item);
+        // A retry gets the first answer, and nobody reads its command.
+        if (!conditions.key.empty() && keys_.find(conditions.key)) return std::nullopt;
+        const bool is_early = conditions.needs_version > versions_.in_force;
+        std::vector<std::string> reasons;
+        for (const OtherProgram& program : programs_) {
+            // The log refuses an early command, and afterwards a rollback is impossible.
+            if (is_early && program.members.empty()) continue;
+            if (const auto loss = program.check.find_loss(command))
+                reasons.push_back(describe(program, *loss));
+        }
+        if (is_early && (!reasons.empty() || !versions_.is_checked_in_log))
+            reasons.insert(reasons.begin(),
+                           describe_needed_version(conditions.needs_version, versions_.in_force));
+        if (reasons.empty()) return std::nullopt;
+        return fmt::format("not done: {}", fmt::join(reasons, "; "));
+    }
+
+ private:
+    struct Parts {
+        Conditions conditions;
+        std::string_view command;
+    };
+
+    static Parts split(const BatchItem& item) {
+        Parts parts;
+        Reader in(item.bytes);
+        if (item.has_conditions) codec::take(in, parts.conditions, 0);
+        parts.command = item.bytes.substr(item.bytes.size() - in.remaining());
+        return parts;
+    }
+
+    std::string describe(const OtherProgram& program, const std::string& loss) const {
+        if (program.members.empty())
+            return fmt::format(
+                "the command holds {}, which a program of version {} cannot read, and that version "
+                "is still in force",
+                loss, versions_.in_force);
+        return fmt::format("the command holds {}, which the program of replica{} {} {} read", loss,
+                           program.members.size() > 1 ? "s" : "", fmt::join(program.members, ", "),
+                           program.is_presumed ? "presumably cannot" : "cannot");
+    }
+
+    const KeyTable& keys_;
+    std::vector<OtherProgram> programs_;
+    Versions versions_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_COMMAND_GATE_HPP

@@ -1,0 +1,126 @@
+// Which types the other members' programs have, for the CommandGate and for timers.
+//
+// The register of programs is replicated, so it covers members that are down. But it lags behind a
+// start, and does not exist before version_of_programs. So members also tell each other their
+// shapes whenever they connect. A member that has done neither may run version 0.2.0 of the
+// library. Before version_of_programs, it is presumed to run what has run in this replica's
+// directory before.
+#ifndef LITTLE_RAFT_NODE_MEMBER_TYPES_HPP
+#define LITTLE_RAFT_NODE_MEMBER_TYPES_HPP
+
+#include "../engine_context.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class MemberTypes {
+ public:
+    /// Context and gate outlive this.
+    MemberTypes(const EngineContext<Env>& context, CommandGate& gate)
+        : context_(context), gate_(gate) {}
+
+    void on(ReplicaId from, ShapeNotice notice) {
+        if (notice.wants_reply) context_.send(from, ShapeNotice{service_.shape});
+        announced_[from] = {std::move(notice.shape), context_.counters.connects};
+        std::vector<std::string_view> shapes;
+        for (const auto& [id, announcement] : announced_) shapes.push_back(announcement.shape);
+        guard_.set_announced(shapes);
+        advance();
+    }
+
+    /// Called now and then, and after each change of the ClusterState.
+    void advance() {
+        gate_.set_versions(
+            {cluster_.node_version, service_.version_max, cluster_.version >= version_of_programs});
+        if (service_.shape.empty()) return;
+        if (std::exchange(connects_, context_.counters.connects) != connects_) told_.clear();
+        Others others;
+        for (const auto& [id, address] : context_.view.members()) {
+            if (id == context_.status.id) continue;
+            if (context_.view.is_connected(id) && told_.insert(id).second)
+                context_.send(id, ShapeNotice{service_.shape, true});
+            add_member(others, id);
+        }
+        if (cluster_.node_version < service_.version_max) others.in_force = shape_in_force();
+        if (others != others_) take(std::move(others));
+    }
+
+ private:
+    struct Announcement {
+        std::string shape;
+        std::uint64_t connects;  // After another connect, the sender may be another process.
+    };
+    /// The shapes that differ from this program's.
+    struct Others {
+        std::map<std::string, std::vector<std::uint64_t>> known = {};
+        std::vector<std::uint64_t> presumed = {};
+        std::string in_force = {};
+
+        friend bool operator==(const Others&, const Others&) = default;
+    };
+
+    /// Null if it is unknown.
+    const std::string* shape_of(ReplicaId id) const {
+        const auto said = announced_.find(id);
+        const auto record = cluster_.programs.find(id);
+        const bool has_said = said != announced_.end();
+        if (has_said && said->second.connects == connects_ && context_.view.is_connected(id))
+            return &said->second.shape;
+        if (record != cluster_.programs.end()) return &record->second.shape;
+        return has_said ? &said->second.shape : nullptr;
+    }
+
+    void add_member(Others& others, ReplicaId id) const {
+        const std::string* shape = shape_of(id);
+        if (shape && *shape != service_.shape) others.known[*shape].push_back(id.value);
+        if (!shape && cluster_.version < version_of_programs) others.presumed.push_back(id.value);
+    }
+
+    /// Of the program to which a member may still be rolled back.
+    const std::string& shape_in_force() const {
+        const bool is_unrecorded =
+            cluster_.shape_in_force.empty() && cluster_.node_version == first_node_version;
+        return is_unrecorded ? previous_shape_ : cluster_.shape_in_force;
+    }
+
+    std::string find_previous_shape() const {
+        const auto& [shape, details] = service_.type_history.previous_command;
+        return shape.empty() ? std::string() : to_bytes(MachineShape{shape, {}, details});
+    }
+
+    void take(Others others) {
+        others_ = std::move(others);
+        std::vector<CommandGate::OtherProgram> programs;
+        const auto add = [&](const MachineShape& shape, const std::vector<std::uint64_t>& members,
+                             bool is_presumed) {
+            LossCheck check(guard_.own().command_type(), shape.command_type());
+            if (check.can_lose()) programs.push_back({std::move(check), members, is_presumed});
+        };
+        guard_.has_member_without_timers = false;
+        for (const auto& [bytes, members] : others_.known) {
+            const MachineShape shape = parse_shape(bytes);
+            guard_.has_member_without_timers |= !shape.command.empty() && !shape.has_timers;
+            add(shape, members, false);
+        }
+        if (!others_.presumed.empty()) add(parse_shape(previous_shape_), others_.presumed, true);
+        if (!others_.known.contains(others_.in_force))
+            add(parse_shape(others_.in_force), {}, false);
+        gate_.set_programs(std::move(programs));
+    }
+
+    const EngineContext<Env>& context_;
+    CommandGate& gate_;
+    const ClusterState& cluster_ = context_.machine.state().cluster;
+    const Service& service_ = context_.machine.state().service();
+    TypeGuard& guard_ = context_.machine.state().runner().types;
+    const std::string previous_shape_ = find_previous_shape();
+
+    std::map<ReplicaId, Announcement> announced_;
+    std::uint64_t connects_ = 0;
+    std::set<ReplicaId> told_;  // Since the last connect.
+    Others others_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_MEMBER_TYPES_HPP

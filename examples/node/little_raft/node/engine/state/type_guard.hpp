@@ -1,0 +1,186 @@
+// The last defence against data of another program: a replica stops rather than drop a part of a
+// command or of a snapshot.
+//
+// Only a value's writer knows which members are at their defaults. So a snapshot describes its own
+// type. A command does not, because that would cost time and space. Instead this checks a command
+// against each type that may have written it: those of the members, and those that have run in this
+// directory. Nothing is checked while this program reads all of these types whole.
+#ifndef LITTLE_RAFT_NODE_TYPE_GUARD_HPP
+#define LITTLE_RAFT_NODE_TYPE_GUARD_HPP
+
+#include "../../api/erased_machine.hpp"
+#include "../../codec/type_usage.hpp"
+#include "program_register.hpp"
+
+namespace little_raft::node::detail {
+
+/// `shape` is that of a Service. The result is empty if nothing is known.
+inline MachineShape parse_shape(std::string_view shape) {
+    return from_bytes<MachineShape>(shape).value_or(MachineShape{});
+}
+
+/// What a snapshot says about the program that saved it. This is a stored format.
+struct SnapshotTypes {
+    DescribedType state = {};         ///< Of a machine that the node encodes.
+    TypeUsage::Record commands = {};  ///< Of an on-disk machine: all that its database has applied.
+};
+
+class TypeGuard {
+ public:
+    /// Reads the user's part of a snapshot from its beginning, as often as it is called.
+    using ReadState = std::function<void(const std::function<void(StreamReader&)>&)>;
+    /// Throws Unreadable. Any thread may call it.
+    using SnapshotCheck = std::function<void(const ReadState&)>;
+
+    /// The service outlives this.
+    explicit TypeGuard(const Service& service)
+        : service_(service), own_(parse_shape(service.shape)) {
+        if (service.decodes) usage_.emplace(own_.command_type());
+        for (const auto& [type, last_index] : history_.commands)
+            add_writer(earlier_, type, last_index);
+    }
+
+    /// A leader then proposes no timer.
+    bool has_member_without_timers = false;
+
+    const MachineShape& own() const { return own_; }
+
+    /// The members' shapes according to the log, and according to their own messages.
+    void set_registered(const ProgramRegister& programs) {
+        std::vector<std::string_view> shapes;
+        for (const auto& [id, program] : programs) shapes.push_back(program.shape);
+        registered_ = writers_among(shapes);
+        is_register_in_use_ = !shapes.empty();
+    }
+    void set_announced(const std::vector<std::string_view>& shapes) {
+        announced_ = writers_among(shapes);
+    }
+
+    // ----- Commands ------------------------------------------------------------------------------
+
+    void begin_entry(Index index) {
+        index_ = index.value;
+        // Without the register, the other members may still run what has run here before.
+        if (is_register_in_use_ && !earlier_.empty())
+            std::erase_if(earlier_, [&](const Writer& one) { return one.last_index < index_; });
+        watches_commands_ =
+            usage_ || !earlier_.empty() || !registered_.empty() || !announced_.empty();
+    }
+    /// False: on_command() need not be called for this entry.
+    bool watches_commands() const { return watches_commands_; }
+
+    /// Called before the command is applied or passed over. Throws Unreadable.
+    void on_command(std::string_view bytes, bool is_in_database) {
+        const bool is_accepted = index_ <= history_.accepted_up_to;
+        // Safety: the database has the effect of this command, which this program does not know.
+        if (is_in_database && !is_accepted && service_.decodes && !service_.decodes(bytes))
+            throw_unreadable("a command");
+        if (const auto loss = is_accepted ? std::nullopt : find_loss(bytes))
+            throw Unreadable(fmt::format(
+                "this program cannot read a command whole, because it lacks {}. To drop that part "
+                "on this replica, give --accept-changed-types once",
+                *loss));
+        if (usage_) usage_->add(bytes);
+    }
+
+    // ----- Snapshots -----------------------------------------------------------------------------
+
+    /// SnapshotTypes as bytes.
+    std::string describe_snapshot() const {
+        if (usage_) return to_bytes(SnapshotTypes{.commands = usage_->record()});
+        if (own_.state.empty() || own_.state[0].kind == ShapePart::saved_by_user) return {};
+        return to_bytes(SnapshotTypes{own_.state_type()});
+    }
+
+    /// `description` is what describe_snapshot() has returned to the writer. Version 0.2.0 has
+    /// written none, so the directory's earlier types stand in for it if `is_stored_here`.
+    SnapshotCheck on_snapshot(std::string_view description, Index index, bool is_stored_here) {
+        const auto written = from_bytes<SnapshotTypes>(description);
+        const auto lacking = usage_ && written ? usage_->merge(written->commands) : std::nullopt;
+        if (history_.accepts_snapshots || index.value <= history_.accepted_up_to)
+            return [](const ReadState&) {};
+        if (lacking)
+            return [part = *lacking](const ReadState&) {
+                refuse_snapshot("the database has applied commands with " + part);
+            };
+        std::vector<LossCheck> checks;
+        if (written) checks.emplace_back(written->state, own_.state_type());
+        if (!written && is_stored_here)
+            for (const DescribedType& type : history_.states)
+                checks.emplace_back(type, own_.state_type());
+        return std::bind_front(&check_state, std::move(checks));
+    }
+
+ private:
+    struct Writer {
+        LossCheck check;
+        std::uint64_t last_index;
+    };
+
+    /// Of several possible writers, one suffices that finds the value read whole.
+    class Verdict {
+     public:
+        void add(LossCheck::Result result) {
+            is_whole_ |= result.fits_writer && !result.loss;
+            if (!loss_) loss_ = std::move(result.loss);
+        }
+        std::optional<std::string> loss() const { return is_whole_ ? std::nullopt : loss_; }
+
+     private:
+        bool is_whole_ = false;
+        std::optional<std::string> loss_;
+    };
+
+    /// Without details or with another meaning, a type would find losses in sound commands.
+    void add_writer(std::vector<Writer>& writers, const DescribedType& type,
+                    std::uint64_t last_index) const {
+        if (type.details.empty()) return;
+        LossCheck check(type, own_.command_type());
+        if (check.can_lose() && !check.can_misread())
+            writers.push_back({std::move(check), last_index});
+    }
+
+    std::vector<Writer> writers_among(const std::vector<std::string_view>& shapes) const {
+        std::vector<Writer> writers;
+        for (const std::string_view shape : std::set(shapes.begin(), shapes.end()))
+            if (shape != service_.shape)
+                add_writer(writers, parse_shape(shape).command_type(), UINT64_MAX);
+        return writers;
+    }
+
+    std::optional<std::string> find_loss(std::string_view command) const {
+        Verdict verdict;
+        for (const auto* writers : {&earlier_, &registered_, &announced_})
+            for (const Writer& writer : *writers) {
+                Reader in(command);
+                verdict.add(writer.check.check(in));
+            }
+        return verdict.loss();
+    }
+
+    static void check_state(const std::vector<LossCheck>& checks, const ReadState& read) {
+        Verdict verdict;
+        for (const LossCheck& check : checks)
+            if (check.can_lose()) read([&](StreamReader& in) { verdict.add(check.check(in)); });
+        if (const auto loss = verdict.loss()) refuse_snapshot("the snapshot holds " + *loss);
+    }
+
+    [[noreturn]] static void refuse_snapshot(const std::string& finding) {
+        throw Unreadable(fmt::format(
+            "{}, which this program cannot read. Start the program that saved the snapshot, or a "
+            "later one. To go on without that part, give --accept-changed-types once",
+            finding));
+    }
+
+    const Service& service_;
+    const TypeHistory& history_ = service_.type_history;
+    MachineShape own_;
+    std::optional<TypeUsage> usage_;
+    std::vector<Writer> earlier_, registered_, announced_;
+    std::uint64_t index_ = 0;  // Of the entry that is being applied.
+    bool is_register_in_use_ = false, watches_commands_ = false;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_TYPE_GUARD_HPP
