@@ -6,6 +6,7 @@
 #include "little_raft/node/engine/state/replicated_state.hpp"
 #include "little_raft/node/operations/metrics.hpp"
 #include "little_raft/node/operations/status.hpp"
+#include "little_raft/node/storage/origin.hpp"
 
 namespace {
 
@@ -269,6 +270,56 @@ static void get_past_a_failing_hook(bool is_on_disk) {
 TEST_CASE("versions_hook_that_throws_can_be_skipped") {
     SUBCASE("in memory") { get_past_a_failing_hook(false); }
     SUBCASE("on disk") { get_past_a_failing_hook(true); }
+}
+
+TEST_CASE("versions_old_program_stops_at_the_entry") {
+    Programs cluster(1);
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "a") == "^2a2");
+    cluster.stop(1);
+    // Now it is a replica that has stored the entry, and was replaced before it applied the entry.
+    NodeOptions replay = cluster.options[1];
+    node::Origin origin =
+        node::Origin::read_from<node::detail::PosixDisk>(replay.directory).value();
+    origin.node_version = 1;
+    origin.write_to<node::detail::PosixDisk>(replay.directory);
+    replay.replay = true;
+    cluster.recover(replay, {1, 2});  // It locks no program out.
+
+    cluster.start(1, {1, 1});
+    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    CHECK(has(cluster.status(1).fault, "the cluster is at version 2"));
+    CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "b") == "^2a2b2");
+}
+
+TEST_CASE("versions_no_snapshot_of_a_database_that_is_an_upgrade_ahead") {
+    std::atomic<bool> is_refused = false;
+    Programs cluster(1, /*is_on_disk=*/true);
+    const fs::path directory = cluster.options[1].directory,
+                   earlier = cluster.scratch.path + "/earlier";
+    cluster.start(1, {1, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    cluster.stop(1);
+    fs::copy(directory, earlier, fs::copy_options::recursive);
+    cluster.start(1, {1, 2});
+    CHECK(cluster.reaches(1, 2));
+    for (int i = 0; i < 20; ++i) cluster.submit(1, "b");
+    cluster.stop(1);
+    // The log loses its end, and the database does not.
+    for (const char* name : {"state", "replica"}) {
+        fs::remove_all(earlier / name);
+        fs::rename(directory / name, earlier / name);
+    }
+    cluster.options[1].directory = earlier;
+    cluster.options[1].snapshot_every = 1;
+    cluster.options[1].on_event = [&](const node::Event& event) {
+        if (has(event.text, "an upgrade that the log has yet to reach")) is_refused = true;
+    };
+    cluster.start(1, {1, 2, 1});
+    CHECK(eventually([&] { return is_refused.load(); }));
+    CHECK(cluster.status(1).raft.snapshot.index == Index{});
 }
 
 TEST_CASE("versions_hook_of_a_database_must_store_the_position") {
