@@ -61,6 +61,8 @@ class BrokenDisk {
     /// Files can be synced, and that one was renamed cannot.
     void fail_directories() { std::ofstream(control_ / "fail_directories"); }
     void hang() { std::ofstream(control_ / "hang"); }
+    /// For the processes that start from here on.
+    void refuse_direct_appends() { std::ofstream(control_ / "no_direct"); }
     /// From here on synced() tells what is synced.
     void note_syncs() { std::ofstream(control_ / "synced"); }
     bool synced(const std::filesystem::path& path) const {

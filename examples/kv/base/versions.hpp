@@ -15,7 +15,9 @@ namespace kv {
 inline constexpr std::uint64_t first_version = 1;
 /// Steps follow the real work of commands and of Lua. Scripts can reply with the types of RESP3.
 inline constexpr std::uint64_t version_of_metering = 2;
-inline constexpr std::uint64_t latest_version = version_of_metering;
+/// The log has its second format on disk. Entries follow the rules of the version before.
+inline constexpr std::uint64_t version_of_log_blocks = 3;
+inline constexpr std::uint64_t latest_version = version_of_log_blocks;
 
 /// What a transaction or a script may take. The second version has higher prices, and more steps
 /// to make up for that. They must end well within an election timeout.

@@ -1,5 +1,6 @@
 // Disks that fail, fill, hang, and lose what was not synced.
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include "faults.hpp"
 
@@ -9,6 +10,19 @@ namespace {
 
 /// Their files are written, too, while the disk breaks.
 const std::vector<std::string> many_snapshots{"--snapshot-every", "50"};
+
+/// The highest number of a segment of the log.
+int last_segment(const std::filesystem::path& directory) {
+    int last = 0;
+    for (const auto& file : std::filesystem::directory_iterator(directory))
+        if (const std::string name = file.path().filename(); name.starts_with("raft."))
+            last = std::max(last, std::atoi(name.substr(5).c_str()));
+    return last;
+}
+
+std::string last_segment_name(const std::filesystem::path& directory) {
+    return "raft." + std::to_string(last_segment(directory));
+}
 
 /// A replica whose disk does not take what must be kept has ended by itself, and has said why.
 void check_stopped_with_a_word(Cluster& cluster, std::size_t replica,
@@ -75,6 +89,38 @@ TEST_CASE("power") {
     MESSAGE(undone, " writes to files that were not synced were taken back");
 }
 
+/// Power is lost while a sync hangs in a segment whose file still holds older batches.
+TEST_CASE("power_in_a_reused_segment") {
+    Cluster cluster({.replicas = 1, .arguments = {"--snapshot-every", "4"}, .broken_disks = true});
+    const std::filesystem::path directory = cluster.directory(0);
+    BrokenDisk& disk = cluster.disk(0);
+    auto is_in_reused_segment = [&, first_size = std::map<int, std::uintmax_t>()]() mutable {
+        const int last = last_segment(directory);
+        const auto size = file_size(directory / last_segment_name(directory));
+        return first_size.try_emplace(last, size).second && size >= 8 << 20;
+    };
+    for (const bool is_direct : {true, false}) {
+        if (!is_direct) disk.refuse_direct_appends();
+        cluster.kill_and_restart_all();
+        REQUIRE(write(cluster, {"SET", "count", "0"}).is("+OK"));
+        is_in_reused_segment();
+        for (int i = 0; i == 0 || !is_in_reused_segment(); ++i) {
+            REQUIRE(i < 100);
+            REQUIRE(write(cluster, {"SET", "large", std::string(1 << 20, 'x')}).is("+OK"));
+        }
+        for (int i = 1; i <= 10; ++i)
+            REQUIRE(write(cluster, {"SET", "count", std::to_string(i)}).is("+OK"));
+        disk.hang();
+        CHECK(!Client(cluster.client_address(0), 300ms).call({"SET", "count", "11"}).is("+OK"));
+        cluster.process(0).kill_now();
+        disk.mend();
+        disk.lose_power(0);
+        cluster.start(0);
+        CHECK(ask(cluster, 0, {"GET", "count"}).is("$10"));
+        CHECK_MESSAGE(read_file(cluster.log(0)).find("torn") == std::string::npos, cluster.logs());
+    }
+}
+
 TEST_CASE("syncs") {
     Cluster cluster({.broken_disks = true});
     std::size_t leader = cluster.wait_for_leader();
@@ -134,7 +180,7 @@ TEST_CASE("start_syncs") {
     };
     // The process may have died before it had synced what it wrote.
     restart();
-    CHECK(disk.synced(directory / "raft.1"));
+    CHECK(disk.synced(directory / last_segment_name(directory)));
     CHECK(disk.synced(directory / "raft.index.new"));
     CHECK(disk.synced(directory));
     // A directory that is made is durable once those around it are synced.
@@ -157,7 +203,12 @@ TEST_CASE("disk_fails") {
         std::vector<std::string> causes{directory + ": Input/output error"};
         // A disk that fails as a whole may first be noticed by the log, by a
         // snapshot's file, or when that was renamed.
-        if (round < 2) causes.insert(causes.end(), {"raft.1: Input", "snapshot.new: Input"});
+        if (round < 2) {
+            causes.insert(causes.end(),
+                          {"snapshot.new: Input", "raft.index.new: Input", ".packed: Input"});
+            for (int next = 0; next <= 2; ++next)
+                causes.push_back(fmt::format("raft.{}: Input", last_segment(directory) + next));
+        }
         break_and_mend(
             cluster, workload, replica, [&] { round < 2 ? disk.fail() : disk.fail_directories(); },
             [&] { disk.mend(); }, causes);
@@ -182,7 +233,7 @@ TEST_CASE("disk_fills") {
     auto mount_small = [](Cluster& created) {
         for (std::size_t i = 0; i < created.size(); ++i) {
             // Sizes that no two of them reach at once.
-            std::string size = "size=" + std::to_string(2 << (3 * i)) + "m";
+            std::string size = "size=" + std::to_string(2 << (5 * i)) + "m";
             if (mount("tmpfs", created.directory(i).c_str(), "tmpfs", 0, size.c_str()) != 0) {
                 throw Skip("cannot mount a tmpfs: " + std::string(strerror(errno)));
             }
@@ -279,7 +330,8 @@ TEST_CASE("damage") {
     int in_log = 0, in_snapshot = 0;
     for (int round = 0; round < rounds; ++round) {
         REQUIRE_MESSAGE(wait_until([&] { return written.is_served(); }), cluster.logs());
-        in_log += starts_with_flipped_bit(written, "raft.1", random) ? 0 : 1;
+        const std::string segment = last_segment_name(cluster.directory(written.replica));
+        in_log += starts_with_flipped_bit(written, segment, random) ? 0 : 1;
         REQUIRE_MESSAGE(wait_until([&] { return written.is_served(); }), cluster.logs());
         in_snapshot += starts_with_flipped_bit(written, "snapshot", random) ? 0 : 1;
     }

@@ -140,8 +140,10 @@ TEST_CASE("version_rules") {
         "multi persist pexpire pexpireat pexpiretime ping psetex pttl quit raft readonly readwrite "
         "rename renamenx reset scan script select set setex setnx setrange strlen touch ttl type "
         "unlink unwatch watch ";
-    const std::string commands_by_version[] = {first_commands, first_commands};
+    const std::string commands_by_version[] = {first_commands, first_commands, first_commands};
     static_assert(std::size(commands_by_version) == kv::latest_version);
+    constexpr std::size_t result_by_version[] = {0, 1, 1};
+    static_assert(std::size(result_by_version) == kv::latest_version);
 
     for (std::uint64_t version = kv::first_version; version <= kv::latest_version; ++version) {
         CAPTURE(version);
@@ -151,12 +153,12 @@ TEST_CASE("version_rules") {
         CHECK(commands_in_scripts(client) == commands_by_version[version - 1]);
         auto steps = [&] { return std::stoull(raft_field(cluster, 0, "script_steps")); };
         for (const Pinned& pinned : read_pinned()) {
-            REQUIRE(pinned.results.size() == kv::latest_version);
+            REQUIRE(pinned.results.size() == result_by_version[kv::latest_version - 1] + 1);
             const std::uint64_t before = steps();
             const std::string reply = send_pinned(client.address(), pinned.request);
-            CHECK_MESSAGE(
-                (std::to_string(steps() - before) + " " + reply) == pinned.results[version - 1],
-                pinned.request);
+            CHECK_MESSAGE((std::to_string(steps() - before) + " " + reply) ==
+                              pinned.results[result_by_version[version - 1]],
+                          pinned.request);
         }
     }
 }
@@ -174,7 +176,7 @@ TEST_CASE("version_gate") {
 
     cluster.set_arguments({});
     cluster.start(2);
-    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "2"));
+    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "3"));
     store_probe(cluster, "after");
     // One log has entries of both versions. The next start has the snapshot that this one makes.
     cluster.set_arguments({"--snapshot-every", "4"});
@@ -192,8 +194,24 @@ TEST_CASE("version_gate") {
     check_probes(cluster, 3);
     stop(cluster, 3);
     cluster.set_arguments(held);
-    check_refuses_directory(cluster, 3, "needs cluster version 2, and this program goes up to 1");
+    check_refuses_directory(cluster, 3, "needs cluster version 3, and this program goes up to 1");
     check_refuses_newcomer(cluster, 4);
+}
+
+TEST_CASE("version_of_the_log_format") {
+    Cluster cluster({.replicas = 1, .arguments = {"--cluster-version-max", "2"}});
+    auto index = [&] { return read_file(cluster.directory(0) / "raft.index"); };
+    REQUIRE(reaches_version(cluster, 0, "2"));
+    REQUIRE(write(cluster, {"SET", "first", "format"}).is("+OK"));
+    stop(cluster, 0);
+    CHECK(index().starts_with("little_raft log 1"));
+    cluster.set_arguments({});
+    cluster.start(0);
+    REQUIRE(reaches_version(cluster, 0, "3"));
+    REQUIRE(write(cluster, {"SET", "second", "format"}).is("+OK"));
+    CHECK(index().starts_with("little_raft log 2"));
+    cluster.kill_and_restart_all();
+    for (const char* key : {"first", "second"}) CHECK(ask(cluster, 0, {"GET", key}).is("$format"));
 }
 
 TEST_CASE("version_recovery") {
@@ -218,7 +236,7 @@ TEST_CASE("version_recovery") {
         }
         REQUIRE(run_command(command).code == 0);
         cluster.set_arguments(held);
-        check_refuses_directory(cluster, 0, "needs cluster version 2");
+        check_refuses_directory(cluster, 0, "needs cluster version 3");
         cluster.set_arguments({});
         cluster.start_again(0);
         check_probes(cluster, 0);
@@ -253,7 +271,7 @@ TEST_CASE("upgrade_second_release") {
         CHECK(ask(cluster, i, {"GET", "before"}).text == by_first_rules);
 
     for (std::size_t i : {0u, 2u}) restart_with(i, settings.server);
-    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "2"));
+    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "3"));
     store_probe(cluster, "after");
     for (std::size_t i : {0u, 1u, 2u}) check_probes(cluster, i);
 
