@@ -1,8 +1,9 @@
 // Runs schedules of the node's simulation until one breaks a law.
 //
-//     node_soak [--options | --load] FIRST_SEED SCHEDULES [SECONDS]
+//     node_soak [--options | --load | --upgrades] FIRST_SEED SCHEDULES [SECONDS]
 //
-// It ends after so many schedules or seconds. The flags choose a kind from further_schedules.hpp.
+// It ends after so many schedules or seconds. The flags choose a kind from further_schedules.hpp
+// or upgrade_schedules.hpp.
 // Without them, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <iostream>
@@ -10,6 +11,7 @@
 #include "little_raft/node/testing/further_schedules.hpp"
 #include "little_raft/node/util/numbers.hpp"
 #include "locks.hpp"
+#include "upgrade_schedules.hpp"
 
 using namespace little_raft;
 using namespace node::detail::simulation;
@@ -19,9 +21,10 @@ using Draw = Schedule (*)(std::uint64_t seed);
 /// Takes the flag from the arguments, if there is one.
 static Draw take_kind(int& argc, char**& argv) {
     const std::string_view flag = argc > 1 ? argv[1] : "";
-    if (flag != "--options" && flag != "--load") return draw_schedule;
+    if (flag != "--options" && flag != "--load" && flag != "--upgrades") return draw_schedule;
     --argc;
     ++argv;
+    if (flag == "--upgrades") return accounts::draw_upgrade_schedule;
     return flag == "--load" ? draw_loaded_schedule : draw_option_schedule;
 }
 
@@ -44,7 +47,8 @@ int main(int argc, char** argv) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak [--options | --load] FIRST_SEED SCHEDULES [SECONDS], with "
+        std::cerr << "Usage: node_soak [--options | --load | --upgrades] FIRST_SEED SCHEDULES "
+                     "[SECONDS], with "
                      "numbers from 1 on\n";
         return 2;
     }

@@ -12,6 +12,7 @@ using Computers = std::deque<Computer>;  ///< Replica N runs on the Nth.
 class Clients {
  public:
     using OnEnd = std::function<void(bool has_succeeded)>;
+    using OnError = std::function<void(const NodeError*)>;  ///< It gets null after a success.
 
     struct Backup {
         Computer* computer;
@@ -35,22 +36,33 @@ class Clients {
         submit_only(at, std::move(command), timeout, read_afterwards, conditions);
     }
 
-    /// `on_end` gets null after an answer.
-    void submit_only(Computer& at, ObservedCommand command, Duration timeout,
-                     const std::function<void(const NodeError*)>& on_end,
+    /// Does nothing unless the replica's release has the new types.
+    void submit_novelty(
+        Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {}) {
+        UpgradeLaws& laws = *world_.upgrade_laws;
+        if (!takes_calls(at) || !laws.release_of(at.run()->deployment).has_new_types) return;
+        Conditions conditions;
+        if (world_.setup.rollout->names_versions)
+            conditions.needs_version = Rollout::version_of_novelties;
+        laws.on_novelty(world_.ledger.submitted());
+        submit_only(at, {0, mark_of(novelty)}, timeout, on_end, conditions);
+    }
+
+    void submit_only(Computer& at, ObservedCommand command, Duration timeout, const OnError& on_end,
                      const Conditions& conditions) {
         if (!takes_calls(at)) return;
         command.number =
             world_.ledger.on_submit(at.run()->number, conditions, command.answer_bytes);
-        Call submit{Call::submit, to_bytes(command)};
-        submit.has_conditions = !conditions.key.empty() || conditions.in_term;
+        Call submit{Call::submit, at.run()->machine.encode(command)};
+        submit.has_conditions =
+            !conditions.key.empty() || conditions.in_term || conditions.needs_version > 1;
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
         call(at, std::move(submit), timeout,
              [=, this, number = command.number](const NodeError* error, std::string_view answer) {
                  if (error)
                      world_.ledger.on_error(number, *error);
                  else
-                     world_.ledger.on_answer(number, ObservedMachine::position_in(answer));
+                     world_.ledger.on_answer(number, WatchedMachine::position_in(answer));
                  answers += !error;
                  on_end(error);
              });
@@ -77,7 +89,7 @@ class Clients {
     /// Until the replica has applied so many commands.
     void watch(Computer& at, std::size_t count, Duration timeout, const OnEnd& on_end = {}) {
         if (!takes_calls(at)) return;
-        const ObservedMachine* machine = &at.run()->machine;
+        const WatchedMachine* machine = &at.run()->machine;
         Call watch{Call::read};
         watch.condition =
             std::make_unique<std::function<bool()>>([=] { return machine->read() >= count; });
@@ -128,11 +140,25 @@ class Clients {
                                ? nullptr
                                : &(kind == Call::add ? additions_ : removals_)[member.id];
         if (changes) ++changes->possible;
+        if (kind == Call::remove && world_.upgrade_laws)
+            world_.upgrade_laws->forget_member(member.id);
         call(at, {kind, {}, member}, timeout, [changes](const NodeError* error, auto) {
             if (!changes) return;
             changes->is_done |= !error;
             if (error && !error->may_have_happened()) --changes->possible;
         });
+    }
+
+    void release_version(
+        Computer& at, Duration timeout, const OnError& on_end = [](auto) {}) {
+        if (!takes_calls(at)) return;
+        std::uint64_t& possible = world_.upgrade_laws->possible_releases;
+        ++possible;
+        call(at, {Call::release_version}, timeout,
+             [&possible, on_end](const NodeError* error, auto) {
+                 if (error && !error->may_have_happened()) --possible;
+                 on_end(error);
+             });
     }
 
     /// Precondition: no replica runs.

@@ -8,20 +8,25 @@
 #include "../engine/loop.hpp"
 #include "../engine/offline.hpp"
 #include "observed_machine.hpp"
+#include "release_machine.hpp"
 #include "simulated_network.hpp"
 
 namespace little_raft::node::detail::simulation {
 
 /// A replica from its start to its end.
 struct Run {
-    Run(World& world, std::shared_ptr<Process> its_process, std::uint64_t program)
+    Run(World& world, std::shared_ptr<Process> its_process, const Deployment& its_deployment,
+        std::unique_ptr<WatchedMachine> its_machine)
         : process(std::move(its_process)),
           number(++world.processes),
-          machine(world, true, program) {}
+          deployment(its_deployment),
+          owned_machine(std::move(its_machine)) {}
 
     std::shared_ptr<Process> process;
     std::uint64_t number;
-    ObservedMachine machine;
+    const Deployment deployment;
+    const std::unique_ptr<WatchedMachine> owned_machine;
+    WatchedMachine& machine = *owned_machine;
     SimulatedExecutor context;
     std::optional<BasicLoop<SimulatedEnvironment>> loop;
     Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
@@ -52,6 +57,9 @@ class Computer {
     bool was_told = false;  ///< That its disk went back in time, since the last wipe.
     bool has_crashed = false;
     bool runs_old_program = false, has_run_new_program = false;
+    Deployment deployment;  ///< Of its next process, if the setup has a rollout.
+    bool has_run_new_release = false;
+    bool was_refused = false;  ///< A process of this deployment has stopped because of its release.
     bool repeats_first_command_line = true;
     Duration next_save_takes = {};
 
@@ -113,7 +121,8 @@ class Computer {
         options.snapshot_every = world_.setup.snapshot_every;
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
         if (world_.setup.uses_leases) options.lease_drift = world_.setup.lease_drift;
-        if (runs_old_program) options.cluster_version_max = first_cluster_version;
+        if (runs_old_program) options.cluster_version_max = world_.setup.old_cluster_version;
+        options.hold_version = deployment.hold;
         options.priority = world_.setup.priority_of(id);
         options.on_event = [this](const Event& event) {
             world_.placement.on_event(id, event.text, world_.scheduler.now());
@@ -129,9 +138,9 @@ class Computer {
         const InProcess in_process(offline_.get());
         std::pair<bool, std::string> result;
         try {
-            ObservedMachine machine(world_, false, program());
+            const std::unique_ptr<WatchedMachine> machine = make_machine(false);
             const OfflineResult said =
-                detail::run_offline<SimulatedEnvironment>(options, machine.service());
+                detail::run_offline<SimulatedEnvironment>(options, machine->service());
             result = {!said.found_damage && offline_->is_alive, said.text};
         } catch (const std::exception& failure) {
             result = {false, failure.what()};
@@ -147,7 +156,11 @@ class Computer {
         errors_at_start_ = volume.errors_injected;
         shortages_at_start_ = volume.shortages;
         has_run_new_program |= !runs_old_program;
-        run_ = std::make_unique<Run>(world_, make_process(), program());
+        if (world_.upgrade_laws) world_.upgrade_laws->on_start(id, deployment);
+        has_run_new_release |= deployment.release != Rollout::old_release;
+        if (deployment != last_deployment_) was_refused = false;
+        last_deployment_ = deployment;
+        run_ = std::make_unique<Run>(world_, make_process(), deployment, make_machine(true));
         run_->machine.save_time = [this] { return std::exchange(next_save_takes, {}); };
         const InProcess in_process(run_->process.get());
         try {
@@ -177,6 +190,12 @@ class Computer {
         has_crashed = true;
         if (loses_power) volume.lose_power(world_.random);
         stay_down_for(down);
+    }
+    /// Precondition: a replica runs. It is started again after `down`.
+    void stop(Duration down) {
+        const InProcess in_process(run_->process.get());
+        stay_down_for(down);
+        run_->loop->ask({Call::stop});
     }
     void stay_down_for(Duration down) { down_until_ = world_.scheduler.now() + down; }
 
@@ -217,7 +236,12 @@ class Computer {
                 [&] { return fmt::format("replica {} has {}", id.value, name); });
     }
 
-    std::uint64_t program() const { return runs_old_program ? 1 : 2; }
+    std::unique_ptr<WatchedMachine> make_machine(bool is_watched) const {
+        if (!world_.upgrade_laws)
+            return std::make_unique<ObservedMachine>(world_, is_watched, runs_old_program ? 1 : 2);
+        return std::make_unique<ReleaseMachine>(world_, is_watched,
+                                                world_.upgrade_laws->release_of(deployment));
+    }
 
     std::shared_ptr<Process> make_process() {
         auto process = std::make_shared<Process>(world_.scheduler, volume, world_.wires, id.value,
@@ -235,16 +259,21 @@ class Computer {
             runs_old_program && fault.find("needs cluster version") != fault.npos;
         const bool disk_has_failed = volume.errors_injected > errors_at_start_;
         const bool could_not_open = !run_->loop && volume.shortages > shortages_at_start_;
-        world_.verdict.require(is_excused || (is_wiped && !was_told) || is_too_old ||
-                                   disk_has_failed || could_not_open,
-                               "a replica on a working disk starts and runs",
-                               [&] { return fmt::format("replica {} says: {}", id.value, fault); });
+        if (is_excused || (is_wiped && !was_told) || is_too_old || disk_has_failed ||
+            could_not_open)
+            return;
+        const std::string text = fmt::format("replica {} says: {}", id.value, fault);
+        was_refused =
+            world_.upgrade_laws && world_.upgrade_laws->excuses_stop(run_->deployment, text);
+        world_.verdict.require(was_refused, "a replica on a working disk starts and runs",
+                               [&] { return std::string(text); });
     }
 
     World& world_;
     std::vector<Member> members_;
     std::unique_ptr<Run> run_;
     std::shared_ptr<Process> offline_;
+    Deployment last_deployment_;
     NodeStatus last_status_;
     std::string start_failure_;
     std::uint64_t errors_at_start_ = 0, shortages_at_start_ = 0;

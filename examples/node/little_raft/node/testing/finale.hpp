@@ -16,12 +16,54 @@ class Finale {
         for (Computer* computer : cluster_.active()) {
             cluster_.end_faults(*computer);
             if (std::exchange(computer->runs_old_program, false)) computer->crash(false, {});
+            if (std::exchange(computer->deployment, {}) != Deployment{}) computer->crash(false, {});
         }
         recover_beside_sick_replica();
         if (!recover()) return false;
         PlacementLaws(cluster_).check();
         come_to_rest();
         return true;
+    }
+
+    /// Each healthy member must get a command and then a read through.
+    bool recover(const Action& meanwhile = [] {}) {
+        const auto served = std::make_shared<std::set<ReplicaId>>();
+        Time next_calls = {};
+        bool is_possible = true;
+        auto has_recovered = [&] {
+            meanwhile();
+            if (have_all_served(*served)) return true;
+            if (world_.scheduler.now() < next_calls) return false;
+            if (next_calls != Time{}) is_possible = has_healthy_majority();
+            next_calls = world_.scheduler.now() + 1s;
+            for (Computer* computer : cluster_.active())
+                if (is_healthy(*computer) && !served->contains(computer->id))
+                    call(*computer, served);
+            return !is_possible;
+        };
+        const bool has_ended = cluster_.run_until(has_recovered, recovery_time);
+        world_.verdict.require(has_ended, "a healthy majority recovers", [&] {
+            return fmt::format("after a minute, only {} of its members have answered",
+                               served->size());
+        });
+        return has_ended && is_possible;
+    }
+
+    /// The healthy members, as the leader of the latest term knows them.
+    std::vector<Computer*> members() {
+        std::optional<NodeStatus> leader;
+        for (const Computer* computer : cluster_.active()) {
+            if (!computer->run() || leads_second_cluster(*computer)) continue;
+            const NodeStatus status = computer->status();
+            if (status.raft.role == Role::leader &&
+                (!leader || status.raft.term > leader->raft.term))
+                leader = status;
+        }
+        std::vector<Computer*> found;
+        for (const Member& member : leader ? leader->membership.members : std::vector<Member>())
+            if (Computer& computer = cluster_.computers[member.id.value - 1]; is_healthy(computer))
+                found.push_back(&computer);
+        return found;
     }
 
  private:
@@ -87,29 +129,6 @@ class Finale {
         world_.tell("all faults have ended");
     }
 
-    /// Each healthy member must get a command and then a read through.
-    bool recover() {
-        const auto served = std::make_shared<std::set<ReplicaId>>();
-        Time next_calls = {};
-        bool is_possible = true;
-        auto has_recovered = [&] {
-            if (have_all_served(*served)) return true;
-            if (world_.scheduler.now() < next_calls) return false;
-            if (next_calls != Time{}) is_possible = has_healthy_majority();
-            next_calls = world_.scheduler.now() + 1s;
-            for (Computer* computer : cluster_.active())
-                if (is_healthy(*computer) && !served->contains(computer->id))
-                    call(*computer, served);
-            return !is_possible;
-        };
-        const bool has_ended = cluster_.run_until(has_recovered, recovery_time);
-        world_.verdict.require(has_ended, "a healthy majority recovers", [&] {
-            return fmt::format("after a minute, only {} of its members have answered",
-                               served->size());
-        });
-        return has_ended && is_possible;
-    }
-
     void call(Computer& at, const std::shared_ptr<std::set<ReplicaId>>& served) {
         Clients& clients = cluster_.clients;
         clients.submit(at, world_.draw_command(), 10s, [&clients, &at, served](bool is_applied) {
@@ -130,22 +149,6 @@ class Finale {
                });
     }
 
-    /// The healthy members, as the leader of the latest term knows them.
-    std::vector<Computer*> members() {
-        std::optional<NodeStatus> leader;
-        for (const Computer* computer : cluster_.active()) {
-            if (!computer->run() || leads_second_cluster(*computer)) continue;
-            const NodeStatus status = computer->status();
-            if (status.raft.role == Role::leader &&
-                (!leader || status.raft.term > leader->raft.term))
-                leader = status;
-        }
-        std::vector<Computer*> found;
-        for (const Member& member : leader ? leader->membership.members : std::vector<Member>())
-            if (Computer& computer = cluster_.computers[member.id.value - 1]; is_healthy(computer))
-                found.push_back(&computer);
-        return found;
-    }
     bool have_all_served(const std::set<ReplicaId>& served) {
         const std::vector<Computer*> all = members();
         return !all.empty() && std::all_of(all.begin(), all.end(), [&](const Computer* member) {
@@ -171,6 +174,9 @@ class Finale {
         if (healthy_members == status.membership.members.size() &&
             status.cluster_version != latest_cluster_version)
             return "has an earlier cluster version";
+        if (healthy_members == status.membership.members.size() && world_.upgrade_laws &&
+            status.node_version != world_.upgrade_laws->release_of({}).version)
+            return "has an earlier version of the program in force";
         const std::uint64_t entries_max = 2 * world_.setup.snapshot_every;
         if (raft.last_log_index + 1 - raft.first_log_index > entries_max)
             return "has not cut its log";

@@ -26,6 +26,7 @@ inline Schedule draw_option_schedule(std::uint64_t seed) {
     tuning.key_age_min = draw_one_of(random, {0ms, 300ms, 3000ms});
     setup.bandwidths.disk = draw_one_of<std::uint64_t>(random, {0, 0, 0, 5'000'000});
     setup.bandwidths.link = draw_one_of<std::uint64_t>(random, {0, 0, 5'000'000});
+    setup.old_cluster_version = draw_one_of<std::uint64_t>(random, {1, 3, 3});
     return schedule;
 }
 

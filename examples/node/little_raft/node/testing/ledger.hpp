@@ -48,6 +48,12 @@ class Ledger {
     const std::vector<NodeLeadership>& leaderships() const { return leaderships_; }
     /// Commands that any replica has applied.
     std::size_t applied() const { return order_.size(); }
+    /// Also the number of the next command.
+    std::uint64_t submitted() const { return commands_.size(); }
+    /// Whether its call has ended as not_done or refused.
+    bool is_denied(std::uint64_t number) const {
+        return commands_.at(testing::as_size(number)).is_denied;
+    }
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
 
@@ -74,7 +80,7 @@ class Ledger {
         if (!require_same(position, number)) return;
         const Applied& applied = order_[position];
         verdict_.require(applied.position == context.position() && applied.term == context.term &&
-                             applied.time == context.time,
+                             applied.time == context.time && applied.version == context.version,
                          "replicas give the same context",
                          [&] { return fmt::format("not at position {}", position); });
         std::optional<std::string>& first = order_[position].answer;
@@ -172,6 +178,7 @@ class Ledger {
         std::string position;
         Term term;
         WallTime time;
+        std::uint64_t version;
         std::optional<std::string> answer = {};
         std::map<const Volume*, std::uint64_t> keepers = {};  // With their power losses until then.
     };
@@ -183,7 +190,7 @@ class Ledger {
     void append(std::uint64_t number, const NodeApplyContext& context = {}) {
         if (context.number != 0) check_context(context);
         if (number < timer_mark) take_command(number, context);
-        order_.push_back({number, context.position(), context.term, context.time});
+        order_.push_back({number, context.position(), context.term, context.time, context.version});
     }
 
     void check_context(const NodeApplyContext& context) {
@@ -213,11 +220,14 @@ class Ledger {
 
     void take_command(std::uint64_t number, const NodeApplyContext& context) {
         Command& command = commands_.at(number);
-        const auto& [key, in_term] = command.conditions;
+        const auto& [key, in_term, needs_version] = command.conditions;
         if (!key.empty()) check_key(key, context);
         verdict_.require(!in_term || context.number == 0 ||
                              *in_term == NodeLeadership{context.term, std::string(context.cluster)},
                          "a command applies only in its term",
+                         [&] { return fmt::format("command {} did not", number); });
+        verdict_.require(context.number == 0 || context.version >= needs_version,
+                         "a command applies only in the version that it needs",
                          [&] { return fmt::format("command {} did not", number); });
         verdict_.require(!command.position, "a command applies once",
                          [&] { return fmt::format("command {} was applied twice", number); });

@@ -1,37 +1,21 @@
-// The machine of a simulated replica. It keeps its state in the way that the schedule has drawn,
-// tells the ledger what it applies, and checks when and where the node calls it.
+// The machine of a simulated replica that runs a Subject. It keeps its state in the way that the
+// schedule has drawn, and tells the ledger what it applies.
 #ifndef LITTLE_RAFT_NODE_OBSERVED_MACHINE_HPP
 #define LITTLE_RAFT_NODE_OBSERVED_MACHINE_HPP
 
 #include "observed_state.hpp"
 #include "simulated_database.hpp"
-#include "world.hpp"
+#include "watched_machine.hpp"
 
 namespace little_raft::node::detail::simulation {
 
-class ObservedMachine {
+class ObservedMachine final : public WatchedMachine {
  public:
-    /// Nobody watches a recovery, which also applies what was not committed. Each program has
-    /// digests of its own.
+    /// Each program has digests of its own.
     ObservedMachine(World& world, bool is_watched, std::uint64_t program)
-        : world_(world), is_watched_(is_watched), program_(program) {}
-    ObservedMachine(const ObservedMachine&) = delete;
+        : WatchedMachine(world, is_watched), program_(program) {}
 
-    /// These change its digests, and nothing that the ledger sees.
-    bool answers_diverge = false, state_diverges = false;
-    /// Called in each save that holds the state. It returns how long that takes.
-    std::function<Duration()> save_time = [] { return Duration{}; };
-
-    static std::size_t position_in(std::string_view answer) {
-        Reader in(answer);
-        std::size_t position = 0;
-        codec::take(in, position, 0);
-        if (in.failed()) throw_unreadable("the answer");
-        return position;
-    }
-
-    /// An answer begins with the position of its command. This outlives the result.
-    Service service() {
+    Service service() override {
         Service service;
         service.shape = state_.users().service.shape;
         service.program = program_;
@@ -51,56 +35,17 @@ class ObservedMachine {
         return service;
     }
 
-    /// A database that a start has opened may be replaced within that start.
-    void on_started() {
-        has_started_ = true;
-        if (keeping_ == Keeping::database) on_loaded();
-    }
-
-    /// As count(), for code that the loop calls.
-    std::size_t read() const {
-        require_free();
-        return count();
-    }
-    std::size_t count() const { return state_.applied().size(); }
-    std::optional<WallTime> own_timer() const { return state_.own_timer(); }
-    /// Of the last command or timer in its database.
-    std::uint64_t stored_number() const { return DatabasePosition::parse(position_).number; }
-    const std::optional<NodeLeadership>& leadership() const { return leadership_; }
-    bool has_state_of(const ObservedMachine& other) const {
-        return world_.subject.have_same_state(state_.users(), other.state_.users());
+    std::string encode(const ObservedCommand& command) const override { return to_bytes(command); }
+    std::optional<WallTime> own_timer() const override { return state_.own_timer(); }
+    bool has_state_of(const WatchedMachine& other) const override {
+        return world_.subject.have_same_state(
+            state_.users(), static_cast<const ObservedMachine&>(other).state_.users());
     }
 
  private:
-    /// For a call that a job may make. The loop goes on meanwhile.
-    class Loan {
-     public:
-        explicit Loan(ObservedMachine& machine) : machine_(machine) {
-            machine.require(!machine.is_lent_, "one thread at a time has the machine");
-            machine.require(machine.is_off_loop() || !Process::current->is_in_job,
-                            "a machine stays on the loop unless it opts in");
-            machine.is_lent_ = true;
-            SimulatedHost::let_others_run(3);
-        }
-        Loan(const Loan&) = delete;
-        ~Loan() { machine_.is_lent_ = false; }
-
-     private:
-        ObservedMachine& machine_;
-    };
-
-    bool is_off_loop() const { return keeping_ >= Keeping::streams_off_loop; }
-    bool is_watched() const { return is_watched_ && Process::current->is_alive; }
-
-    void require(bool holds, const char* law) const {
-        world_.verdict.require(holds || !Process::current->is_alive, law, [] {
-            return fmt::format("on replica {}", Process::current->computer);
-        });
-    }
-    void require_free() const {
-        require(!is_lent_ && (keeping_ != Keeping::database || database_.is_open()),
-                "one thread at a time has the machine");
-    }
+    const CommandNumbers& applied() const override { return state_.applied(); }
+    std::string stored_position() const override { return position_; }
+    bool is_database_open() const override { return database_.is_open(); }
 
     void add_apply(Service& service) {
         auto apply = [this](std::string_view bytes, const NodeApplyContext& context = {}) {
@@ -140,22 +85,9 @@ class ObservedMachine {
         return {.bytes = std::move(answer), .digest = static_cast<std::uint32_t>(digest)};
     }
 
-    /// The node has finished with the command before this position.
-    void note_kept_answer(std::size_t position) {
-        const Volume& volume = Process::current->volume;
-        const auto finished = std::exchange(last_taken_, position);
-        if (finished && is_watched() && volume.errors_injected + volume.shortages == 0)
-            world_.ledger.on_kept(*finished, volume);
-    }
-
     void store_position(const ObservedInput& input) {
         if (input.command || world_.setup.timers_store_position)
             position_ = input.context().position();
-    }
-
-    void on_save() {
-        ++world_.reached["a save"];
-        SimulatedHost::take_time(save_time());
     }
 
     void add_bytes(Service& service) {
@@ -217,32 +149,13 @@ class ObservedMachine {
             state_.apply(input);
             store_position(input);
         }
-        if (has_started_) on_loaded();
+        on_opened();
     }
 
-    void on_loaded() {
-        if (!is_watched()) return;
-        world_.ledger.on_load(state_.applied());
-        if (Process::current->is_in_job) ++world_.reached["a load in a job"];
-    }
-
-    void on_leadership(const std::optional<NodeLeadership>& leadership) {
-        require(leadership.has_value() != leadership_.has_value(),
-                "leader work begins and ends in turn");
-        leadership_ = leadership;
-        if (leadership && is_watched()) world_.ledger.on_leadership(*leadership, count());
-    }
-
-    World& world_;
-    const Keeping keeping_ = world_.setup.keeping;
-    bool is_watched_;
     std::uint64_t program_;
     ObservedState state_{world_.subject};
     SimulatedDatabase database_;
     std::string position_;
-    std::optional<std::size_t> last_taken_;
-    std::optional<NodeLeadership> leadership_;
-    bool has_started_ = false, is_lent_ = false;
 };
 
 }  // namespace little_raft::node::detail::simulation

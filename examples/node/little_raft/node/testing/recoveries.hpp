@@ -29,6 +29,8 @@ class Recoveries {
         require(survivor != nullptr, "no replica has a log");
         if (!survivor) return;
         survivor->runs_old_program = false;
+        if (world_.upgrade_laws && step.count % 2 == 0)
+            survivor->deployment = {Rollout::old_release};
         NodeOptions options = survivor->options(false);
         options.alone = true;
         options.index_gap = world_.setup.index_gap;
@@ -76,13 +78,29 @@ class Recoveries {
         return {term, index};
     }
 
+    /// If the computer's release is refused, the operator takes the new release.
+    std::pair<bool, std::string> recover(Computer& computer, const NodeOptions& options) {
+        const bool awaits_crash = computer.volume.faults.crash != nullptr;
+        auto result = computer.run_offline(options);
+        const bool has_crashed = awaits_crash && !computer.volume.faults.crash;
+        if (!world_.upgrade_laws || has_crashed) return result;
+        if (result.first && computer.deployment.release == Rollout::old_release)
+            ++world_.reached["a recovery by the old program"];
+        if (result.first ||
+            !world_.upgrade_laws->excuses_failed_recovery(computer.deployment, result.second))
+            return result;
+        world_.tell("    the new release takes over, after: " + result.second);
+        computer.deployment.release = Rollout::new_release;
+        return computer.run_offline(options);
+    }
+
     /// True: it has ended before the crash.
     bool run_and_crash(Computer& computer, const NodeOptions& options, const Step& step) {
         Random random(step.seed);
         const bool loses_power = !random.one_in(3);
         computer.volume.faults.operations_until_crash = 1 + random.below(90);
         computer.volume.faults.crash = [&] { computer.crash(loses_power, {}); };
-        const auto [has_ended, text] = computer.run_offline(options);
+        const auto [has_ended, text] = recover(computer, options);
         require(has_ended || !computer.volume.faults.crash, text);
         computer.volume.faults = {};
         if (has_ended) computer.crash(loses_power, {});
@@ -90,7 +108,7 @@ class Recoveries {
     }
 
     void repeat(Computer& computer, const NodeOptions& options) {
-        const auto [has_ended, text] = computer.run_offline(options);
+        const auto [has_ended, text] = recover(computer, options);
         require(has_ended, "it cannot be repeated: " + text);
     }
 
@@ -99,6 +117,7 @@ class Recoveries {
             if (computer != &first) computer->retire();
         first.become_sole_member();
         cluster_.clients.on_new_cluster();
+        if (world_.upgrade_laws) world_.upgrade_laws->on_new_cluster(first.id);
         world_.ledger.on_recovery(commands_kept);
     }
 

@@ -7,6 +7,7 @@
 
 #include "../api/options.hpp"
 #include "load.hpp"
+#include "releases.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -68,6 +69,15 @@ struct Step {
         long_save,
         burst,
         burst_of_large_answers,
+        // Only in schedules with a rollout.
+        upgrade,
+        upgrade_all,
+        downgrade,
+        release_version,
+        overrule_release,
+        interrupt_release,
+        submit_novelties,
+        audit,
     } kind;
     Duration wait;       ///< Since the step before.
     std::size_t who;     ///< Counts round the computers from 1. 0: the leader.
@@ -131,8 +141,16 @@ inline constexpr StepKind step_kinds[] = {
     {"long saves everywhere, also", 0},
     {"burst of commands", 0},
     {"burst of commands with large answers", 0},
+    {"upgrade", 0},
+    {"upgrade all in turn, also", 0},
+    {"roll the program back", 0},
+    {"release-version", 0},
+    {"hold all, isolate the leader, release there and roll it back, also", 0},
+    {"hold all, release, and within the upgrade roll back", 0},
+    {"submit new commands", 0},
+    {"end all faults, and audit the upgrade, also", 0},
 };
-static_assert(std::size(step_kinds) == Step::burst_of_large_answers + 1);
+static_assert(std::size(step_kinds) == Step::audit + 1);
 
 /// How the machines keep their state.
 enum class Keeping { bytes, streams_on_loop, streams_off_loop, database };
@@ -141,7 +159,7 @@ struct Setup {
     std::size_t initial_members;
     bool uses_init;  ///< Otherwise each start repeats --members or --join.
     bool uses_leases;
-    bool begins_with_old_program;  ///< Which knows only the first cluster version.
+    bool begins_with_old_program;  ///< Which knows only old_cluster_version.
     std::uint64_t snapshot_every;
     std::size_t waiting_bytes_max;
     Tuning tuning;
@@ -165,6 +183,9 @@ struct Setup {
                    : 0;
     }
     Duration link_latency = {}, disk_latency = {};  ///< Besides up to 1 ms at random.
+    std::uint64_t old_cluster_version = first_cluster_version;
+    /// The replicas run these releases instead of the subject. See UpgradeRun.
+    std::optional<Rollout> rollout = {};
 };
 
 struct Schedule {
@@ -273,6 +294,12 @@ inline std::string describe_options(const Setup& setup) {
     add("link bytes per second", setup.bandwidths.link, usual.bandwidths.link);
     add("disk latency in ms", setup.disk_latency / 1ms, usual.disk_latency / 1ms);
     add("link latency in ms", setup.link_latency / 1ms, usual.link_latency / 1ms);
+    add("earlier cluster version", setup.old_cluster_version, usual.old_cluster_version);
+    if (!setup.rollout) return text;
+    for (const Release& release : setup.rollout->releases) text += ", " + release.text();
+    add("needs_version", setup.rollout->names_versions, false);
+    for (const std::size_t release : setup.rollout->first_releases)
+        text += fmt::format(", a member with release {}", release + 1);
     return text;
 }
 

@@ -13,6 +13,7 @@
 #include "search.hpp"
 #include "shrink.hpp"
 #include "template_run.hpp"
+#include "upgrade_run.hpp"
 #include "versioned_subject.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -27,7 +28,13 @@ inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
     if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
     for (const Step& step : schedule.steps) {
         cluster.run_for(step.wait);
-        if (!world.verdict.has_failed()) by_template ? by_template->take(step) : steps.take(step);
+        if (world.verdict.has_failed()) break;
+        if (by_template)
+            by_template->take(step);
+        else if (schedule.setup.rollout)
+            UpgradeRun(cluster, steps).take(step);
+        else
+            steps.take(step);
     }
     cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
     if (world.verdict.has_failed()) return false;

@@ -31,7 +31,9 @@ class SimulatedCluster {
 
     ReplicaId next_id() const { return {computers.size() + 1}; }
     Computer& add_computer(std::vector<Member> members = {}) {
-        return computers.emplace_back(world, next_id(), std::move(members));
+        Computer& computer = computers.emplace_back(world, next_id(), std::move(members));
+        if (world.upgrade_laws) choose_release(computer);
+        return computer;
     }
     void initialize(Computer& computer) {
         if (!world.setup.uses_init) return;
@@ -106,6 +108,16 @@ class SimulatedCluster {
     static constexpr std::size_t events_max = 2'000;
     static constexpr std::uint64_t events_at_once_max = 1'000'000;
 
+    void choose_release(Computer& computer) {
+        const Rollout& rollout = *world.setup.rollout;
+        if (!computer.is_initial_member()) {
+            computer.deployment.release = world.random.index(rollout.releases.size());
+            return;
+        }
+        computer.deployment.release = rollout.first_releases.at(computers.size() - 1);
+        world.upgrade_laws->watch_member(computer.id);
+    }
+
     void run_events(Time end) {
         std::uint64_t count = 0;
         do {
@@ -130,6 +142,8 @@ class SimulatedCluster {
             check_cluster_version(*computer, status);
             check_drafts(*computer);
             check_services(*computer, status);
+            if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
+                world.upgrade_laws->on_version(status.node_version);
         }
     }
 
@@ -166,7 +180,7 @@ class SimulatedCluster {
     }
 
     void check_cluster_version(const Computer& computer, const NodeStatus& status) {
-        if (status.cluster_version == first_cluster_version || computer.is_wiped) return;
+        if (status.cluster_version <= world.setup.old_cluster_version || computer.is_wiped) return;
         for (const Computer* other : active()) {
             const bool is_member = other->is_initial_member() && !clients.may_be_removed(other->id);
             const bool is_left_behind = other == &computer

@@ -185,9 +185,7 @@ class Steps {
             at.crash(false, step.lasts / 8);
             at.runs_old_program = !at.runs_old_program;
         } else if (run) {
-            const InProcess in_process(run->process.get());
-            at.stay_down_for(step.lasts);
-            run->loop->ask({Call::stop});
+            at.stop(step.lasts);
         }
     }
 

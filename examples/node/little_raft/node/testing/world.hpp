@@ -5,6 +5,7 @@
 #include "observed_state.hpp"
 #include "placement_log.hpp"
 #include "schedule.hpp"
+#include "upgrade_laws.hpp"
 #include "wires.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -18,6 +19,7 @@ struct World {
         setup.uses_time |= subject.make_machine().service.needs_time();
         wires.bytes_per_second = setup.bandwidths.link;
         wires.least_latency += setup.link_latency;
+        if (setup.rollout) upgrade_laws.emplace(verdict, ledger, *setup.rollout, reached);
     }
 
     ObservedCommand draw_command() { return {0, subject.make_command(random.next())}; }
@@ -36,6 +38,7 @@ struct World {
     Wires wires{scheduler, random.next()};
     Verdict verdict;
     Ledger ledger{verdict, setup};
+    std::optional<UpgradeLaws> upgrade_laws;  ///< If the setup has a rollout.
     PlacementLog placement;
     std::uint64_t processes = 0;                   ///< That were ever started.
     std::optional<ReplicaId> diverged;             ///< On purpose.

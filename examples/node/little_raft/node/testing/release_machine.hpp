@@ -1,0 +1,150 @@
+// The machine of a simulated replica that runs a Release. The node gets the release's own types and
+// bytes, because it compares them with those of other releases.
+#ifndef LITTLE_RAFT_NODE_RELEASE_MACHINE_HPP
+#define LITTLE_RAFT_NODE_RELEASE_MACHINE_HPP
+
+#include "watched_machine.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// The `users` of a command that has this novelty.
+inline std::string mark_of(Novelty novelty) {
+    return fmt::format("novelty {}", static_cast<int>(novelty));
+}
+inline Novelty novelty_of(const ObservedCommand& command) {
+    for (const Novelty novelty : {Novelty::new_alternative, Novelty::new_member})
+        if (command.users == mark_of(novelty)) return novelty;
+    return Novelty::none;
+}
+
+class ReleaseMachine final : public WatchedMachine {
+ public:
+    /// The release outlives this.
+    ReleaseMachine(World& world, bool is_watched, const Release& release)
+        : WatchedMachine(world, is_watched), release_(release) {}
+
+    Service service() override {
+        Service service = own_;
+        service.digest_state = [this] {
+            const Loan loan(*this);
+            return StateDigest{own_.digest_state().value + state_diverges};
+        };
+        service.digests_off_loop = service.streams_off_loop = is_off_loop();
+        service.on_leadership = [this](const auto& leadership) { on_leadership(leadership); };
+        watch_changes(service);
+        if (service.database)
+            watch_database(*service.database);
+        else
+            watch_streams(service);
+        return service;
+    }
+
+    std::string encode(const ObservedCommand& command) const override {
+        return release_.encode(
+            {command.number, novelty_of(command), command.padding, command.timer});
+    }
+    std::optional<WallTime> own_timer() const override { return instance_.view().timer; }
+    bool has_state_of(const WatchedMachine& other) const override {
+        const AccountView a = instance_.view();
+        const AccountView b = static_cast<const ReleaseMachine&>(other).instance_.view();
+        return a.balance == b.balance && a.bonus == b.bonus && a.migrations == b.migrations;
+    }
+
+ private:
+    bool is_old() const { return &release_ == &laws_.release_of({Rollout::old_release}); }
+
+    const CommandNumbers& applied() const override { return instance_.view().history; }
+    std::string stored_position() const override {
+        return own_.database ? own_.database->position() : "";
+    }
+    bool is_database_open() const override { return is_open_; }
+    void check_state() const override {
+        if (Process::current->is_alive) laws_.check_state(instance_.view());
+    }
+
+    void on_loaded() override {
+        if (!is_watched()) return;
+        if (has_started())
+            ++world_.reached[is_old() ? "a snapshot sent to the old program"
+                                      : "a snapshot sent to a new program"];
+        if (world_.ledger.awaits_recovery()) laws_.on_recovered(instance_.view().version());
+        WatchedMachine::on_loaded();
+    }
+
+    void watch_changes(Service& service) {
+        service.apply_in_context = [this](std::string_view bytes, const NodeApplyContext& context) {
+            return take(context, [&] { return own_.apply_in_context(bytes, context); });
+        };
+        service.on_timer = [this](const NodeApplyContext& context) {
+            return take(context, [&] { return own_.on_timer(context); });
+        };
+        if (!own_.on_upgrade) return;
+        service.on_upgrade = [this](const NodeApplyContext& context) {
+            read();
+            if (Process::current->is_alive)
+                laws_.check_context(release_, instance_.view().version() + 1, context.version);
+            return own_.on_upgrade(context);
+        };
+    }
+
+    Answer take(const NodeApplyContext& context, const std::function<Answer()>& change) {
+        const std::size_t position = read();
+        note_kept_answer(position);
+        if (Process::current->is_alive)
+            laws_.check_context(release_, instance_.view().version(), context.version);
+        Answer answer = change();
+        check_state();
+        if (is_watched()) {
+            const std::uint64_t number = applied().at(position);
+            world_.ledger.on_apply(position, number, context,
+                                   std::to_string(instance_.view().balance));
+            if (number < Ledger::timer_mark) laws_.on_apply(number, context.version);
+            if (release_.version_min > 1) ++world_.reached["a program without the oldest rules"];
+        }
+        answer.bytes = to_bytes(position);
+        answer.digest += answers_diverge;
+        return answer;
+    }
+
+    void watch_streams(Service& service) {
+        service.write_state = [this](StreamWriter& out) {
+            const Loan loan(*this);
+            on_save();
+            own_.write_state(out);
+        };
+        service.read_state = [this](StreamReader& in) {
+            const Loan loan(*this);
+            own_.read_state(in);
+            on_loaded();
+        };
+    }
+
+    void watch_database(DatabaseCalls& calls) {
+        calls.open = [this](const std::string& directory) {
+            const Loan loan(*this);
+            own_.database->open(directory);
+            is_open_ = true;
+            on_opened();
+        };
+        calls.checkpoint = [this](const std::string& directory) {
+            const Loan loan(*this);
+            on_save();
+            own_.database->checkpoint(directory);
+        };
+        calls.close = [this] {
+            require_free();
+            is_open_ = false;
+            own_.database->close();
+        };
+    }
+
+    const Release& release_;
+    UpgradeLaws& laws_ = *world_.upgrade_laws;
+    const Release::Instance instance_ = release_.make_machine(keeping_ == Keeping::database);
+    const Service& own_ = instance_.service;
+    bool is_open_ = false;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_RELEASE_MACHINE_HPP

@@ -1,0 +1,177 @@
+// The faults of a simulated run end for a while, so that the cluster comes to know what each member
+// runs. It is then certain which version must be in force, and which commands must be done.
+#ifndef LITTLE_RAFT_NODE_UPGRADE_AUDIT_HPP
+#define LITTLE_RAFT_NODE_UPGRADE_AUDIT_HPP
+
+#include "finale.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+inline Novelty draw_novelty(Random& random) {
+    return random.one_in(2) ? Novelty::new_alternative : Novelty::new_member;
+}
+
+class UpgradeAudit {
+ public:
+    explicit UpgradeAudit(SimulatedCluster& cluster) : cluster_(cluster) {}
+
+    void run(bool releases_holds) {
+        for (Computer* computer : cluster_.active()) {
+            cluster_.end_faults(*computer);
+            if (std::exchange(computer->runs_old_program, false)) computer->crash(false, {});
+        }
+        if (!settle()) return;
+        count_situations();
+        await_version(lowest([this](const Deployment& d) { return laws_.version_offered_by(d); }));
+        const std::uint64_t known =
+            lowest([this](const Deployment& d) { return laws_.release_of(d).version; });
+        if (known > laws_.version_in_force()) {
+            ++world_.reached["a version that is held back"];
+            if (releases_holds) release(known);
+        }
+        try_novelty();
+    }
+
+ private:
+    static constexpr Duration patience = 60s, time_to_announce = 4s;
+
+    /// As the refusals advise.
+    void replace_refused_programs() {
+        for (Computer* computer : cluster_.active()) {
+            const Release& release = laws_.release_of(computer->deployment);
+            const std::uint64_t in_force = laws_.version_in_force();
+            if (!computer->was_refused && release.version_min <= in_force &&
+                in_force <= release.version)
+                continue;
+            if (computer->deployment.release == Rollout::new_release) continue;
+            world_.tell(fmt::format("    replica {} gets the new release", computer->id.value));
+            computer->deployment.release = Rollout::new_release;
+            computer->crash(false, {});
+            has_replaced_ = true;
+        }
+    }
+
+    /// False: a member has lost its disk, or a law is broken.
+    bool settle() {
+        Finale finale(cluster_);
+        do {
+            has_replaced_ = false;
+            if (!finale.recover([this] { replace_refused_programs(); })) return false;
+            cluster_.run_until([this] { return !clients_.has_open_calls(); }, patience);
+            cluster_.run_for(time_to_announce);
+            replace_refused_programs();
+        } while (has_replaced_);
+        members_ = finale.members();
+        if (members_.empty()) return false;
+        const Membership membership = members_.front()->status().membership;
+        if (membership.members.size() != members_.size() || !membership.outgoing.empty())
+            return false;
+        for (const Computer* member : members_)
+            if (!member->run() || member->run()->deployment != member->deployment) return false;
+        for (const Computer* member : members_) {
+            if (member->deployment.release == Rollout::old_release) laws_.on_old_release_recorded();
+            if (clients_.may_be_removed(member->id)) continue;
+            laws_.watch_member(member->id);
+            laws_.on_start(member->id, member->deployment);
+        }
+        return true;
+    }
+
+    void count_situations() {
+        ++world_.reached["an audit"];
+        for (const Computer* member : members_) {
+            if (member->deployment.release != Rollout::old_release) continue;
+            if (!member->is_initial_member())
+                ++world_.reached["a joined replica with the old program"];
+            if (member->has_run_new_release) ++world_.reached["a rollback that was accepted"];
+        }
+    }
+
+    std::uint64_t lowest(const std::function<std::uint64_t(const Deployment&)>& version_of) const {
+        std::uint64_t version = UINT64_MAX;
+        for (const Computer* member : members_)
+            version = std::min(version, version_of(member->deployment));
+        return version;
+    }
+
+    void await_version(std::uint64_t version) {
+        auto has_risen = [&] {
+            return std::all_of(members_.begin(), members_.end(), [&](const Computer* member) {
+                return member->status().node_version >= version;
+            });
+        };
+        world_.verdict.require(cluster_.run_until(has_risen, patience),
+                               "the version rises when all members have it",
+                               [&] { return fmt::format("version {} does not come", version); });
+        laws_.on_version(version);
+    }
+
+    Computer& any_member() { return *members_[world_.random.index(members_.size())]; }
+
+    void release(std::uint64_t version) {
+        world_.tell("    release the version");
+        const std::optional<NodeError::Kind> error = await_outcome(
+            [this](const auto& on_end) { clients_.release_version(any_member(), 10s, on_end); },
+            {NodeError::unknown, NodeError::not_done});
+        world_.verdict.require(!error, "release-version overrides the holds",
+                               [this] { return last_error_; });
+        await_version(version);
+        ++world_.reached["a released version"];
+    }
+
+    void try_novelty() {
+        Computer& at = any_member();
+        if (!laws_.release_of(at.deployment).has_new_types || !world_.random.one_in(2)) return;
+        const bool is_readable =
+            lowest([this](const Deployment& d) { return laws_.release_of(d).has_new_types; }) > 0;
+        const bool is_in_force = laws_.version_in_force() >= Rollout::version_of_novelties;
+        auto attempt = [&](const auto& on_end) {
+            clients_.submit_novelty(at, draw_novelty(world_.random), 10s, on_end);
+        };
+        const bool must_wait =
+            !is_in_force && laws_.novelties_need_version(world_.ledger.submitted());
+        if (!is_readable || must_wait) {
+            const auto error = await_outcome(attempt, {NodeError::unknown});
+            world_.verdict.require(error == NodeError::not_done, UpgradeLaws::unreadable_law,
+                                   [this] { return last_error_; });
+            ++world_.reached["a new command that was not done"];
+            return;
+        }
+        // The cluster may have recorded the old release between two audits.
+        if (!is_in_force && laws_.release_of({}).version > 1) return;
+        const auto error = await_outcome(attempt, {NodeError::unknown, NodeError::not_done});
+        world_.verdict.require(!error, "a command that all members can read is done",
+                               [this] { return last_error_; });
+    }
+
+    /// Nothing: the call has succeeded. A connection may still be silent, so the call is repeated
+    /// for a while after the passing errors.
+    std::optional<NodeError::Kind> await_outcome(
+        const std::function<void(const Clients::OnError&)>& attempt,
+        const std::set<NodeError::Kind>& passing) {
+        const Time end = world_.scheduler.now() + patience;
+        const auto error = std::make_shared<std::optional<NodeError>>();
+        do {
+            error->emplace(NodeError::unknown, "the call has not ended");
+            attempt([error](const NodeError* ended) {
+                *error = ended ? std::optional(*ended) : std::nullopt;
+            });
+            cluster_.run_for(200ms);
+            if (!cluster_.run_until([this] { return !clients_.has_open_calls(); }, patience)) break;
+        } while (*error && passing.contains((*error)->kind) && world_.scheduler.now() < end);
+        last_error_ = *error ? (*error)->what() : "the call has succeeded";
+        return *error ? std::optional((*error)->kind) : std::nullopt;
+    }
+
+    SimulatedCluster& cluster_;
+    World& world_ = cluster_.world;
+    Clients& clients_ = cluster_.clients;
+    UpgradeLaws& laws_ = *world_.upgrade_laws;
+    std::vector<Computer*> members_;
+    bool has_replaced_ = false;
+    std::string last_error_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_UPGRADE_AUDIT_HPP

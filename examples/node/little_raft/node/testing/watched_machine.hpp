@@ -1,0 +1,139 @@
+// What the simulation knows of any replica's machine, and the laws about when and where the node
+// calls a machine.
+#ifndef LITTLE_RAFT_NODE_WATCHED_MACHINE_HPP
+#define LITTLE_RAFT_NODE_WATCHED_MACHINE_HPP
+
+#include "simulated_disk.hpp"
+#include "world.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class WatchedMachine {
+ public:
+    /// Nobody watches a recovery, which also applies what was not committed.
+    WatchedMachine(World& world, bool is_watched) : world_(world), is_watched_(is_watched) {}
+    WatchedMachine(const WatchedMachine&) = delete;
+    virtual ~WatchedMachine() = default;
+
+    /// These change its digests, and nothing that the ledger sees.
+    bool answers_diverge = false, state_diverges = false;
+    /// Called in each save that holds the state. It returns how long that takes.
+    std::function<Duration()> save_time = [] { return Duration{}; };
+
+    static std::size_t position_in(std::string_view answer) {
+        Reader in(answer);
+        std::size_t position = 0;
+        codec::take(in, position, 0);
+        if (in.failed()) throw_unreadable("the answer");
+        return position;
+    }
+
+    /// An answer begins with the position of its command. This outlives the result.
+    virtual Service service() = 0;
+    /// The bytes that its program submits.
+    virtual std::string encode(const ObservedCommand& command) const = 0;
+    virtual std::optional<WallTime> own_timer() const = 0;
+    /// Precondition: both are of the same class.
+    virtual bool has_state_of(const WatchedMachine& other) const = 0;
+
+    /// A database that a start has opened may be replaced within that start.
+    void on_started() {
+        has_started_ = true;
+        if (keeping_ == Keeping::database) on_loaded();
+    }
+
+    /// As count(), for code that the loop calls.
+    std::size_t read() const {
+        require_free();
+        check_state();
+        return count();
+    }
+    std::size_t count() const { return applied().size(); }
+    /// Of the last command or timer in its database.
+    std::uint64_t stored_number() const {
+        return DatabasePosition::parse(stored_position()).number;
+    }
+    const std::optional<NodeLeadership>& leadership() const { return leadership_; }
+
+ protected:
+    /// For a call that a job may make. The loop goes on meanwhile.
+    class Loan {
+     public:
+        explicit Loan(WatchedMachine& machine) : machine_(machine) {
+            machine.require(!machine.is_lent_, "one thread at a time has the machine");
+            machine.require(machine.is_off_loop() || !Process::current->is_in_job,
+                            "a machine stays on the loop unless it opts in");
+            machine.is_lent_ = true;
+            SimulatedHost::let_others_run(3);
+        }
+        Loan(const Loan&) = delete;
+        ~Loan() { machine_.is_lent_ = false; }
+
+     private:
+        WatchedMachine& machine_;
+    };
+
+    virtual const CommandNumbers& applied() const = 0;
+    /// Empty without a database.
+    virtual std::string stored_position() const = 0;
+    virtual bool is_database_open() const = 0;
+    /// Called before the state is served, changed or saved.
+    virtual void check_state() const {}
+
+    bool has_started() const { return has_started_; }
+    bool is_off_loop() const { return keeping_ >= Keeping::streams_off_loop; }
+    bool is_watched() const { return is_watched_ && Process::current->is_alive; }
+
+    void require(bool holds, const char* law) const {
+        world_.verdict.require(holds || !Process::current->is_alive, law, [] {
+            return fmt::format("on replica {}", Process::current->computer);
+        });
+    }
+    void require_free() const {
+        require(!is_lent_ && (keeping_ != Keeping::database || is_database_open()),
+                "one thread at a time has the machine");
+    }
+
+    /// The node has finished with the command before this position.
+    void note_kept_answer(std::size_t position) {
+        const Volume& volume = Process::current->volume;
+        const auto finished = std::exchange(last_taken_, position);
+        if (finished && is_watched() && volume.errors_injected + volume.shortages == 0)
+            world_.ledger.on_kept(*finished, volume);
+    }
+
+    void on_save() {
+        ++world_.reached["a save"];
+        check_state();
+        SimulatedHost::take_time(save_time());
+    }
+
+    void on_opened() {
+        if (has_started_) on_loaded();
+    }
+    virtual void on_loaded() {
+        if (!is_watched()) return;
+        world_.ledger.on_load(applied());
+        if (Process::current->is_in_job) ++world_.reached["a load in a job"];
+    }
+
+    void on_leadership(const std::optional<NodeLeadership>& leadership) {
+        require(leadership.has_value() != leadership_.has_value(),
+                "leader work begins and ends in turn");
+        leadership_ = leadership;
+        if (leadership && is_watched()) world_.ledger.on_leadership(*leadership, count());
+    }
+
+    World& world_;
+    const Keeping keeping_ = world_.setup.keeping;
+
+ private:
+    bool is_watched_;
+    std::optional<std::size_t> last_taken_;
+    std::optional<NodeLeadership> leadership_;
+    bool has_started_ = false, is_lent_ = false;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_WATCHED_MACHINE_HPP

@@ -1,0 +1,70 @@
+// Schedules in which the replicas change between the releases of accounts.hpp.
+#pragma once
+
+#include "accounts.hpp"
+
+namespace accounts {
+
+/// A third of the rollouts declare no versions.
+inline Rollout draw_rollout(Random& random, std::size_t initial_members) {
+    const Release first = release<OldTypes, 1, 1>(), undeclared = release<NewTypes, 1, 1>();
+    const Release second = release<NewTypes, 1, 2>(), third = release<NewTypes, 1, 3>();
+    const Release without_first = release<NewTypes, 2, 3>();
+    Rollout rollout{draw_one_of<std::vector<Release>>(random, {{first, undeclared},
+                                                               {first, undeclared},
+                                                               {first, second},
+                                                               {first, second},
+                                                               {first, third},
+                                                               {second, third, without_first}})};
+    rollout.names_versions = rollout.releases.back().version > 1 && !random.one_in(4);
+    const bool is_mixed = random.one_in(4);
+    while (rollout.first_releases.size() < initial_members)
+        rollout.first_releases.push_back(is_mixed && !random.one_in(3) ? Rollout::new_release
+                                                                       : Rollout::old_release);
+    return rollout;
+}
+
+/// The kinds of steps that are added to the usual kinds.
+inline std::vector<Step::Kind> draw_upgrade_kinds(Random& random) {
+    constexpr std::pair<Step::Kind, std::size_t> weights[] = {{Step::upgrade, 10},
+                                                              {Step::upgrade_all, 3},
+                                                              {Step::downgrade, 6},
+                                                              {Step::audit, 3},
+                                                              {Step::release_version, 2},
+                                                              {Step::submit_novelties, 6},
+                                                              {Step::add, 2},
+                                                              {Step::remove, 2},
+                                                              {Step::backup, 3},
+                                                              {Step::restore, 2},
+                                                              {Step::go_on_alone, 1},
+                                                              {Step::replay, 1},
+                                                              {Step::overrule_release, 2},
+                                                              {Step::interrupt_release, 2}};
+    std::vector<Step::Kind> kinds;
+    for (const auto& [kind, weight] : weights)
+        if (kind == Step::upgrade || !random.one_in(3)) kinds.insert(kinds.end(), weight, kind);
+    return kinds;
+}
+
+inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 5));
+    Schedule schedule = draw_schedule(random.next());
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    setup.rollout = draw_rollout(random, setup.initial_members);
+    setup.uses_auto_join = false;
+    setup.uses_time = setup.timers_store_position = true;
+    if (setup.keeping == Keeping::bytes) setup.keeping = Keeping::streams_off_loop;
+    // Before cluster version 4, only needs_version protects a program from new commands.
+    const bool has_old_library = setup.rollout->names_versions && random.one_in(3);
+    setup.begins_with_old_program = has_old_library;
+    setup.old_cluster_version = 3;
+    const std::vector<Step::Kind> kinds = draw_upgrade_kinds(random);
+    for (Step& step : schedule.steps) {
+        if (step.kind == Step::switch_program && !has_old_library) step.kind = Step::upgrade;
+        if (random.one_in(3)) step.kind = kinds[random.index(kinds.size())];
+    }
+    return schedule;
+}
+
+}  // namespace accounts
