@@ -16,42 +16,50 @@ concept NamesUpgradeHook = (requires { &M::on_node_upgrade; }) ||
                            });
 template <class M>
 concept NamesVersionMin = requires {
-    M::node_version_min;
+    typename std::type_identity<decltype(M::node_version_min)>;
 };
 
-/// A machine may have had an ordinary data member or a function of this name before the name meant
-/// anything. Such a member counts only beside the other two names.
+// These two come first in a conjunction, because g++ 12 rejects a data member as a template
+// argument even in a constraint.
 template <class M>
-concept HasVersionConstant = std::is_arithmetic_v<decltype(M::node_version)> &&
-    (std::is_const_v<decltype(M::node_version)> || std::is_pointer_v<decltype(&M::node_version)>);
+concept VersionIsPerObject = std::is_member_pointer_v<decltype(&M::node_version)>;
 template <class M>
-concept HasVersionEnumerator = requires {
-    std::integral_constant<std::uint64_t, M::node_version>();
+concept VersionMinIsPerObject = std::is_member_pointer_v<decltype(&M::node_version_min)>;
+
+template <class M>
+concept HasConstantVersion = !VersionIsPerObject<M> && requires {
+    typename std::integral_constant<std::uint64_t, M::node_version>;
 };
 template <class M>
+concept HasConstantVersionMin = !VersionMinIsPerObject<M> && requires {
+    typename std::integral_constant<std::uint64_t, M::node_version_min>;
+};
+
+/// A number that is static or const.
+template <class M>
+concept SeemsToMeanVersion = std::is_arithmetic_v<decltype(M::node_version)> &&
+    (std::is_const_v<decltype(M::node_version)> || !VersionIsPerObject<M>);
+
+/// A machine may have had an ordinary data member or a function called node_version before that
+/// name meant anything. Such a member counts only beside the other two names.
+template <class M>
 concept DeclaresVersion =
-    HasVersionConstant<M> || HasVersionEnumerator<M> || NamesVersionMin<M> || NamesUpgradeHook<M>;
+    HasConstantVersion<M> || SeemsToMeanVersion<M> || NamesVersionMin<M> || NamesUpgradeHook<M>;
 
 template <class M>
 constexpr std::uint64_t declared_version() {
-    constexpr bool is_constant = requires {
-        std::integral_constant<std::uint64_t, M::node_version>();
-    };
     static_assert(
-        is_constant,
+        HasConstantVersion<M>,
         "little_raft: a machine with versions needs static constexpr std::uint64_t node_version");
-    if constexpr (is_constant) return M::node_version;
+    if constexpr (HasConstantVersion<M>) return M::node_version;
     return first_node_version;
 }
 
 template <class M>
 constexpr std::uint64_t declared_version_min() {
-    constexpr bool is_constant = requires {
-        std::integral_constant<std::uint64_t, M::node_version_min>();
-    };
-    static_assert(is_constant || !NamesVersionMin<M>,
+    static_assert(HasConstantVersionMin<M> || !NamesVersionMin<M>,
                   "little_raft: the member is static constexpr std::uint64_t node_version_min");
-    if constexpr (is_constant) return M::node_version_min;
+    if constexpr (HasConstantVersionMin<M>) return M::node_version_min;
     return first_node_version;
 }
 
