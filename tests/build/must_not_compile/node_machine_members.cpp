@@ -73,6 +73,12 @@ struct Versioned {
     void apply(int);
     EITHER(static constexpr, ) int node_version = 2;
     EITHER(static constexpr, ) int node_version_min = 1;
+};
+
+struct Migrating {
+    using Command = int;
+    void apply(int);
+    static constexpr int node_version = 2;
     void on_node_upgrade(EITHER(const NodeApplyContext&, int));
 };
 
@@ -83,8 +89,10 @@ struct Numbered {
     static constexpr std::uint64_t node_version = EITHER(2, Version);
 };
 
-void use_versions(Versioned& versioned, Numbered<0>& zero, Numbered<20240101>& dated) {
+void use_versions(Versioned& versioned, Migrating& migrating, Numbered<0>& zero,
+                  Numbered<20240101>& dated) {
     node::service_of(versioned);
+    node::service_of(migrating);
     node::service_of(zero);
     node::service_of(dated);
 }
