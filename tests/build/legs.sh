@@ -208,6 +208,7 @@ leg_node-soak() {
     "$build_dir/tests/node/simulation/node_soak" "$seed" 1000000 1200
     "$build_dir/tests/node/simulation/node_soak" --load "$seed" 1000000 300
     "$build_dir/tests/node/simulation/node_soak" --options "$seed" 1000000 300
+    "$build_dir/tests/node/simulation/node_soak" --upgrades "$seed" 1000000 300
     compiler=clang++ sanitize=address,undefined build_and_test node_simulation
 }
 
