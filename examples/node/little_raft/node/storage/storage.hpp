@@ -422,7 +422,7 @@ class DiskStorage {
 
     /// Whatever needs more than one write to the last segment is left to the thread.
     bool may_append_directly() {
-        if (!direct_ || !direct_->is_available() || has_failed_) return false;
+        if (!direct_ || !direct_->is_available() || has_failed_ || closes_) return false;
         // Safety: a batch must not overtake the file `replica`, or a snapshot.
         if (origin_jobs_ > 0 || job_.snapshot || job_.received || job_.compacted) return false;
         if (sync_began_ >= next_file_check_) return false;
