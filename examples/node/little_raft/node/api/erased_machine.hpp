@@ -238,10 +238,9 @@ void add_types(Service& service, const DescribedType& state) {
     service.shape = node::to_bytes(shape);
     service.program = identify_program<M>(shape, answer.shape);
     service.answer_type = identify_type(answer);
-    // Any other program may compute node_digest() in another way.
-    service.state_type = HasOwnDigest<M>
-                             ? Digest().add(service.program).add(service.version_max).value() | 1
-                             : identify_type(state);
+    // Another version may compute node_digest() in another way.
+    const std::uint64_t of_digest = HasOwnDigest<M> ? service.version_max : identify_type(state);
+    service.state_type = Digest().add(service.program).add(of_digest).value() | 1;
 }
 
 inline void add_bytes_from_streams(Service& service) {

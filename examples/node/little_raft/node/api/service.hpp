@@ -85,7 +85,7 @@ struct Service {
     std::uint64_t version_min = detail::first_node_version,
                   version_max = detail::first_node_version;
     std::function<void(const NodeApplyContext&)> on_upgrade = {};
-    /// These stand for what the digests of answers and of the state depend on. 0: unknown.
+    /// Replicas compare their answers, or their states, only if these are equal. 0: unknown.
     std::uint64_t answer_type = 0, state_type = 0;
     /// Of an on-disk machine: whether it can read a command. The commands must follow `shape`.
     std::function<bool(std::string_view command)> decodes = {};

@@ -22,9 +22,7 @@ class MemberTypes {
     void on(ReplicaId from, ShapeNotice notice) {
         if (notice.wants_reply) context_.send(from, ShapeNotice{service_.shape});
         announced_[from] = {std::move(notice.shape), context_.counters.connects};
-        std::vector<std::string_view> shapes;
-        for (const auto& [id, announcement] : announced_) shapes.push_back(announcement.shape);
-        guard_.set_announced(shapes);
+        tell_guard();
         advance();
     }
 
@@ -34,6 +32,10 @@ class MemberTypes {
             {cluster_.node_version, service_.version_max, cluster_.version >= version_of_programs});
         if (service_.shape.empty()) return;
         if (std::exchange(connects_, context_.counters.connects) != connects_) told_.clear();
+        const auto has_left = [this](const auto& announcement) {
+            return !context_.view.members().contains(announcement.first);
+        };
+        if (std::erase_if(announced_, has_left) > 0) tell_guard();
         Others others;
         for (const auto& [id, address] : context_.view.members()) {
             if (id == context_.status.id) continue;
@@ -58,6 +60,12 @@ class MemberTypes {
 
         friend bool operator==(const Others&, const Others&) = default;
     };
+
+    void tell_guard() {
+        std::vector<std::string_view> shapes;
+        for (const auto& [id, announcement] : announced_) shapes.push_back(announcement.shape);
+        guard_.set_announced(shapes);
+    }
 
     /// Null if it is unknown.
     const std::string* shape_of(ReplicaId id) const {
