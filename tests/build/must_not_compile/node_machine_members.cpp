@@ -42,9 +42,14 @@ struct little_raft::NodeCodec<Number> {
     static std::optional<Number> decode(std::string_view);
 };
 
+struct WithCodecs {
+    using Command = std::pair<Foreign, Number>;
+    void apply(const Command&);
+};
+
 struct OnDisk {
     using NodeState = NodeStateOnDisk;
-    using Command = std::pair<Foreign, Number>;
+    using Command = int;
     void apply(const Command&, EITHER(const NodeApplyContext&, int = 0));
     EITHER(void, bool) open(Path);
     std::string position() EITHER(const, );
@@ -97,7 +102,8 @@ void use_versions(Versioned& versioned, Migrating& migrating, Numbered<0>& zero,
     node::service_of(dated);
 }
 
-void use(OnDisk& on_disk, OffLoop& off_loop, Timed& timed) {
+void use(WithCodecs& with_codecs, OnDisk& on_disk, OffLoop& off_loop, Timed& timed) {
+    node::service_of(with_codecs);
     node::service_of(timed);
     node::service_of(on_disk);
     node::service_of(off_loop);
