@@ -25,12 +25,13 @@ target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_setting
 
 # Files that instantiate the same templates share a program, unless a leg needs only some of them. Any other file is a program
 # of its own.
-set(shared_programs replica storage simulator swarms)
+set(shared_programs replica storage simulator swarms watched)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions)
 set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps
     large_snapshots)
 set(files_of_simulator kit kit_costs kit_laws kit_members)
 set(files_of_swarms metamorphic swarm swarm_members)
+set(files_of_watched disk_costs interruptions kept_log learners)
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
