@@ -50,7 +50,7 @@ class Store {
         db_->run("VACUUM INTO CAST(? AS TEXT)", {directory / file_name});
     }
 
- private:
+ protected:  // For version_2/store.hpp.
     static constexpr const char* file_name = "store.db";
 
     /// An empty value removes the key.

@@ -11,17 +11,18 @@
 
 namespace store_tests {
 
+template <class Command>
+Command draw_command(little_raft::testing::Random& random) {
+    const auto kind = random.one_in(4) ? Command::put : Command::append;
+    return {random.one_in(8) ? Command::erase : kind, std::to_string(random.below(3)),
+            std::string(1 + random.index(9), 'x')};
+}
+
 /// The store alone, through restarts, checkpoints and kills.
 template <class Store>
 void check_with_random_commands() {
     using namespace little_raft::testing;
-    using Command = typename Store::Command;
-    const auto draw_command = [](Random& random) {
-        const auto kind = random.one_in(4) ? Command::put : Command::append;
-        return Command{random.one_in(8) ? Command::erase : kind, std::to_string(random.below(3)),
-                       std::string(1 + random.index(9), 'x')};
-    };
-    const NodeCheck check = check_node<Store>(draw_command, {.rounds = 5});
+    const NodeCheck check = check_node<Store>(draw_command<typename Store::Command>, {.rounds = 5});
     CHECK_MESSAGE(check.passed, check.text);
 }
 

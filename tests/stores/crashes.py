@@ -5,7 +5,6 @@ PROGRAM is rocks_store or sqlite_store.
 """
 import contextlib
 import fnmatch
-import itertools
 import os
 import pathlib
 import random
@@ -13,13 +12,12 @@ import re
 import signal
 import subprocess
 import sys
-import threading
 import time
 
-from harness import PORT, TIMEOUT, Process, beside, reserve_network, scratch_directory, wait_until
+from harness import PORT, TIMEOUT, Process, reserve_network, scratch_directory, wait_until
+from store_cluster import IDS, Cluster
 
 PROGRAM = os.path.abspath(sys.argv[1])
-IDS = 1, 2, 3
 SKIPPED = 77
 # For each store: what it logs on a full disk, and a path that exists only while its database makes a checkpoint.
 FULL, WITHIN_CHECKPOINT = {
@@ -27,73 +25,6 @@ FULL, WITHIN_CHECKPOINT = {
     "rocks_store": (re.compile(b"No space left|AssertFalseAndGetStatusForPrevError"), "checkpoint*.tmp"),
     "sqlite_store": (re.compile(b"No space left|database or disk is full|disk I/O error"), "checkpoint*/store.db-journal"),
 }[os.path.basename(PROGRAM)]
-
-
-class Cluster:
-    """A client on each replica appends words that are all different. So a lost or repeated command shows."""
-
-    def __init__(self):
-        network = reserve_network()
-        self.members = [f"{i}={network}.{i}:{PORT}" for i in IDS]
-        self.processes, self.locks = {}, {i: threading.Lock() for i in IDS}
-        self.answers, self.answered = {}, 0
-        for i in IDS:
-            self.start(i)
-        for number in range(16):  # So that checkpoints and transfers take a while.
-            self.insist(1, f"put ballast{number} {random.randbytes(1 << 16).hex()}")
-        self.writes = True
-        self.clients = [beside(self.write, i) for i in IDS]
-
-    def start(self, i):
-        with open(f"{i}.log", "a") as log, self.locks[i]:
-            self.processes[i] = Process([PROGRAM, f"--id={i}", f"--dir=data{i}", "--snapshot-every=40", "--timeout=1500",
-                                         "--election-timeout=300", "--members", *self.members], stderr=log, bufsize=-1)
-
-    def kill(self, i):
-        self.processes[i].kill_group()
-
-    def ask(self, i, line):
-        with self.locks[i], contextlib.suppress(BrokenPipeError):
-            self.processes[i].write_line(line)
-            if (answer := self.processes[i].stdout.readline().decode()).endswith("\n"):
-                return answer[:-1]
-        return "error: the process has ended"
-
-    def insist(self, i, line):
-        return wait_until(lambda: [a for a in [self.ask(i, line)] if not a.startswith("error")], f"replica {i} answers")[0]
-
-    def write(self, i):
-        for number in itertools.takewhile(lambda _: self.writes, itertools.count()):
-            word = f"{i}.{number},"
-            answer = self.answers[word] = self.ask(i, f"append words {word}")
-            self.answered += answer.isdigit()
-            time.sleep(0.01 if answer.isdigit() else 0.05)
-
-    def leave_behind(self, i):
-        """It is down until the others have cut their logs."""
-        self.kill(i)
-        for other in set(IDS) - {i}:  # A leader keeps its log for a follower to which it has sent a snapshot.
-            self.insist(other, f"transfer {other}")
-        enough = self.answered + 60
-        wait_until(lambda: self.answered >= enough, "the others go on")
-
-    def check(self):
-        self.writes = False
-        for client in self.clients:
-            client.join()
-        self.insist(1, "put end end")
-        values = [self.insist(i, "get words") for i in IDS]
-        assert len(set(values)) == 1, "the replicas differ"
-        words = [word + "," for word in values[0].split(",")[:-1]]
-        ends = dict(zip(words, itertools.accumulate(map(len, words))))
-        assert len(ends) == len(words), "a command was applied twice"
-        assert set(words) <= set(self.answers)
-        for word, answer in self.answers.items():
-            assert not answer.isdigit() or ends.get(word) == int(answer), f"{word} had the answer {answer}"
-            assert "not done" not in answer or word not in ends, f"{word} was applied after '{answer}'"
-        assert self.answered > 100
-        for number in range(16):
-            assert len({self.insist(i, f"get ballast{number}") for i in IDS} - {""}) == 1
 
 
 def stops_within(process, directory, pattern):
@@ -126,7 +57,7 @@ def test_commands():
 
 
 def test_kills():
-    c = Cluster()
+    c = Cluster(PROGRAM)
     # Within the database's checkpoint, the node's snapshot, a transfer, and the replacement of the database.
     for pattern in WITHIN_CHECKPOINT, "snapshot.new", "snapshot.received.*", "state.incomplete":
         def is_caught(i=random.choice(IDS)):
@@ -168,7 +99,7 @@ def test_full_disks():
     os.mkdir("data3")
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", "data3"], check=True)
     try:
-        c = Cluster()
+        c = Cluster(PROGRAM)
         log = pathlib.Path("3.log")
         # A snapshot takes 2 MiB. So it is a flush, a checkpoint, a transfer or a restore that fails.
         for is_behind, room in (False, 0), (False, 200_000), (True, 0), (True, 1 << 20):

@@ -2,11 +2,45 @@
 #include <doctest/doctest.h>
 
 #include "../../../tests/stores/check_store.hpp"
+#include "../../../tests/support/paths.hpp"
 #include "../store.hpp"
+#include "../version_2/store.hpp"
 
 using namespace std::literals;
+using namespace little_raft::testing;
+
+namespace {
+
+std::string record_file() {
+    return test_paths::in_sources("examples/sqlite_store/tests/version_1.golden");
+}
+
+StoreV2::Command draw_command_v2(Random& random, std::uint64_t version) {
+    using Command = StoreV2::Command;
+    if (version < 2 || !random.one_in(4)) return store_tests::draw_command<Command>(random);
+    return {Command::copy, std::to_string(random.below(3)), std::to_string(random.below(3))};
+}
+
+}  // namespace
 
 TEST_CASE("check_node") { store_tests::check_with_random_commands<Store>(); }
+
+TEST_CASE("check_node, version 2") {
+    const NodeCheck check = check_node<StoreV2>(draw_command_v2, {.rounds = 5});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+TEST_CASE("version 2 agrees with the record of version 1") {
+    const NodeCheck check = check_node_upgrade<StoreV2>(record_file());
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+// A release does this once, and checks the file in. Run it with --no-skip.
+TEST_CASE("record version 1" * doctest::skip()) {
+    const auto generator = store_tests::draw_command<Store::Command>;
+    const NodeCheck check = record_node<Store>(generator, record_file(), {.rounds = 3});
+    CHECK_MESSAGE(check.passed, check.text);
+}
 
 TEST_CASE("NULL and a missing row are no value, and an empty string is a value") {
     const Database database(":memory:");
