@@ -132,6 +132,7 @@ bool has_direct_writes(const std::string& directory) {
     works = works && ::statfs(directory.c_str(), &system) == 0 && system.f_type != TMPFS_MAGIC;
     works = works && ::syscall(SYS_io_setup, 1L, &context) == 0;
     if (works) ::syscall(SYS_io_destroy, context);
+    works = works && node::detail::MappedPage(File(directory + "/probe", O_RDWR)).is_usable();
     if (!works) MESSAGE("this system takes no direct appends in ", directory);
     return works;
 }
@@ -316,10 +317,37 @@ TEST_CASE("log_direct_append_notices_a_missing_file") {
     }
 }
 
+TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {
+    ScratchOnDisk scratch;
+    Log log(scratch.path, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    for (int round = 0; round < 8; ++round) {
+        log.append(2, 10);
+        Files killed = files_in(scratch.path);
+        killed.at("raft.2").resize((log.last - 1) * block);
+        CHECK(start_on(killed) == std::to_string(log.last - 1));
+        killed.at("raft.2").resize((log.last - 2) * block);
+        CHECK(start_on(killed) == "refused");
+    }
+}
+
+TEST_CASE("log_goes_on_when_its_hint_is_emptied") {
+    ScratchOnDisk scratch;
+    Log log(scratch.path, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    fs::resize_file(scratch.path + "/synced", 0);
+    log.append(3, 10);
+    CHECK(fs::file_size(scratch.path + "/synced") > 0);
+    CHECK(start_on(files_in(scratch.path)) == "43");
+}
+
 TEST_CASE("log_falls_back_on_its_thread") {
     const std::pair<std::uint32_t, std::uint32_t> refusals[] = {
         {SYS_io_setup, ENOSYS},  {SYS_io_setup, EAGAIN},    {SYS_io_submit, EPERM},
-        {SYS_io_submit, EAGAIN}, {SYS_io_getevents, EPERM}, {SYS_eventfd2, EMFILE}};
+        {SYS_io_submit, EAGAIN}, {SYS_io_getevents, EPERM}, {SYS_eventfd2, EMFILE},
+        {SYS_madvise, EINVAL}};
     for (const auto& refusal : refusals) {
         ScratchOnDisk scratch;
         std::thread([&] {

@@ -20,6 +20,7 @@
 #include "../util/host.hpp"
 #include "direct_writer.hpp"
 #include "disk_error.hpp"
+#include "mapped_page.hpp"
 
 namespace little_raft::node {
 
@@ -37,7 +38,10 @@ class File {
         ::fstat(fd_, &opened_);
     }
     File(const File&) = delete;
-    ~File() { ::close(fd_); }
+    ~File() {
+        if (link_ >= 0) ::close(link_);
+        ::close(fd_);
+    }
 
     const std::string& path() const { return path_; }
     int descriptor() const { return fd_; }
@@ -84,7 +88,9 @@ class File {
         if (detail::is_direct_io_disabled() || is_in_memory() || !set_direct(true)) return;
         // A direct write would have to wait until the cached pages of its range are gone.
         ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
-        link_ = "/proc/self/fd/" + std::to_string(fd_);
+        // The link stays open, because following its path would cost most of each check.
+        const std::string link = "/proc/self/fd/" + std::to_string(fd_);
+        link_ = ::open(link.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC);
         PathBuffer buffer;
         place_ = read_link(buffer);
         require_in_place();
@@ -173,9 +179,9 @@ class File {
         return true;
     }
 
-    /// Empty if /proc is not mounted.
+    /// Empty if /proc is not mounted, or if no descriptor was free for the link.
     std::string_view read_link(PathBuffer& into) const {
-        const ssize_t size = ::readlink(link_.c_str(), into.data(), into.size());
+        const ssize_t size = ::readlinkat(link_, "", into.data(), into.size());
         return {into.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
     }
 
@@ -197,7 +203,8 @@ class File {
     struct stat opened_ {};
     off_t offset_ = 0;
     bool bypasses_cache_ = false;
-    std::string link_, place_;  // The descriptor's link in /proc, and where it led at first.
+    int link_ = -1;      // The descriptor's link in /proc.
+    std::string place_;  // Where the link led at first.
 };
 
 /// Makes durable which files a directory has.
@@ -233,6 +240,7 @@ template <class D>
 concept Disk = Host<D> && requires(const std::string& path) {
     typename D::File;
     typename D::DirectWriter;
+    typename D::MappedPage;
     { D::exists(path) } -> std::same_as<bool>;
     { D::list(path) } -> std::same_as<std::vector<std::string>>;
     { D::list_directories(path) } -> std::same_as<std::vector<std::string>>;
@@ -253,6 +261,7 @@ concept Disk = Host<D> && requires(const std::string& path) {
 struct PosixDisk : SystemHost {
     using File = node::File;
     using DirectWriter = AioWriter;
+    using MappedPage = detail::MappedPage;
 
     static bool exists(const std::string& path) { return std::filesystem::exists(path); }
     /// The names of the regular files.

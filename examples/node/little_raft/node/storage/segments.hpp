@@ -96,15 +96,17 @@ class BasicSegments {
     // ----- Instead of write_staged(), without waiting for the disk; see SegmentWriter ------------
 
     bool takes_direct_appends() const {
-        return !is_segment_due() && writer_->takes_direct_appends();
+        return !is_segment_due() && writer_->takes_direct_appends() &&
+               synced_.can_write_in_memory();
     }
     bool submit_staged(typename Disk::DirectWriter& direct) {
-        return synced_.can_write_soon() && writer_->submit_staged(direct);
+        if (!writer_->submit_staged(direct)) return false;
+        synced_.write_in_memory(marker(), last(), writer_->size());
+        return true;
     }
     bool end_submitted(DirectResult result) {
         if (!writer_->end_submitted(result)) return false;
-        const std::uint64_t before = std::exchange(index_.segments.back().size, writer_->size());
-        synced_.write_soon(marker(), last(), before);
+        index_.segments.back().size = writer_->size();
         return true;
     }
 

@@ -197,11 +197,27 @@ class SimulatedFile {
     bool is_surely_in_place() const { return volume_.find(path_) == inode_; }
 
  private:
+    friend class SimulatedPage;
+
     Volume& volume_ = Process::current->volume;
     std::string path_;
     std::shared_ptr<Inode> inode_;
     std::size_t offset_ = 0;
     bool holds_lock_ = false, bypasses_cache_ = false;
+};
+
+/// As MappedPage.
+class SimulatedPage {
+ public:
+    explicit SimulatedPage(const SimulatedFile& file) : inode_(file.inode_) {}
+
+    bool is_usable() const { return true; }
+    void overwrite(std::string_view bytes) {
+        if (Process::current->is_alive) inode_->change({0, std::string(bytes)});
+    }
+
+ private:
+    std::shared_ptr<Inode> inode_;
 };
 
 /// As AioWriter. The bytes reach the disk in one job, and become durable at its end.
@@ -259,6 +275,7 @@ class SimulatedDirectWriter {
 struct SimulatedDisk : SimulatedHost {
     using File = SimulatedFile;
     using DirectWriter = SimulatedDirectWriter;
+    using MappedPage = SimulatedPage;
 
     /// The log's blocks and its spare files suit the small segments of a run.
     static Tuning tuning() {
