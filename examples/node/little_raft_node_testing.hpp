@@ -48,8 +48,9 @@ template <class M, class Generator>
 [[nodiscard]] NodeCheck record_node(Generator generator, const std::filesystem::path& file,
                                     const NodeRecordSettings& settings = {}) {
     using namespace node::detail::simulation;
-    return write_record(make_subject<M>(std::move(generator), [] { return std::make_shared<M>(); }),
-                        file, settings);
+    return write_record(
+        make_subject<M, EncodedExactly>(std::move(generator), [] { return std::make_shared<M>(); }),
+        file, settings);
 }
 
 /// Each machine begins as a copy of `initial`.
@@ -58,7 +59,8 @@ template <class M, class Generator>
                                     const NodeRecordSettings& settings, const M& initial) {
     using namespace node::detail::simulation;
     return write_record(
-        make_subject<M>(std::move(generator), [&initial] { return std::make_shared<M>(initial); }),
+        make_subject<M, EncodedExactly>(std::move(generator),
+                                        [&initial] { return std::make_shared<M>(initial); }),
         file, settings);
 }
 
@@ -68,7 +70,8 @@ template <class M>
 [[nodiscard]] NodeCheck check_node_upgrade(const std::filesystem::path& file,
                                            const NodeUpgradeCheckSettings& settings = {}) {
     using namespace node::detail::simulation;
-    return check_record(subject_of<M>([] { return std::make_shared<M>(); }), file, settings);
+    return check_record(subject_of<M, EncodedExactly>([] { return std::make_shared<M>(); }), file,
+                        settings);
 }
 
 /// Each machine begins as a copy of `initial`.
@@ -77,8 +80,9 @@ template <class M>
                                            const NodeUpgradeCheckSettings& settings,
                                            const M& initial) {
     using namespace node::detail::simulation;
-    return check_record(subject_of<M>([&initial] { return std::make_shared<M>(initial); }), file,
-                        settings);
+    return check_record(
+        subject_of<M, EncodedExactly>([&initial] { return std::make_shared<M>(initial); }), file,
+        settings);
 }
 
 }  // namespace little_raft::testing

@@ -237,12 +237,92 @@ TEST_CASE("upgrade_with_changed_types") {
     require_report(check_node_upgrade<Tally<1>>(file.path), {"now returns void"});
 }
 
+TEST_CASE("upgrade_that_drops_a_last_member") {
+    const RecordFile used, unused;
+    used.record<Till>([](Random& random) { return Payment{draw_number(random), "note"}; });
+    require_report(check_node_upgrade<ShortTill<ShortPayment>>(used.path),
+                   {"drop a part of an old command", "lacks member 2 of releases::Payment"});
+    require_report(check_node_upgrade<ShortTill<Payment>>(used.path),
+                   {"drop a part of an old snapshot", "lacks member 2 of releases::Till"});
+    // A node also skips members that have their defaults.
+    unused.record<Till>([](Random& random) { return Payment{draw_number(random)}; });
+    require_pass(check_node_upgrade<ShortTill<ShortPayment>>(unused.path));
+}
+
+TEST_CASE("a_database_needs_the_members_that_dropped_versions_have_used") {
+    const RecordFile file;
+    const auto draw = [](Random& random, std::uint64_t version) {
+        return Payment{draw_number(random), version == 1 ? "note" : ""};
+    };
+    file.record<Meter<2, 1, Payment>>(draw, {.rounds = 3});
+    require_pass(check_node_upgrade<Meter<2, 2, Payment>>(file.path));
+    require_report(check_node_upgrade<Meter<2, 2, ShortPayment>>(file.path),
+                   {"drop a part of an old command", "member 2 of releases::Payment"});
+}
+
+TEST_CASE("upgrade_that_reorders_saved_bytes") {
+    const RecordFile ordered, unordered;
+    ordered.record<PrivateJobs<std::deque<int>>>(draw_number);
+    ordered.require_finding<PrivateJobs<std::deque<int>>>(
+        Mistake::changed_order, {"behaves differently", "the same bytes in another order"});
+    using Unordered = PrivateJobs<std::unordered_set<int>>;
+    unordered.record<Unordered>(draw_number, {});
+    require_pass(check_node_upgrade<Unordered>(unordered.path));
+    require_pass(check_node_upgrade<Unordered>(ordered.path));
+}
+
+TEST_CASE("upgrade_that_reorders_encoded_bytes") {
+    using Plain = JobQueue<EncodedJobs<std::deque<int>>>;
+    using InOrder = JobQueue<EncodedJobs<std::deque<int>, Equality::in_order>>;
+    using InAnyOrder = JobQueue<EncodedJobs<std::deque<int>, Equality::in_any_order>>;
+    using Unordered = JobQueue<EncodedJobs<std::unordered_set<int>>>;
+    const RecordFile file;
+    file.record<Plain>(draw_number);
+    require_pass(check_node_upgrade<InOrder>(file.path));
+    require_pass(check_node_upgrade<Unordered>(file.path));
+    const WithMistake scope(Mistake::changed_order);
+    require_report(check_node_upgrade<Plain>(file.path), {changed_command, "Now it answers"});
+    require_report(check_node_upgrade<InOrder>(file.path), {changed_command, "Now it answers"});
+    require_report(check_node_upgrade<Plain>(file.path, {.compare_answers = false}),
+                   {"member 1 of the machine is <encoded"});
+    require_pass(check_node_upgrade<InAnyOrder>(file.path));
+}
+
+TEST_CASE("a_new_machine_needs_the_effects_of_dropped_migrations") {
+    constexpr std::string_view cause = "because a new machine lacks the effects of the dropped";
+    const RecordFile in_memory, on_disk;
+    in_memory.record<Ledger<1, 3>>(draw_command, {.rounds = 1});
+    require_pass(check_node_upgrade<Ledger<2, 3>>(in_memory.path));
+    in_memory.require_finding<Ledger<2, 3>>(Mistake::starts_without_migration,
+                                            {cause, "member 5 of the machine is {2} and {}"});
+    on_disk.record<Meter<2>>(draw_number, {.rounds = 1});
+    require_pass(check_node_upgrade<Meter<2, 2>>(on_disk.path));
+    on_disk.require_finding<Meter<2, 2>>(Mistake::starts_without_migration,
+                                         {cause, "From a new machine, it answers"});
+}
+
+TEST_CASE("a_recorded_upgrade_must_store_its_position") {
+    const RecordFile file;
+    file.record<Meter<2>>(draw_number, {.rounds = 2});
+    file.require_finding<Meter<2>>(
+        Mistake::migration_without_position,
+        {"the migration does not store its position", "After the upgrade to version 2"});
+}
+
+TEST_CASE("reports_show_where_long_values_differ") {
+    const RecordFile file;
+    file.record<Histogram>(draw_number, {.rounds = 1});
+    file.require_finding<Histogram>(Mistake::changed_rule, {"answers {", ", -1}. Now", ", -9}:"});
+    file.require_finding<Histogram>(Mistake::changed_effect,
+                                    {" characters]", "0, 9} and {0, ", "0, 1}:"});
+}
+
 TEST_CASE("upgrade_across_several_versions") {
     const RecordFile first, second;
     first.record<OldLedger>(draw_old_command, {.rounds = 1});
     second.record<Ledger<>>(draw_command);
-    require_pass(check_node_upgrade<Ledger<1, 3>>(second.path), "of version 2, and 8 migrations");
-    require_pass(check_node_upgrade<Ledger<2, 3>>(second.path), "of version 2, and 8 migrations");
+    require_pass(check_node_upgrade<Ledger<1, 3>>(second.path), "of version 2, and 9 migrations");
+    require_pass(check_node_upgrade<Ledger<2, 3>>(second.path), "of version 2, and 9 migrations");
     second.require_finding<Ledger<2, 3>>(Mistake::new_exception, {"under version 2 answers"});
     second.require_finding<Ledger<1, 3>>(Mistake::changed_rule, {"under version 1 answers"});
     require_report(check_node_upgrade<Ledger<2, 3>>(first.path),

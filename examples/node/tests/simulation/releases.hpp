@@ -1,6 +1,7 @@
 // Successive releases of some machines. A later release makes the mistake that `mistake` names.
 #pragma once
 
+#include <deque>
 #include <fstream>
 #include <unordered_set>
 
@@ -34,6 +35,8 @@ enum class Mistake {
     misreads_old_format,
     loads_on_top,
     loses_old_position,
+    starts_without_migration,
+    changed_order,
 };
 inline Mistake mistake = Mistake::none;
 
@@ -145,12 +148,19 @@ struct Ledger {
             std::distance(upgrades.upper_bound(lowest), upgrades.end()));
     }
 
+    static std::set<std::uint64_t> dropped_upgrades() {
+        std::set<std::uint64_t> dropped;
+        if (mistake == Mistake::starts_without_migration) return dropped;
+        for (std::uint64_t version = 2; version <= lowest; ++version) dropped.insert(version);
+        return dropped;
+    }
+
     static inline std::map<std::uint64_t, int> commands_by_version;
 
     std::unordered_map<long, long> balances;
     long fee = mistake == Mistake::changed_initial_state ? 2 : 1, deposits = 0;
     long income = 0;
-    std::set<std::uint64_t> upgrades;
+    std::set<std::uint64_t> upgrades = dropped_upgrades();
 };
 
 inline LedgerCommand draw_command(Random& random, std::uint64_t version) {
@@ -166,6 +176,87 @@ struct Adder {
     using Command = Number;
     Result apply(Number more) { return static_cast<Result>(total += static_cast<Total>(more)); }
     Total total = 0;
+};
+
+/// Its later releases drop the last member of the command or of the state.
+struct Payment {
+    int amount = 0;
+    std::string note = {};
+};
+struct ShortPayment {
+    int amount = 0;
+};
+struct Till {
+    using Command = Payment;
+    void apply(const Payment& payment) {
+        total += payment.amount;
+        if (!payment.note.empty()) ++notes;
+    }
+    int total = 0, notes = 7;
+};
+template <class Paid>
+struct ShortTill {
+    using Command = Paid;
+    void apply(const Paid& payment) { total += payment.amount; }
+    int total = 0;
+};
+
+/// The mistake changes only the end of a long state and of a long answer.
+struct Histogram {
+    using Command = int;
+    std::vector<int> apply(int more) {
+        counts.back() += mistake == Mistake::changed_effect ? 9 : 1;
+        std::vector<int> answer(200, more);
+        answer.back() = mistake == Mistake::changed_rule ? -9 : -1;
+        return answer;
+    }
+    std::vector<int> counts = std::vector<int>(200);
+};
+
+// Machines whose bytes can change their order.
+
+inline void enqueue(std::deque<int>& jobs, int job) {
+    jobs.insert(mistake == Mistake::changed_order ? jobs.begin() : jobs.end(), job);
+}
+inline void enqueue(std::unordered_set<int>& jobs, int job) { jobs.insert(job); }
+
+template <class Container>
+class PrivateJobs {
+ public:
+    using Command = int;
+    void apply(int job) { enqueue(jobs_, job); }
+    std::string save() const { return little_raft::node::to_bytes(jobs_); }
+    void load(std::string_view bytes) {
+        jobs_ = little_raft::node::from_bytes<Container>(bytes).value();
+    }
+
+ private:
+    Container jobs_;
+};
+
+enum class Equality { none, in_order, in_any_order };
+
+template <class Container, Equality equality = Equality::none>
+struct EncodedJobs {
+    std::string encode() const { return little_raft::node::to_bytes(all); }
+    static std::optional<EncodedJobs> decode(std::string_view bytes) {
+        return EncodedJobs{little_raft::node::from_bytes<Container>(bytes).value()};
+    }
+    bool operator==(const EncodedJobs& other) const requires(equality != Equality::none) {
+        if (equality == Equality::in_order) return all == other.all;
+        return std::is_permutation(all.begin(), all.end(), other.all.begin(), other.all.end());
+    }
+    Container all;
+};
+
+template <class Jobs>
+struct JobQueue {
+    using Command = int;
+    Jobs apply(int job) {
+        enqueue(jobs.all, job);
+        return jobs;
+    }
+    Jobs jobs;
 };
 
 // A machine with timers, private members, no answers, and its own format in a stream.
@@ -228,16 +319,17 @@ struct Tally {
 
 // An on-disk machine. Its database is one file, which each write replaces.
 
-template <std::uint64_t release>
+template <std::uint64_t release, std::uint64_t lowest = 1, class Number = int>
 struct Meter {
-    static constexpr std::uint64_t node_version = release;
+    static constexpr std::uint64_t node_version_min = lowest, node_version = release;
+    static constexpr long bonus = 5;
     using NodeState = little_raft::NodeStateOnDisk;
-    using Command = int;
+    using Command = Number;
 
     void open(const fs::path& directory) {
         file = directory / "meter";
         last.clear();
-        total = 0;
+        total = lowest == 2 && mistake != Mistake::starts_without_migration ? bonus : 0;
         std::uint64_t writer = release;
         std::ifstream(file) >> writer >> total >> last;
         const Mistake made = writer < release ? mistake : Mistake::none;
@@ -252,6 +344,9 @@ struct Meter {
         if (fs::exists(file)) fs::copy(file, directory);
     }
 
+    long apply(const auto& payment, const NodeApplyContext& context) {
+        return apply(payment.amount, context);
+    }
     long apply(int more, const NodeApplyContext& context) {
         if (more > 200 && mistake == Mistake::new_exception) throw std::runtime_error("constraint");
         total += context.version >= 2 || mistake == Mistake::changed_rule ? 10 * more : more;
@@ -260,7 +355,7 @@ struct Meter {
     }
     void on_node_upgrade(const NodeApplyContext& context) {
         if (mistake == Mistake::migration_throws) throw std::runtime_error("duplicate column");
-        total = 10 * total + (mistake == Mistake::random_migration ? outside_number() : 0);
+        total = 10 * total + (mistake == Mistake::random_migration ? outside_number() : bonus);
         commit(mistake == Mistake::migration_without_position ? last : context.position());
     }
     void commit(std::string new_position) {

@@ -9,7 +9,7 @@
 
 #include "../codec/codec.hpp"
 #include "../util/printable.hpp"
-#include "scheduler.hpp"
+#include "encoded_values.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -62,24 +62,20 @@ constexpr bool has_plain_members() {
                has_one_member_for_each<T>(std::make_index_sequence<count_fields<T>()>());
 }
 
-/// The same for the same bytes in any order.
-inline std::uint64_t digest_in_any_order(std::string_view bytes) {
-    std::uint64_t sum = 0;
-    for (char byte : bytes) sum += mix(0, static_cast<unsigned char>(byte));
-    return sum;
-}
-
+/// Encoded is EncodedInAnyOrder or EncodedExactly.
+template <class Encoded>
 class Describer {
  public:
+    explicit Describer(Encoded& encoded) : encoded_(encoded) {}
+
     bool has_unordered = false;  ///< It has met an unordered container.
     bool is_partial = false;     ///< It has met a value whose members it cannot see.
 
     template <class T>
     std::string describe(const T& value) {
         if constexpr (codec::EncodesItself<T>) {
-            is_partial = true;
-            return fmt::format("<encoded {:x}>",
-                               digest_in_any_order(detail::encode_by_user(value)));
+            is_partial |= Encoded::is_partial;
+            return encoded_.describe(value);
         } else if constexpr (std::is_enum_v<T>) {
             return describe(static_cast<std::underlying_type_t<T>>(value));
         } else if constexpr (std::is_arithmetic_v<T>) {
@@ -142,6 +138,8 @@ class Describer {
         }
         return join(items);
     }
+
+    Encoded& encoded_;
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "../api/request.hpp"
+#include "excerpts.hpp"
 #include "schedule.hpp"
 #include "volume.hpp"
 
@@ -85,7 +86,7 @@ class Ledger {
                          [&] { return fmt::format("not at position {}", position); });
         std::optional<std::string>& first = order_[position].answer;
         verdict_.require(first.value_or(answer) == answer, "replicas give the same answers", [&] {
-            return fmt::format("command {} gets {:.200} and {:.200}", number, *first, answer);
+            return fmt::format("command {} gets {}", number, both_excerpts(*first, answer));
         });
         first = answer;
     }

@@ -5,6 +5,7 @@
 
 #include <span>
 
+#include "../codec/loss_check.hpp"
 #include "known_members.hpp"
 #include "record_comparison.hpp"
 #include "recorder.hpp"
@@ -17,19 +18,26 @@ struct ReplayFailure {
     std::string detail;  ///< Whole lines.
 };
 
+/// What the replays of all lists share.
+struct ReplaySetup {
+    const Subject& subject;
+    const ReleaseRecord& record;
+    bool compares_answers;
+    LossCheck command_loss, state_loss;  ///< From the record's types to the program's types.
+};
+
 /// Copy is MachineCopy or DatabaseCopy.
 template <class Copy>
 class ListReplay {
  public:
     /// Precondition: the program has the rules of the record's highest version.
-    ListReplay(const Subject& subject, const ReleaseRecord& record, const RecordedList& list,
-               bool compares_answers)
-        : subject_(subject),
-          record_(record),
+    ListReplay(const ReplaySetup& setup, const RecordedList& list)
+        : setup_(setup),
           inputs_(list.inputs),
           snapshots_(list.snapshots),
-          compares_answers_(compares_answers) {
-        while (snapshots_.front().version < subject.version_min) snapshots_ = snapshots_.subspan(1);
+          founded_at_(list.founded_at) {
+        while (snapshots_.front().version < subject_.version_min)
+            snapshots_ = snapshots_.subspan(1);
     }
 
     /// Without the parts that need rules which the program has dropped.
@@ -43,6 +51,7 @@ class ListReplay {
         const std::size_t step = 1 + snapshots_.size() / continuations;
         for (std::size_t i = 0; i < snapshots_.size(); i += step)
             continue_after(snapshots_[i], replayed);
+        if (founded_at_ == subject_.version_min) check_new_machine(replayed);
     }
     void check_migration() {
         const Copy replayed = replay_log(), loaded = load(snapshots_.back());
@@ -51,6 +60,12 @@ class ListReplay {
     }
 
  private:
+    /// Where a copy has begun, and what it means if that copy differs from the replay of the log.
+    struct Origin {
+        std::string name;
+        UpgradeFault fault;
+    };
+
     /// The report lists the inputs before the place `end`.
     [[noreturn]] void fail(const UpgradeFault& fault, std::size_t end, std::string detail) const {
         constexpr std::size_t lines_max = 20;
@@ -73,7 +88,9 @@ class ListReplay {
     /// An exception that would stop a replica is reported as `fault`.
     Reaction react_at(std::size_t place, const Copy& copy, const UpgradeFault& fault) const {
         try {
-            return react(copy, inputs_[place]);
+            Reaction reaction = react(copy, inputs_[place]);
+            if (reaction.kind != Reaction::not_called) require_position_of_upgrade(place, copy);
+            return reaction;
         } catch (const Unreadable&) {
             fail(upgrade_faults::unreadable_command, place + 1,
                  "This program cannot read " + name_of(place));
@@ -81,6 +98,37 @@ class ListReplay {
             fail(fault, place + 1,
                  fmt::format("A replica would stop at {} ({})", name_of(place), thrown.what()));
         }
+    }
+
+    void require_position_of_upgrade(std::size_t place, const Copy& copy) const {
+        const RecordedInput& input = inputs_[place];
+        if (!subject_.is_on_disk || input.kind != MachineInput::upgrade) return;
+        require_position(copy, input.context().position(),
+                         upgrade_faults::migration_without_position, place + 1,
+                         "After " + input.text);
+    }
+
+    void require_position(const Copy& copy, const std::string& expected, const UpgradeFault& fault,
+                          std::size_t end, const std::string& when) const {
+        if (copy.position() != expected)
+            fail(fault, end,
+                 fmt::format("{}, position() is '{}' instead of '{}'", when,
+                             printable(copy.position()), expected));
+    }
+
+    /// A replica stops rather than drop a part of a command or of a snapshot.
+    void require_whole(std::size_t place) const {
+        if (inputs_[place].kind != MachineInput::command) return;
+        if (const auto loss = setup_.command_loss.find_loss(inputs_[place].command))
+            fail(upgrade_faults::truncated_command, place + 1,
+                 fmt::format("This program lacks {}, which is used in {}", *loss, name_of(place)));
+    }
+    void require_whole(const RecordedSnapshot& snapshot) const {
+        if (subject_.is_on_disk) return;
+        if (const auto loss = setup_.state_loss.find_loss(snapshot.files.at("")))
+            fail(upgrade_faults::truncated_snapshot, snapshot.count,
+                 fmt::format("This program lacks {}, which is used in {}", *loss,
+                             name_of(snapshot)));
     }
 
     Copy load(const RecordedSnapshot& snapshot) const {
@@ -101,10 +149,9 @@ class ListReplay {
         for (const RecordedSnapshot& snapshot : snapshots_) {
             for (; place < snapshot.count; ++place) replay(place, replayed);
             const Copy loaded = load(snapshot);
-            if (loaded.position() != snapshot.position)
-                fail(upgrade_faults::changed_snapshot, place,
-                     fmt::format("In {}, position() is '{}' instead of '{}'", name_of(snapshot),
-                                 printable(loaded.position()), snapshot.position));
+            require_whole(snapshot);
+            require_position(loaded, snapshot.position, upgrade_faults::changed_snapshot, place,
+                             "In " + name_of(snapshot));
             if (const auto difference = compare_states(replayed, loaded))
                 fail(blame_for_states(replayed, loaded, snapshot), place,
                      fmt::format("From the log and from {}, {}", name_of(snapshot), *difference));
@@ -116,10 +163,11 @@ class ListReplay {
     void replay(std::size_t place, const Copy& copy) {
         RecordedInput& input = inputs_[place];
         const Reaction reaction = react_at(place, copy, upgrade_faults::changed_command);
+        require_whole(place);
         Reaction recorded = std::exchange(input.reaction, reaction), present = reaction;
         if (present.kind == Reaction::returned) {
             present.answer = KnownMembers::of(present.answer, record_.answer_shape);
-            if (!compares_answers_ && recorded.kind == Reaction::returned)
+            if (!setup_.compares_answers && recorded.kind == Reaction::returned)
                 recorded.answer = present.answer;
         }
         if (const auto difference = find_reaction_difference(subject_, input, recorded, present))
@@ -131,58 +179,68 @@ class ListReplay {
     /// A restart loads the snapshot into a new machine. A follower loads it into a used machine.
     void continue_after(const RecordedSnapshot& snapshot, const Copy& replayed) const {
         Copy copy = load(snapshot);
-        finish_list(copy, snapshot, replayed, upgrade_faults::changed_snapshot);
+        finish_list(replayed, copy, snapshot.count,
+                    {name_of(snapshot), upgrade_faults::changed_snapshot});
         // No replica loads a snapshot from before an upgrade that it has applied.
         if (snapshot.version < record_.version) return;
         copy.load_snapshot(snapshot.files);
-        finish_list(copy, snapshot, replayed, upgrade_faults::stale_snapshot);
+        finish_list(replayed, copy, snapshot.count,
+                    {name_of(snapshot), upgrade_faults::stale_snapshot});
     }
 
-    void finish_list(const Copy& copy, const RecordedSnapshot& snapshot, const Copy& replayed,
-                     const UpgradeFault& fault) const {
-        for (std::size_t place = snapshot.count; place < inputs_.size(); ++place)
-            require_same_reaction(place, copy, snapshot, fault, fault);
-        require_same_state(replayed, copy, snapshot, fault);
+    /// If the earlier release joins a cluster that this program has founded, it runs the dropped
+    /// migrations on a new machine. The first snapshot has the result.
+    void check_new_machine(const Copy& replayed) const {
+        const Origin origin{"a new machine", upgrade_faults::start_without_migration};
+        const RecordedSnapshot& migrated = snapshots_.front();
+        const Copy copy(subject_);
+        // A new database has no position yet, and its operator== may notice that.
+        if (!subject_.is_on_disk) require_same_state(load(migrated), copy, migrated.count, origin);
+        finish_list(replayed, copy, migrated.count, origin);
     }
 
-    void require_same_reaction(std::size_t place, const Copy& copy,
-                               const RecordedSnapshot& snapshot, const UpgradeFault& if_it_differs,
-                               const UpgradeFault& if_it_stops) const {
+    void finish_list(const Copy& replayed, const Copy& copy, std::size_t first,
+                     const Origin& origin) const {
+        for (std::size_t place = first; place < inputs_.size(); ++place)
+            require_same_reaction(place, react_at(place, copy, origin.fault), origin);
+        require_same_state(replayed, copy, inputs_.size(), origin);
+    }
+
+    void require_same_reaction(std::size_t place, const Reaction& reaction,
+                               const Origin& origin) const {
         const RecordedInput& input = inputs_[place];
-        const Reaction reaction = react_at(place, copy, if_it_stops);
         if (const auto differ = find_reaction_difference(subject_, input, input.reaction, reaction))
-            fail(if_it_differs, place + 1,
+            fail(origin.fault, place + 1,
                  fmt::format("From the log, {} {}. From {}, it {}", name_of(place), differ->first,
-                             name_of(snapshot), differ->second));
+                             origin.name, differ->second));
     }
 
-    void require_same_state(const Copy& replayed, const Copy& loaded,
-                            const RecordedSnapshot& snapshot, const UpgradeFault& fault) const {
-        if (const auto difference = compare_states(replayed, loaded))
-            fail(fault, inputs_.size(),
-                 fmt::format("After these commands, from the log and from {}, {}",
-                             name_of(snapshot), *difference));
+    void require_same_state(const Copy& replayed, const Copy& copy, std::size_t end,
+                            const Origin& origin) const {
+        if (const auto difference = compare_states(replayed, copy))
+            fail(origin.fault, end,
+                 fmt::format("After these commands, from the log and from {}, {}", origin.name,
+                             *difference));
     }
 
     /// The recorded commands follow once more, because only answers show the state of a database.
     void migrate(const Copy& replayed, const Copy& loaded, std::uint64_t version) {
+        using namespace upgrade_faults;
+        const Origin origin{name_of(snapshots_.back()), unequal_migration};
         const auto run_on_both = [&](const MachineInput& input) {
-            using namespace upgrade_faults;
             const std::size_t place = append(input, version);
             inputs_[place].reaction = react_at(place, replayed, failed_migration);
-            require_same_reaction(place, loaded, snapshots_.back(), unequal_migration,
-                                  failed_migration);
+            require_same_reaction(place, react_at(place, loaded, failed_migration), origin);
         };
         run_on_both({MachineInput::upgrade});
-        require_position_of_upgrade(replayed);
-        require_same_state(replayed, loaded, snapshots_.back(), upgrade_faults::unequal_migration);
+        require_same_state(replayed, loaded, inputs_.size(), origin);
         for (std::size_t place = snapshots_.front().count; place < snapshots_.back().count;
              ++place) {
             if (inputs_[place].kind != MachineInput::command) continue;
             run_on_both({MachineInput::command, inputs_[place].command});
             if (subject_.has_timers && place % 3 == 0) run_on_both({MachineInput::timer});
         }
-        require_same_state(replayed, loaded, snapshots_.back(), upgrade_faults::unequal_migration);
+        require_same_state(replayed, loaded, inputs_.size(), origin);
     }
 
     /// Returns the place of the new input.
@@ -195,20 +253,12 @@ class ListReplay {
         return inputs_.size() - 1;
     }
 
-    void require_position_of_upgrade(const Copy& copy) const {
-        const RecordedInput& upgrade = inputs_.back();
-        if (!subject_.is_on_disk || upgrade.reaction.kind == Reaction::not_called) return;
-        if (copy.position() != upgrade.context().position())
-            fail(upgrade_faults::migration_without_position, inputs_.size(),
-                 fmt::format("After {}, position() is '{}' instead of '{}'", upgrade.text,
-                             printable(copy.position()), upgrade.context().position()));
-    }
-
-    const Subject& subject_;
-    const ReleaseRecord& record_;
+    const ReplaySetup& setup_;
+    const Subject& subject_ = setup_.subject;
+    const ReleaseRecord& record_ = setup_.record;
     std::vector<RecordedInput> inputs_;  // The recorded inputs, and then those of the migration.
     std::span<const RecordedSnapshot> snapshots_;
-    bool compares_answers_;
+    std::uint64_t founded_at_;
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_MACHINE_COPY_HPP
 #define LITTLE_RAFT_NODE_MACHINE_COPY_HPP
 
+#include "excerpts.hpp"
 #include "machine_inputs.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -115,8 +116,8 @@ inline std::optional<std::string> find_state_difference(const MachineCopy& a,
     const StateView one = subject.view(a.instance), other = subject.view(b.instance);
     for (std::size_t i = 0; i < one.members.size(); ++i)
         if (one.members[i] != other.members[i])
-            return fmt::format("member {} of the machine is {:.200} and {:.200}", i + 1,
-                               one.members[i], other.members[i]);
+            return fmt::format("member {} of the machine is {}", i + 1,
+                               both_excerpts(one.members[i], other.members[i]));
     return std::nullopt;
 }
 
@@ -124,8 +125,8 @@ inline std::optional<std::string> find_state_difference(const MachineCopy& a,
 inline std::optional<std::string> find_difference(const MachineCopy& a, const MachineCopy& b) {
     for (std::size_t i = 0; i < a.answers.size(); ++i)
         if (a.answers[i] != b.answers[i])
-            return fmt::format("command {} gets the answers {:.200} and {:.200}", i + 1,
-                               a.answers[i], b.answers[i]);
+            return fmt::format("command {} gets the answers {}", i + 1,
+                               both_excerpts(a.answers[i], b.answers[i]));
     return find_state_difference(a, b);
 }
 

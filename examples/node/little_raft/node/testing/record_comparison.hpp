@@ -24,10 +24,18 @@ inline constexpr const char* keep_old_format =
 
 inline constexpr UpgradeFault unreadable_command{"an old command no longer decodes",
                                                  keep_old_types};
+inline constexpr UpgradeFault truncated_command{"it would drop a part of an old command",
+                                                keep_old_types};
+inline constexpr UpgradeFault truncated_snapshot{"it would drop a part of an old snapshot",
+                                                 keep_old_types};
 inline constexpr UpgradeFault changed_command{"an old command behaves differently", keep_old_rules};
 inline constexpr UpgradeFault changed_start{
     "a new machine begins with another state",
     "Keep the earlier initial values, and change them in on_node_upgrade."};
+inline constexpr UpgradeFault start_without_migration{
+    "a new machine lacks the effects of the dropped migrations",
+    "The constructor or open() must create the state that the earlier release reaches when it "
+    "upgrades a new machine to node_version_min."};
 inline constexpr UpgradeFault unreadable_snapshot{"an old snapshot no longer loads",
                                                   keep_old_format};
 inline constexpr UpgradeFault changed_snapshot{"an old snapshot loads as another state",
@@ -75,18 +83,22 @@ inline std::string describe_next_timer(const RecordedInput& input, const Reactio
                        (*reaction.next_timer - input.time).count());
 }
 
+/// Empty unless the text of an exception is known.
+inline std::string quote_exception(const Reaction& reaction) {
+    if (reaction.kind != Reaction::threw || reaction.answer.empty()) return {};
+    return fmt::format(" \"{}\"", printable(reaction.answer));
+}
+
 /// Two descriptions, of `a` and of `b`, if they differ.
 inline std::optional<std::pair<std::string, std::string>> find_reaction_difference(
     const Subject& subject, const RecordedInput& input, const Reaction& a, const Reaction& b) {
-    const auto shown = [&](const Reaction& reaction) {
-        const bool has_text = reaction.kind == Reaction::threw && !reaction.answer.empty();
-        return has_text ? fmt::format("throws \"{}\"", printable(reaction.answer))
-                        : fmt::format("{:.200}", describe_result(subject, input.kind, reaction));
-    };
-    const bool is_same = a.kind == b.kind && a.answer == b.answer;
-    if (!is_same &&
-        describe_result(subject, input.kind, a) != describe_result(subject, input.kind, b))
-        return std::pair(shown(a), shown(b));
+    if (a.kind != b.kind || a.answer != b.answer) {
+        const std::string first = describe_result(subject, input.kind, a),
+                          second = describe_result(subject, input.kind, b);
+        if (first != second)
+            return std::pair(excerpt_against(first, second) + quote_exception(a),
+                             excerpt_against(second, first) + quote_exception(b));
+    }
     if (a.next_timer != b.next_timer)
         return std::pair(describe_next_timer(input, a), describe_next_timer(input, b));
     return std::nullopt;
@@ -97,19 +109,32 @@ inline std::uint64_t digest_of_snapshot(const SnapshotFiles& files) {
     return digest_in_any_order(files.at(""));
 }
 
-/// Also finds a difference in private members, by the bytes that both machines save. Those bytes
-/// count only if saving and loading does not change them.
+/// Bytes count only if loading and saving preserves them, and so does their order.
+inline std::optional<std::string> compare_saved_bytes(const MachineCopy& a, const MachineCopy& b) {
+    const auto save_again = [&](const SnapshotFiles& files) {
+        return MachineCopy::from_snapshot(*a.subject, files).take_snapshot();
+    };
+    const SnapshotFiles first = a.take_snapshot(), second = b.take_snapshot();
+    if (first == second) return std::nullopt;
+    const std::string excerpts =
+        both_excerpts(printable(first.at(""), SIZE_MAX), printable(second.at(""), SIZE_MAX));
+    const std::uint64_t digest = digest_of_snapshot(first);
+    if (digest != digest_of_snapshot(second)) {
+        if (digest != digest_of_snapshot(save_again(first))) return std::nullopt;
+        return "the machines save different bytes, " + excerpts;
+    }
+    if (save_again(first) != first || save_again(second) != second) return std::nullopt;
+    return "the machines, which have no operator==, save the same bytes in another order, " +
+           excerpts;
+}
+
+/// Also finds a difference in private members.
 inline std::optional<std::string> compare_states(const MachineCopy& a, const MachineCopy& b) {
     if (auto difference = find_state_difference(a, b)) return difference;
     const Subject& subject = *a.subject;
     if (subject.is_on_disk || subject.are_equal || subject.view(a.instance).is_complete)
         return std::nullopt;
-    const SnapshotFiles saved = a.take_snapshot();
-    const std::uint64_t digest = digest_of_snapshot(saved);
-    if (digest == digest_of_snapshot(b.take_snapshot())) return std::nullopt;
-    if (digest != digest_of_snapshot(MachineCopy::from_snapshot(subject, saved).take_snapshot()))
-        return std::nullopt;
-    return "the machines save different bytes";
+    return compare_saved_bytes(a, b);
 }
 
 /// The machine that has replayed the commands differs from the machine that has loaded the

@@ -55,12 +55,30 @@ struct RecordedSnapshot {
 struct RecordedList {
     std::vector<RecordedInput> inputs = {};
     std::vector<RecordedSnapshot> snapshots = {};
+    /// If it is not 0, the list begins as a cluster that is founded at this version: with the
+    /// upgrades up to this version, at time 0.
+    std::uint64_t founded_at = 0;
+};
+
+struct RecordedType {
+    Shape shape = {};
+    /// A std::vector<PartDetails>. It is kept as bytes, so the record opens without understanding
+    /// them.
+    std::string details = {};
+
+    static RecordedType of(const DescribedType& type) {
+        return {type.shape, to_bytes(type.details)};
+    }
+    DescribedType described() const {
+        return {shape,
+                from_bytes<std::vector<PartDetails>>(details).value_or(std::vector<PartDetails>())};
+    }
 };
 
 struct ReleaseRecord {
     std::uint64_t version_min = 1, version = 1;
     bool is_on_disk = false;
-    Shape command_shape = {}, state_shape = {};
+    RecordedType command = {}, state = {};
     Shape answer_shape = {};  ///< Empty if apply returns void.
     std::vector<RecordedList> lists = {};
 };

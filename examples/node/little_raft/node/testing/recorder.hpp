@@ -37,13 +37,16 @@ inline RecordedInput with_context(const Subject& subject, const MachineInput& in
 template <class Copy>
 class ListRecorder {
  public:
-    ListRecorder(const Subject& subject, const CommandList& commands)
-        : subject_(subject), commands_(commands) {}
+    /// `founded_at` is as in RecordedList.
+    ListRecorder(const Subject& subject, const CommandList& commands, std::uint64_t founded_at)
+        : subject_(subject), commands_(commands), list_{.founded_at = founded_at} {}
 
     RecordedList run() && {
         add_snapshot(subject_.version_min);
         for (const NodeApplyContext& context : contexts_of(subject_, commands_)) {
             RecordedInput input = with_context(subject_, commands_[list_.inputs.size()], context);
+            if (input.kind == MachineInput::upgrade && input.version <= list_.founded_at)
+                input.time = {};
             input.reaction = react(copy_, input);
             // The text may hold an address, and the file must be the same in each run.
             if (input.reaction.kind == Reaction::threw) input.reaction.answer.clear();
@@ -56,13 +59,12 @@ class ListRecorder {
  private:
     /// A snapshot after each input lets a report name the command that leaves another state. Large
     /// states and databases get fewer. A program that has dropped the old rules begins its replay
-    /// with the snapshot after the last upgrade.
+    /// with the snapshot after an upgrade.
     bool is_snapshot_due() const {
         constexpr std::size_t bytes_per_input = 4096;
         const std::size_t count = list_.inputs.size();
-        const RecordedInput& last = list_.inputs.back();
         if (count == commands_.size()) return true;
-        if (last.kind == MachineInput::upgrade && last.version == subject_.version) return true;
+        if (list_.inputs.back().kind == MachineInput::upgrade) return true;
         if (subject_.is_on_disk) return count == commands_.size() / 2;
         return snapshot_bytes_ <= count * bytes_per_input;
     }
@@ -81,22 +83,39 @@ class ListRecorder {
     std::size_t snapshot_bytes_ = 0;
 };
 
-/// A record without lists.
-inline ReleaseRecord describe_release(const Subject& subject) {
-    const auto shape = decoded<MachineShape>(subject.make_machine().service.shape, "the shape");
-    return {subject.version_min, subject.version, subject.is_on_disk,
-            shape.command,       shape.state,     subject.answer_shape};
+inline MachineShape shape_of_machine(const Subject& subject) {
+    return decoded<MachineShape>(subject.make_machine().service.shape, "the shape");
+}
+
+/// The upgrades up to `version` come before all commands.
+inline CommandList draw_inputs_from(std::uint64_t version, Subject subject,
+                                    const testing::NodeRecordSettings& settings) {
+    CommandList list(version - subject.version_min, {MachineInput::upgrade});
+    subject.version_min = version;
+    const CommandList rest = draw_inputs(subject, settings.seed, settings.rounds);
+    list.insert(list.end(), rest.begin(), rest.end());
+    return list;
 }
 
 inline ReleaseRecord record_release(const Subject& subject,
                                     const testing::NodeRecordSettings& settings) {
-    ReleaseRecord record = describe_release(subject);
-    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
-        const CommandList commands = draw_inputs(subject, settings.seed, round);
-        record.lists.push_back(subject.is_on_disk
-                                   ? ListRecorder<DatabaseCopy>(subject, commands).run()
-                                   : ListRecorder<MachineCopy>(subject, commands).run());
-    }
+    const MachineShape shape = shape_of_machine(subject);
+    ReleaseRecord record{subject.version_min,
+                         subject.version,
+                         subject.is_on_disk,
+                         RecordedType::of(shape.command_type()),
+                         RecordedType::of(shape.state_type()),
+                         subject.answer_shape};
+    const auto add_list = [&](const CommandList& commands, std::uint64_t founded_at) {
+        record.lists.push_back(
+            subject.is_on_disk ? ListRecorder<DatabaseCopy>(subject, commands, founded_at).run()
+                               : ListRecorder<MachineCopy>(subject, commands, founded_at).run());
+    };
+    for (std::uint64_t round = 0; round < settings.rounds; ++round)
+        add_list(draw_inputs(subject, settings.seed, round), 0);
+    // A later release may raise node_version_min to any of these versions.
+    for (std::uint64_t version = subject.version_min + 1; version <= subject.version; ++version)
+        add_list(draw_inputs_from(version, subject, settings), version);
     return record;
 }
 

@@ -18,7 +18,7 @@ struct NodeCheckSettings {
 
 struct NodeRecordSettings {
     std::uint64_t seed = 1;
-    std::uint64_t rounds = 20;  ///< Lists of commands. List n has up to 4n commands.
+    std::uint64_t rounds = 20;  ///< Lists of commands, plus one for each upgrade.
 };
 
 struct NodeUpgradeCheckSettings {

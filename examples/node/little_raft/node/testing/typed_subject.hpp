@@ -32,16 +32,16 @@ Command generate(Generator& generator, std::uint64_t seed, [[maybe_unused]] std:
 }
 
 template <class M>
-std::string describe_answer(const Answer& answer) {
+std::string describe_answer(const Answer& answer, [[maybe_unused]] auto& encoded) {
     if (answer.threw) return "an exception";  // Its text may hold an address, or be translated.
     if constexpr (std::is_void_v<AnswerOf<M>>)
         return "nothing";
     else
-        return Describer().describe(decoded<AnswerOf<M>>(answer.bytes, "the answer"));
+        return Describer(encoded).describe(decoded<AnswerOf<M>>(answer.bytes, "the answer"));
 }
 
 template <class M>
-void add_state_comparison(Subject& subject) {
+void add_state_comparison(Subject& subject, [[maybe_unused]] const auto& encoded) {
     using Instance = Subject::Instance;
     // A machine that saves itself may have a cache. Its operator== says what counts.
     constexpr bool saves_itself =
@@ -57,8 +57,8 @@ void add_state_comparison(Subject& subject) {
             return machine_of(a) == machine_of(b);
         };
     } else if constexpr (!IsOnDisk<M>) {
-        subject.view = [](const Instance& instance) {
-            Describer describer;
+        subject.view = [encoded](const Instance& instance) {
+            Describer describer(*encoded);
             std::vector<std::string> members = describer.describe_members(machine_of(instance));
             return StateView{std::move(members), describer.has_unordered, !describer.is_partial};
         };
@@ -66,8 +66,9 @@ void add_state_comparison(Subject& subject) {
 }
 
 /// A subject without a generator. `make` returns a std::shared_ptr<M>.
-template <class M>
+template <class M, class Encoded>
 Subject subject_of(auto make) {
+    const auto encoded = std::make_shared<Encoded>();
     Subject subject;
     subject.is_on_disk = IsOnDisk<M>;
     subject.has_answers = !std::is_void_v<AnswerOf<M>>;
@@ -82,19 +83,21 @@ Subject subject_of(auto make) {
         const std::shared_ptr<M> machine = make();
         return Subject::Instance{machine, service_of(*machine)};
     };
-    subject.describe_command = [](std::string_view bytes) -> std::string {
+    subject.describe_command = [encoded](std::string_view bytes) -> std::string {
         const auto command = from_bytes<typename M::Command>(bytes);
-        return command ? Describer().describe(*command) : "<it cannot be decoded>";
+        return command ? Describer(*encoded).describe(*command) : "<it cannot be decoded>";
     };
-    subject.describe_answer = describe_answer<M>;
-    add_state_comparison<M>(subject);
+    subject.describe_answer = [encoded](const Answer& answer) {
+        return describe_answer<M>(answer, *encoded);
+    };
+    add_state_comparison<M>(subject, encoded);
     return subject;
 }
 
-template <class M, class Generator>
+template <class M, class Encoded = EncodedInAnyOrder, class Generator>
 Subject make_subject(Generator generator, auto make) {
     using Command = typename M::Command;
-    Subject subject = subject_of<M>(std::move(make));
+    Subject subject = subject_of<M, Encoded>(std::move(make));
     subject.draws_by_version = DrawsByVersion<Generator, Command>;
     subject.make_command_for = [generator](std::uint64_t seed, std::uint64_t version) mutable {
         return node::to_bytes(generate<Command>(generator, seed, version));

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
 #define LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
 
-#include "../codec/shape_change.hpp"
+#include "../codec/type_usage.hpp"
 #include "list_replay.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -17,9 +17,15 @@ class UpgradeCheck {
     testing::NodeCheck run() const {
         try {
             require_version();
-            require_stored_types();
+            const MachineShape program = shape_of_machine(subject_);
+            require_stored_types(program);
             if (settings_.compare_answers) require_answer_type();
-            return {true, subject_.is_on_disk ? replay<DatabaseCopy>() : replay<MachineCopy>()};
+            if (subject_.is_on_disk) require_used_parts(program);
+            const ReplaySetup setup{subject_, record_, settings_.compare_answers,
+                                    LossCheck(record_.command.described(), program.command_type()),
+                                    LossCheck(record_.state.described(), program.state_type())};
+            return {true,
+                    subject_.is_on_disk ? replay<DatabaseCopy>(setup) : replay<MachineCopy>(setup)};
         } catch (const ReplayFailure& failure) {
             return report(failure);
         } catch (const std::exception& thrown) {
@@ -55,17 +61,29 @@ class UpgradeCheck {
     }
 
     /// A node refuses to start after the same changes.
-    void require_stored_types() const {
-        const ReleaseRecord program = describe_release(subject_);
-        if (record_.is_on_disk != program.is_on_disk)
+    void require_stored_types(const MachineShape& program) const {
+        if (record_.is_on_disk != subject_.is_on_disk)
             throw ReplayFailure{{"its snapshots are of another kind",
                                  "A machine cannot gain or lose NodeStateOnDisk by an upgrade."},
                                 fmt::format("The recorded machine kept its state {}.\n",
                                             record_.is_on_disk ? "on disk" : "in memory")};
-        require_readable(record_.command_shape, program.command_shape, "The command",
+        require_readable(record_.command.shape, program.command, "The command",
                          {"it would misread old commands", upgrade_faults::keep_old_types});
-        require_readable(record_.state_shape, program.state_shape, "The state",
+        require_readable(record_.state.shape, program.state, "The state",
                          {"it would misread old snapshots", upgrade_faults::keep_old_types});
+    }
+
+    /// A node refuses a database that has ever applied a command with a part that the program
+    /// lacks, so the commands of dropped versions count too.
+    void require_used_parts(const MachineShape& program) const {
+        TypeUsage usage(record_.command.described());
+        for (const RecordedList& list : record_.lists)
+            for (const RecordedInput& input : list.inputs)
+                if (input.kind == MachineInput::command) usage.add(input.command);
+        if (const auto part = TypeUsage(program.command_type()).merge(usage.record()))
+            throw ReplayFailure{
+                upgrade_faults::truncated_command,
+                fmt::format("This program lacks {}, which the database has applied.\n", *part)};
     }
 
     void require_answer_type() const {
@@ -90,10 +108,10 @@ class UpgradeCheck {
     /// Returns how much was checked. Migrations come last, or they would get the blame for a
     /// snapshot that loads wrongly.
     template <class Copy>
-    std::string replay() const {
+    std::string replay(const ReplaySetup& setup) const {
         std::size_t inputs = 0, snapshots = 0;
         for (const RecordedList& list : record_.lists) {
-            ListReplay<Copy> list_replay(subject_, record_, list, settings_.compare_answers);
+            ListReplay<Copy> list_replay(setup, list);
             list_replay.check_recorded_versions();
             inputs += list_replay.count_inputs();
             snapshots += list_replay.count_snapshots();
@@ -102,7 +120,7 @@ class UpgradeCheck {
                                        inputs, snapshots, record_.version);
         if (record_.version == subject_.version) return text;
         for (const RecordedList& list : record_.lists)
-            ListReplay<Copy>(subject_, record_, list, settings_.compare_answers).check_migration();
+            ListReplay<Copy>(setup, list).check_migration();
         return fmt::format("{}, and {} migrations to version {}", text, record_.lists.size(),
                            subject_.version);
     }
