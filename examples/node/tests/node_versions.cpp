@@ -346,6 +346,23 @@ TEST_CASE("versions_minimum_rises_after_a_snapshot") {
     CHECK(cluster.submit(1, "b") == "a1^2b2");
 }
 
+TEST_CASE("versions_replica_without_the_old_rules_joins_a_short_log") {
+    Programs cluster(1, for_both_kinds_of_state());
+    // With this setting, a snapshot leaves a thousand entries in the log.
+    cluster.options[1].snapshot_every = NodeOptions().snapshot_every;
+    cluster.start(1, {1, 1});
+    CHECK(cluster.submit(1, "a") == "a1");
+    cluster.start(1, {1, 2});
+    REQUIRE(eventually([&] { return cluster.status(1).raft.snapshot.index > Index{}; }));
+    cluster.start(1, {2, 2});
+    cluster.options[2] = joining(cluster.scratch, 2);
+    cluster.start(2, {2, 2});
+    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.submit(2, "b") == "a1^2b2");
+    cluster.start(1, {2, 2});
+    CHECK(cluster.submit(1, "c") == "a1^2b2c2");
+}
+
 TEST_CASE("versions_are_shown_by_inspect") {
     Programs cluster(1, for_both_kinds_of_state());
     cluster.start(1, {1, 3, 2});

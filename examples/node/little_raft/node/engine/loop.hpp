@@ -117,6 +117,8 @@ class BasicLoop {
     }
     Machine make_machine(Storage& storage, const LoopSignals& signals) {
         check_node_version(storage, service_.versions());
+        // A new replica with this program may lack the rules with which the log begins.
+        if (service_.version_min > first_node_version) storage.drop_first_entry_if_in_snapshot();
         types_.emplace(storage, options_, service_.shape);
         return {types_->with_history(std::move(service_)), storage, proposer_, log_, signals};
     }

@@ -212,6 +212,15 @@ class DiskStorage {
             detail::history_of(snapshots_.latest()), stored_,
             [&](const T& transition, LogPosition) { on_transition(transition); });
     }
+    /// Before load(). A leader whose log lacks its first entry sends new replicas its snapshot.
+    void drop_first_entry_if_in_snapshot() {
+        const LogPosition saved = detail::history_of(snapshots_.latest()).last;
+        if (stored_.last_included.index > Index{} || stored_.entries.empty()) return;
+        const LogPosition first{stored_.entries.front().term, Index{1}};
+        if (first.index >= saved.index || first.term > saved.term) return;
+        stored_.last_included = first;
+        stored_.entries.erase(stored_.entries.begin());
+    }
 
     /// Whether this replica takes part in its cluster's first start; see Bootstrap. Once it is
     /// durable.
