@@ -363,6 +363,28 @@ TEST_CASE("versions_replica_without_the_old_rules_joins_a_short_log") {
     CHECK(cluster.submit(1, "c") == "a1^2b2c2");
 }
 
+TEST_CASE("versions_empty_database_of_another_minimum_is_made_anew") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    cluster.options[2] = joining(cluster.scratch, 2);
+    const fs::path schema = fs::path(cluster.options[2].directory) / "state" / "schema";
+    const auto keeps_schema = [&](Versions creator, Versions next) {
+        cluster.start(2, creator);
+        std::ofstream(schema) << creator.min;
+        cluster.start(2, next);
+        return fs::exists(schema);
+    };
+    CHECK(!keeps_schema({1, 1}, {2, 2}));
+    CHECK(!keeps_schema({2, 2}, {1, 2}));
+    CHECK(!keeps_schema({2, 2}, {1, 1}));
+    CHECK(keeps_schema({1, 1}, {1, 1}));
+
+    cluster.start(1, {1, 1});
+    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.submit(2, "a") == "a1");
+    cluster.start(2, {1, 1});
+    CHECK(cluster.submit(2, "b") == "a1b1");
+}
+
 TEST_CASE("versions_are_shown_by_inspect") {
     Programs cluster(1, for_both_kinds_of_state());
     cluster.start(1, {1, 3, 2});

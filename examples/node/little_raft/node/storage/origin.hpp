@@ -37,7 +37,8 @@ struct Origin {
     std::uint64_t cluster_version = detail::first_cluster_version;  ///< Needed to read the rest.
     /// If the disk went back in time: what it has lost. See RollbackGuard.
     std::optional<detail::Acknowledgement> forgotten = {};
-    /// The version of the user's machine that is in force. It counts once `identity` is known.
+    /// The version of the user's machine that is in force. Until `identity` is known, it is the
+    /// version of the empty database, if there is a database.
     std::uint64_t node_version = detail::first_node_version;
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.

@@ -67,8 +67,7 @@ inline std::string explain_misfit(const ProgramNotice& own, const ProgramNotice&
     if (!is_too_old && !is_too_new) return {};
     return fmt::format(
         "version {0} of the state machine is in force, and {1} has {2}: start a program with "
-        "version "
-        "{0} there",
+        "version {0} there",
         other.in_force, own_name, own.program.text());
 }
 

@@ -238,9 +238,11 @@ class StateFiles {
         const bool existed = database_->exists();
         database_->open(to_hex(storage_.identity()));
         // An empty database is at the node_version_min of the program that has made it.
-        if (existed && service_.version_max > first_node_version &&
-            database_->position().number == 0)
-            database_->discard();
+        const bool has_versions =
+            std::max(service_.version_max, storage_.node_version()) > first_node_version;
+        if (existed && has_versions && database_->position().number == 0) database_->discard();
+        if (storage_.identity().empty() && !scratch_)
+            storage_.save_node_version(service_.version_min);
         skip_up_to(database_->position(), {});
     }
 
