@@ -453,3 +453,12 @@ TEST_CASE("versions_entries_in_any_order") {
     CHECK_THROWS_WITH(raise(3), doctest::Contains("the cluster is at version 3"));
     CHECK(machine.words == "^2");
 }
+
+TEST_CASE("versions_entries_keep_the_time_by_which_a_recovery_skips_indexes") {
+    using namespace node::detail;
+    Words machine;
+    ReplicatedState state(node::service_of(machine), [](const SessionReply&) {});
+    state.apply({.command = RaiseNodeVersion{2, 5s}}, [] { return false; });
+    state.apply({.command = RecordPrograms{}}, [] { return false; });
+    CHECK(state.runner().time() == WallTime(5s));
+}

@@ -192,7 +192,7 @@ class ReplicatedState {
             run_timer(tick->time);
         } else if (entry.client == ClientId{}) {
             apply_to_cluster(entry);
-            batch_.emplace(BatchUnderWay{});
+            if (!entry.commands().empty()) batch_.emplace(BatchUnderWay{});
         } else if (const auto refusal = sessions_.refuse(entry)) {
             on_reply_(*refusal);
         } else {
