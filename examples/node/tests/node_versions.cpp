@@ -149,6 +149,16 @@ TEST_CASE("versions_of_a_new_cluster_rise_before_its_first_command") {
     CHECK(cluster.submit(1, "b") == "^2^3a3b3");
 }
 
+TEST_CASE("versions_of_a_new_cluster_rise_first_even_if_that_is_slow") {
+    Programs cluster(1);
+    cluster.hook = [](const NodeApplyContext& context) {
+        // Calls wait for 3 s if a member may be down.
+        if (context.version == 2) std::this_thread::sleep_for(3100ms);
+    };
+    cluster.start(1, {1, 9});
+    CHECK(cluster.submit(1, "a") == "a9");
+}
+
 TEST_CASE("versions_of_a_new_cluster_begin_at_the_minimum") {
     Programs cluster(1);
     cluster.start(1, {2, 3});

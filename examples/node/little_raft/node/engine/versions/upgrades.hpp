@@ -77,9 +77,10 @@ class Upgrades {
                               cluster_.node_version + 1, obstacles);
     }
 
-    /// Liveness: the wait is limited, because a member may be down.
+    /// Liveness: the wait is limited, because a member may be down or out of the leader's reach.
     bool has_waited_for_upgrades(const VersionSurvey& survey, Time now) {
         if (cluster_.identity.empty()) return false;
+        if (leads() && survey.agreed(Holds::count) > cluster_.node_version) return false;
         const Duration wait_max =
             std::max<Duration>(4 * context_.options.election_timeout, std::chrono::seconds(3));
         wait_ends_ = std::min(wait_ends_, now + wait_max);
