@@ -46,10 +46,13 @@ TEST_CASE("services_timer_stops_a_program_without_timers") {
         std::optional<WallTime> due;
     };
     Scratch scratch;
-    Node<Alarm> upgraded(sole_voter(scratch));
+    NodeOptions keeps_log = sole_voter(scratch);
+    keeps_log.snapshot_every = 0;
+    Node<Alarm> upgraded(keeps_log);
+    upgraded.submit(0ms).get();
+    upgraded.read_when([](const Alarm& alarm) { return !alarm.rang.empty(); }, &Alarm::rang).get();
     Node<Earlier> earlier(joining(scratch, 2));
-    upgraded.add({{2}, own_address(2), true}).get();
-    earlier.submit(0ms).wait();
+    const auto added = upgraded.add({{2}, own_address(2), true});
     REQUIRE(eventually([&] { return earlier.status().stopped; }));
     CHECK(earlier.status().fault.find("on_timer") != std::string::npos);
 }
