@@ -2,9 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_SHAPE_HPP
 #define LITTLE_RAFT_NODE_SHAPE_HPP
 
-#include "codec.hpp"
-#include "digest.hpp"
 #include "enumerators.hpp"
+#include "member_defaults.hpp"
 
 namespace little_raft::node::detail {
 
@@ -44,7 +43,7 @@ struct PartDetails {
     std::uint64_t bits = 0;                    ///< Of a number.
     std::uint64_t enumerators = 0;             ///< See enumerators_of().
     bool has_keys = false;                     ///< Of a container: its Digest ignores the order.
-    std::vector<std::uint64_t> defaults = {};  ///< Of a struct: the Digest of each member.
+    std::vector<std::uint64_t> defaults = {};  ///< Of a struct: see MemberDefaults.
 };
 
 /// A shape with the details of each part. Version 0.2.0 has recorded no details. This is a stored
@@ -83,12 +82,20 @@ class ShapeBuilder {
     static Shape shape_of() {
         return type_of<T>().shape;
     }
-    /// The members of `initial`, if it is given, count as the defaults of the struct T.
+    /// For a type that is read into a blank value.
     template <class T>
-    static DescribedType type_of(const T* initial = nullptr) {
+    static DescribedType type_of() {
         ShapeBuilder builder;
-        builder.add<T>(initial);
-        return std::move(builder.type_);
+        builder.add_blank<T>();
+        return builder.finish();
+    }
+    /// For a type that is read into this value.
+    template <class T>
+    static DescribedType type_of(const T* initial) {
+        ShapeBuilder builder;
+        builder.add<T>();
+        builder.defaults_.add(*initial);
+        return builder.finish();
     }
 
  private:
@@ -100,17 +107,19 @@ class ShapeBuilder {
             return {};
         }
     };
-    /// Its address stands for T.
-    template <class T>
-    static inline char tag = 0;
+
+    DescribedType finish() {
+        for (const auto& [tag, place] : places_) type_.details[place].defaults = defaults_.of(tag);
+        return std::move(type_);
+    }
 
     template <class T>
-    std::uint32_t add(const T* initial = nullptr) {
+    std::uint32_t add() {
         const auto [place, is_new] =
-            places_.emplace(&tag<T>, static_cast<std::uint32_t>(type_.shape.size()));
+            places_.emplace(&type_tag<T>, static_cast<std::uint32_t>(type_.shape.size()));
         if (is_new) {
             type_.shape.emplace_back();
-            type_.details.push_back(details_of<std::remove_cv_t<T>>(initial));
+            type_.details.push_back(details_of<std::remove_cv_t<T>>());
             ShapePart part = describe<std::remove_cv_t<T>>();
             type_.shape[place->second] = std::move(part);
         }
@@ -119,6 +128,16 @@ class ShapeBuilder {
     template <template <class...> class List, class... T>
     std::vector<std::uint32_t> add_all(std::type_identity<List<T...>>) {
         return {add<T>()...};
+    }
+    /// For a part that the codec makes anew before it reads the part.
+    template <class T>
+    std::uint32_t add_blank() {
+        defaults_.add_blank<T>();
+        return add<T>();
+    }
+    template <class... T>
+    std::vector<std::uint32_t> add_alternatives(std::type_identity<std::variant<T...>>) {
+        return {add_blank<T>()...};
     }
 
     template <class T>
@@ -138,11 +157,11 @@ class ShapeBuilder {
                              codec::is_a<T, std::chrono::time_point>) {
             return describe_time<T>();
         } else if constexpr (codec::is_a<T, std::optional>) {
-            return {ShapePart::optional, {add<typename T::value_type>()}};
+            return {ShapePart::optional, {add_blank<typename T::value_type>()}};
         } else if constexpr (codec::is_a<T, std::variant>) {
-            return {ShapePart::variant, add_all(std::type_identity<T>())};
+            return {ShapePart::variant, add_alternatives(std::type_identity<T>())};
         } else if constexpr (codec::Container<T>) {
-            return {container_kind<T>(), {add<decltype(codec::blank_item<T>())>()}};
+            return {container_kind<T>(), {add_blank<decltype(codec::blank_item<T>())>()}};
         } else if constexpr (codec::Tuple<T> && requires(const T& value) { value.size(); }) {
             return {ShapePart::array, {add<typename T::value_type>()}, std::tuple_size_v<T>};
         } else if constexpr (codec::Tuple<T>) {
@@ -156,9 +175,9 @@ class ShapeBuilder {
         }
     }
 
-    /// It calls no encode() of the user's.
+    /// Without the defaults.
     template <class T>
-    static PartDetails details_of([[maybe_unused]] const T* initial = nullptr) {
+    static PartDetails details_of() {
         if constexpr (codec::EncodesItself<T> || codec::Tuple<T>) {
             return {};
         } else if constexpr (std::is_enum_v<T>) {
@@ -171,21 +190,9 @@ class ShapeBuilder {
         } else if constexpr (codec::Container<T>) {
             constexpr bool has_keys = requires { typename T::key_type; };
             return {.has_keys = has_keys};
-        } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
-            if (initial) return {.defaults = digests_of_members(*initial)};
-            if constexpr (std::is_default_constructible_v<T>) {
-                const auto blank = std::make_unique<const T>();
-                return {.defaults = digests_of_members(*blank)};
-            }
+        } else {
+            return {};
         }
-        return {};
-    }
-
-    template <class T>
-    static std::vector<std::uint64_t> digests_of_members(const T& value) {
-        return node::with_fields(value, [](const auto&... member) {
-            return std::vector<std::uint64_t>{Digest().add(member).value()...};
-        });
     }
 
     template <class T>
@@ -216,6 +223,7 @@ class ShapeBuilder {
     }
 
     DescribedType type_;
+    MemberDefaults defaults_;
     std::map<const char*, std::uint32_t> places_;
 };
 

@@ -1,0 +1,77 @@
+// The default of a struct's member is the value that a reader keeps if the bytes lack that member.
+// The codec reads a struct in place. So an enclosing struct, or the `initial` machine, can give the
+// member another default than its own struct does.
+#ifndef LITTLE_RAFT_NODE_MEMBER_DEFAULTS_HPP
+#define LITTLE_RAFT_NODE_MEMBER_DEFAULTS_HPP
+
+#include <map>
+#include <vector>
+
+#include "digest.hpp"
+
+namespace little_raft::node::detail {
+
+/// Its address stands for T.
+template <class T>
+inline char type_tag = 0;
+
+/// Collects the Digest of each default. It calls no encode() of the user's.
+class MemberDefaults {
+ public:
+    /// The codec reads into this value.
+    template <class T>
+    void add([[maybe_unused]] const T& value) {
+        [[maybe_unused]] const auto add_all = [&](const auto&... part) { (add(part), ...); };
+        if constexpr (!is_read_in_place<T>()) {
+            return;
+        } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
+            for (const auto& item : value) add(item);
+        } else if constexpr (codec::Tuple<T>) {
+            std::apply(add_all, value);
+        } else {
+            node::with_fields(value, [&](const auto&... member) {
+                merge(&type_tag<T>, {Digest().add(member).value()...});
+                add_all(member...);
+            });
+        }
+    }
+
+    /// The codec reads into a blank T.
+    template <class T>
+    void add_blank() {
+        if constexpr (is_read_in_place<T>())
+            if constexpr (std::is_default_constructible_v<T>) add(*std::make_unique<T>());
+    }
+
+    /// Empty unless the type with this tag is a struct.
+    std::vector<std::uint64_t> of(const char* tag) const {
+        const auto found = digests_.find(tag);
+        return found == digests_.end() ? std::vector<std::uint64_t>() : found->second;
+    }
+
+ private:
+    /// Of a member with different defaults in different places. No value counts as its default.
+    static constexpr std::uint64_t ambiguous = 0;
+
+    template <class T>
+    static constexpr bool is_read_in_place() {
+        if constexpr (codec::EncodesItself<T> || codec::Container<T>)
+            return false;
+        else
+            return codec::Tuple<T> || (std::is_aggregate_v<T> && !std::is_empty_v<T>);
+    }
+
+    void merge(const char* tag, std::initializer_list<std::uint64_t> digests) {
+        auto known = digests_.try_emplace(tag, digests).first->second.begin();
+        for (const std::uint64_t digest : digests) {
+            if (*known != digest) *known = ambiguous;
+            ++known;
+        }
+    }
+
+    std::map<const char*, std::vector<std::uint64_t>> digests_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_MEMBER_DEFAULTS_HPP
