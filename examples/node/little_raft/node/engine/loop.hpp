@@ -146,6 +146,7 @@ class BasicLoop {
         backups_.advance(now);
         if (driver_.is_stopping()) machine_.expire_watches(never, "this replica stops");
         const Time for_watches = machine_.serve_at_rest(status_.last_applied);
+        if (now >= expire_at_) calls_.follow_members();  // The members decide whether timers fire.
         const Time for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
         storage_.save_session(proposer_.session_to_close().value);
@@ -153,7 +154,6 @@ class BasicLoop {
         if (now >= expire_at_) {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
-            calls_.follow_members();
             refuse_gated(now);
             expire(now, why_late());
             publish_overload(now);
@@ -272,6 +272,7 @@ class BasicLoop {
         // A new replica does not know the members yet.
         if (const auto* missed = std::get_if<MissedEntries>(&*message))
             checks_.verifications().on(*missed);
+        if (auto* notice = std::get_if<ShapeNotice>(&*message)) calls_.on(from, std::move(*notice));
         if (!view_.members().contains(from)) return;
         if (const auto* request = std::get_if<AdminRequest>(&*message))
             admin_requests_.on(from, *request, Env::now());

@@ -90,9 +90,8 @@ class Calls {
             context_.send(from, answer_exchange_.reply_to(*request));
         if (auto* reply = std::get_if<AnswerReply>(&message))
             answer_exchange_.on(from, std::move(*reply));
-        if (auto* notice = std::get_if<ShapeNotice>(&message))
-            member_types_.on(from, std::move(*notice));
     }
+    void on(ReplicaId from, ShapeNotice notice) { member_types_.on(from, std::move(notice)); }
 
     /// Called now and then, and after each change of the ClusterState.
     void follow_members() { member_types_.advance(); }

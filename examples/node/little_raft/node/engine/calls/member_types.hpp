@@ -2,9 +2,9 @@
 //
 // The register of programs is replicated, so it covers members that are down. But it lags behind a
 // start, and does not exist before version_of_programs. So members also tell each other their
-// shapes whenever they connect. A member that has done neither may run version 0.2.0 of the
-// library. Before version_of_programs, it is presumed to run what has run in this replica's
-// directory before.
+// shapes whenever they connect. Before version_of_programs, a member that does not answer may run
+// version 0.2.0 of the library. It is presumed to run what has run in this replica's directory
+// before.
 #ifndef LITTLE_RAFT_NODE_MEMBER_TYPES_HPP
 #define LITTLE_RAFT_NODE_MEMBER_TYPES_HPP
 
@@ -19,7 +19,9 @@ class MemberTypes {
     MemberTypes(const EngineContext<Env>& context, CommandGate& gate)
         : context_(context), gate_(gate) {}
 
+    /// A new replica does not know the members yet, so the sender need not be among them.
     void on(ReplicaId from, ShapeNotice notice) {
+        if (service_.shape.empty()) return;
         if (notice.wants_reply) context_.send(from, ShapeNotice{service_.shape});
         announced_[from] = {std::move(notice.shape), context_.counters.connects};
         tell_guard();
@@ -33,14 +35,14 @@ class MemberTypes {
         if (service_.shape.empty()) return;
         if (std::exchange(connects_, context_.counters.connects) != connects_) told_.clear();
         const auto has_left = [this](const auto& announcement) {
-            return !context_.view.members().contains(announcement.first);
+            const ReplicaId id = announcement.first;
+            return !context_.view.members().contains(id) && context_.machine.was_member(id);
         };
         if (std::erase_if(announced_, has_left) > 0) tell_guard();
         Others others;
         for (const auto& [id, address] : context_.view.members()) {
             if (id == context_.status.id) continue;
-            if (context_.view.is_connected(id) && told_.insert(id).second)
-                context_.send(id, ShapeNotice{service_.shape, true});
+            if (context_.view.is_connected(id)) ask(id);
             add_member(others, id);
         }
         if (cluster_.node_version < service_.version_max) others.in_force = shape_in_force();
@@ -50,7 +52,10 @@ class MemberTypes {
  private:
     struct Announcement {
         std::string shape;
-        std::uint64_t connects;  // After another connect, the sender may be another process.
+        std::uint64_t connects;   // After another connect, the sender may be another process.
+        Time answer_due = never;  // After this replica has asked again.
+        bool is_in_doubt =
+            false;  // No answer has come, so the sender may be back on version 0.2.0.
     };
     /// The shapes that differ from this program's.
     struct Others {
@@ -60,6 +65,17 @@ class MemberTypes {
 
         friend bool operator==(const Others&, const Others&) = default;
     };
+
+    /// Precondition: the member is connected.
+    void ask(ReplicaId id) {
+        const auto found = announced_.find(id);
+        Announcement* said = found == announced_.end() ? nullptr : &found->second;
+        const bool is_overdue = said && said->answer_due != never && Env::now() > said->answer_due;
+        if (is_overdue) said->is_in_doubt = true;
+        if (!told_.insert(id).second && !is_overdue) return;
+        context_.send(id, ShapeNotice{service_.shape, true});
+        if (said) said->answer_due = Env::now() + 2 * context_.options.election_timeout;
+    }
 
     void tell_guard() {
         std::vector<std::string_view> shapes;
@@ -78,10 +94,16 @@ class MemberTypes {
         return has_said ? &said->second.shape : nullptr;
     }
 
+    bool has_answered(ReplicaId id) const {
+        const auto said = announced_.find(id);
+        return said != announced_.end() && !said->second.is_in_doubt;
+    }
+
     void add_member(Others& others, ReplicaId id) const {
         const std::string* shape = shape_of(id);
         if (shape && *shape != service_.shape) others.known[*shape].push_back(id.value);
-        if (!shape && cluster_.version < version_of_programs) others.presumed.push_back(id.value);
+        if (cluster_.version < version_of_programs && !has_answered(id))
+            others.presumed.push_back(id.value);
     }
 
     /// Of the program to which a member may still be rolled back.
@@ -104,16 +126,28 @@ class MemberTypes {
             LossCheck check(guard_.own().command_type(), shape.command_type());
             if (check.can_lose()) programs.push_back({std::move(check), members, is_presumed});
         };
-        guard_.has_member_without_timers = false;
+        std::vector<std::uint64_t> without_timers;
         for (const auto& [bytes, members] : others_.known) {
             const MachineShape shape = parse_shape(bytes);
-            guard_.has_member_without_timers |= !shape.command.empty() && !shape.has_timers;
+            if (!shape.command.empty() && !shape.has_timers)
+                without_timers.insert(without_timers.end(), members.begin(), members.end());
             add(shape, members, false);
         }
         if (!others_.presumed.empty()) add(parse_shape(previous_shape_), others_.presumed, true);
         if (!others_.known.contains(others_.in_force))
             add(parse_shape(others_.in_force), {}, false);
         gate_.set_programs(std::move(programs));
+        hold_timers_for(without_timers);
+    }
+
+    void hold_timers_for(const std::vector<std::uint64_t>& members) {
+        const bool were_held = std::exchange(guard_.has_member_without_timers, !members.empty());
+        if (!were_held && !members.empty() && service_.on_timer)
+            context_.log.warn(
+                "the program of replica {} has no on_timer, so no timer fires until that replica "
+                "is "
+                "upgraded or removed",
+                members.front());
     }
 
     const EngineContext<Env>& context_;
