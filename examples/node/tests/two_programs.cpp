@@ -1,7 +1,7 @@
 // Two programs with different types share a cluster or a directory, and declare no versions.
 #include <fstream>
 
-#include "little_raft/node/codec/type_usage.hpp"
+#include "little_raft/node/engine/state/type_guard.hpp"
 #include "nodes.hpp"
 
 namespace two_programs {
@@ -58,6 +58,52 @@ TEST_CASE("programs_new_member_is_lost_unless_at_its_default") {
     }
 }
 
+struct Job {
+    Short size = {1};
+};
+struct ScaledJob {
+    struct Size {
+        int amount = 0;
+        int factor = 0;
+    };
+    Size size = {1, 5};
+};
+
+TEST_CASE("programs_default_is_what_the_reader_would_keep") {
+    CHECK(node::from_bytes<ScaledJob>(node::to_bytes(Job{})).value().size.factor == 5);
+    CHECK(loss_of<Job>(ScaledJob{}).empty());
+    CHECK(!loss_of<Job>(ScaledJob{{1, 0}}).empty());
+    CHECK(loss_of<std::map<int, Job>>(std::map<int, ScaledJob>{{1, {}}}).empty());
+    CHECK(loss_of<std::array<Job, 2>>(std::array<ScaledJob, 2>{}).empty());
+    CHECK(loss_of<std::optional<Short>>(std::optional(ScaledJob::Size{1, 0})).empty());
+
+    // The same struct has two defaults here, so neither counts.
+    using Both = std::pair<Job, Short>;
+    CHECK(!loss_of<Both>(std::pair(ScaledJob{}, ScaledJob::Size{1, 5})).empty());
+    CHECK(!loss_of<Both>(std::pair(ScaledJob{{1, 0}}, ScaledJob::Size{})).empty());
+
+    const ScaledJob initial{{1, 7}};
+    const LossCheck of_state(ShapeBuilder::type_of(&initial), ShapeBuilder::type_of<Job>());
+    CHECK(!of_state.find_loss(node::to_bytes(initial)));
+    CHECK(of_state.find_loss(node::to_bytes(ScaledJob{})));
+}
+
+struct Tree {
+    std::vector<Tree> below;
+};
+struct WeighedTree {
+    std::vector<WeighedTree> below;
+    int weight = 1;
+};
+
+TEST_CASE("programs_recursive_type_is_followed") {
+    WeighedTree tree{{{}, {{{}}}}};
+    tree.below.at(1).below.resize(2);
+    CHECK(loss_of<Tree>(tree).empty());
+    tree.below[1].below[1].weight = 0;
+    CHECK(loss_of<Tree>(tree) == "member 2 of two_programs::WeighedTree");
+}
+
 enum class Before { put, erase = 5 };
 enum class After { put, erase = 5, clear7 = 63 };
 enum PlainBefore { open_before };
@@ -107,6 +153,36 @@ TEST_CASE("programs_usage_names_what_an_older_type_lacks") {
     CHECK(lacking_after("text") == "alternative 3");
 }
 
+struct Switch {
+    using Command = std::variant<Before>;
+    void apply(const Command&) {}
+};
+
+/// Why a Switch would stop at this command, if these programs have run in its directory before.
+template <class... Writers>
+std::string stop_at(const auto& command) {
+    Switch machine;
+    node::Service service = node::service_of(machine);
+    service.type_history.commands = {{ShapeBuilder::type_of<Writers>(), 1}...};
+    node::detail::TypeGuard guard(service);
+    guard.begin_entry({1});
+    try {
+        guard.on_command(node::to_bytes(command), /*is_in_database=*/false);
+    } catch (const std::exception& wrong) {
+        return wrong.what();
+    }
+    return {};
+}
+
+TEST_CASE("programs_rollback_over_two_releases") {
+    using Second = std::variant<Before, Short>;
+    using Third = std::variant<After, Short>;
+    CHECK(stop_at<Second, Third>(Third(After::erase)).empty());
+    CHECK(stop_at<Second, Third>(Third(After::clear7)).ends_with("--accept-changed-types once"));
+    // That option would not help.
+    CHECK(stop_at<Second, Third>(Third(Short{})).ends_with("alternative 2 (two_programs::Short)"));
+}
+
 struct Add {
     int amount = 0;
 };
@@ -135,6 +211,20 @@ struct New {
     std::set<int> banned;
     int limit = 5;
 };
+
+/// As with version 0.2.0 of the library, nobody learns its types.
+struct Silent : Old {};
+
+}  // namespace two_programs
+
+template <>
+little_raft::node::Service little_raft::node::service_of(two_programs::Silent& machine) {
+    Service service = service_of<two_programs::Old>(machine);
+    service.shape.clear();
+    return service;
+}
+
+namespace two_programs {
 
 /// Empty if the call succeeds.
 template <class T>
@@ -177,6 +267,15 @@ void fill_snapshot(Node<M>& node, const typename M::Command& command) {
     }));
 }
 
+/// A member sends its record within a tick, and the leader proposes it within a turn. Each command
+/// takes a turn of both.
+void await_record(Node<Old>& member) {
+    REQUIRE(eventually([&] { return member.status().cluster_version >= 4; }));
+    member.submit(Add{0}).get();
+    std::this_thread::sleep_for(50ms);
+    for (int i = 0; i < 3; ++i) member.submit(Add{0}).get();
+}
+
 NodeOptions without_snapshots(NodeOptions options) {
     options.snapshot_every = 0;
     return options;
@@ -196,6 +295,7 @@ TEST_CASE("programs_new_command_waits_for_all_members") {
         Node<Old> leader(first);
         leader.add({{2}, own_address(2), true}).get();
         old->submit(Add{1}).get();
+        if (first.cluster_version_max >= 4) await_record(*old);
     }
     std::optional<Node<New>> leader(std::in_place, first);
     for (const bool is_down : {false, true}) {
@@ -221,6 +321,27 @@ TEST_CASE("programs_new_command_waits_for_all_members") {
     CHECK(upgraded.read(&New::banned).get() == std::set{1});
 }
 
+TEST_CASE("programs_member_goes_back_to_a_library_that_announces_nothing") {
+    Scratch scratch;
+    NodeOptions first = without_snapshots(sole_voter(scratch)), second = joining(scratch, 2);
+    first.cluster_version_max = 3;
+    Node<Old>(first).submit(Add{1}).get();
+    Node<New> leader(first);
+    {
+        Node<New> upgraded(second);
+        leader.add({{2}, own_address(2), true}).get();
+        upgraded.submit(ScaledAdd{1}).get();
+    }
+    second.test_hooks.is_new = false;
+    Node<Silent> rolled_back(second);
+    rolled_back.submit(Add{1}).get();
+    // The log refuses this command too, so the member never meets it.
+    const NodeSubmitOptions in_vain{.in_term = NodeLeadership{}};
+    CHECK(eventually(
+        [&] { return error_of(leader.submit(Ban{1}, in_vain)) == NodeError::not_done; }));
+    check_contains(refusal_of(leader.submit(Ban{1})), "replica 2 presumably cannot read");
+}
+
 TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
     Scratch scratch;
     const NodeOptions usual = without_snapshots(sole_voter(scratch));
@@ -229,13 +350,13 @@ TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
     Node<New>(usual).submit(ScaledAdd{1}).get();
     CHECK(Node<Old>(usual).submit(Add{1}).get() == 2);
     Node<New>(usual).submit(ScaledAdd{1, 10}).get();
-    check_contains(fault_of<Old>(usual), "lacks member 2 of two_programs::ScaledAdd");
+    check_contains(fault_of<Old>(usual), "it holds member 2 of two_programs::ScaledAdd");
     CHECK_THROWS_WITH(Node<Old>::recover(alone), doctest::Contains("--accept-changed-types"));
     CHECK(Node<New>(usual).read(&New::sum).get() == 12);
     CHECK(Node<Old>(accepting(usual)).read(&Old::sum).get() == 3);
     CHECK(fault_of<Old>(usual).empty());
     Node<New>(usual).submit(ScaledAdd{1, 10}).get();
-    check_contains(fault_of<Old>(usual), "lacks member 2");
+    check_contains(fault_of<Old>(usual), "it holds member 2");
 }
 
 TEST_CASE("programs_rollback_drops_no_state") {
@@ -277,12 +398,12 @@ TEST_CASE("programs_old_newcomer_takes_only_what_it_reads_whole") {
     }
     SUBCASE("in the log") {
         command = ScaledAdd{1, 2};
-        finding = "lacks member 2";
+        finding = "it holds member 2";
         first.snapshot_every = 0;
+        SUBCASE("with the register") {}
+        SUBCASE("before the register") { first.cluster_version_max = 3; }
     }
     Node<New> leader(first);
-    REQUIRE(eventually([&] { return leader.status().cluster_version >= 4; }));
-    leader.submit(ScaledAdd{1}).get();  // The register has the leader's program afterwards.
     leader.submit(command).get();
     if (first.snapshot_every > 0)
         for (int i = 0; i < 3; ++i) fill_snapshot(leader, ScaledAdd{1});
@@ -397,13 +518,23 @@ struct WithTimer {
 
 TEST_CASE("programs_timer_waits_for_all_members") {
     Scratch scratch;
-    Node<WithTimer> leader(sole_voter(scratch));
-    Node<Old> old(joining(scratch, 2));
-    leader.add({{2}, own_address(2), true}).get();
-    old.submit(Add{0}).get();
-    old.submit(Add{1}).get();
-    std::this_thread::sleep_for(100ms);
-    CHECK(old.read(&Old::sum).get() == 1);
+    NodeOptions first = without_snapshots(sole_voter(scratch));
+    {
+        Node<WithTimer> leader(first);
+        Node<Old> old(joining(scratch, 2));
+        leader.add({{2}, own_address(2), true}).get();
+        await_record(old);
+        old.submit(Add{1}).get();
+        std::this_thread::sleep_for(100ms);
+        CHECK(old.read(&Old::sum).get() == 1);
+    }
+    std::atomic<bool> has_warned = false;
+    first.on_event = [&](const node::Event& event) {
+        if (event.text.find("replica 2 has no on_timer") != std::string::npos) has_warned = true;
+    };
+    Node<WithTimer> leader(first);
+    CHECK(leader.submit(Add{0}).get() == 1);
+    CHECK(eventually([&] { return has_warned.load(); }));
     leader.remove({2}).get();
     CHECK(eventually([&] { return leader.read(&WithTimer::sum).get() == 100; }));
 }

@@ -55,7 +55,9 @@ class LossCheck {
     struct Result {
         /// The first part of the value that the reader would drop, refuse or misread.
         std::optional<std::string> loss = {};
-        /// False: the bytes are of another type than the written one, or have further members.
+        /// Whether the codec reads past that part, as it does for a member or an enumerator.
+        bool is_skippable = false;
+        /// False: the writer cannot have written these bytes, so another program has.
         bool fits_writer = true;
     };
 
@@ -118,6 +120,10 @@ class LossCheck {
         if (!in.failed()) result.loss = std::move(what);
         in.refuse();
     }
+    static void lose_skippable(auto& in, Result& result, std::string what) {
+        if (!in.failed()) result.is_skippable = true;
+        lose(in, result, std::move(what));
+    }
 
     template <class In>
     void walk(In& in, Place at, Result& result) const {
@@ -163,7 +169,7 @@ class LossCheck {
             if (i < is.children.size())
                 walk(in, child_of(at, i), result);
             else if (!DefaultCheck::takes_default(in, written_, at.written, i))
-                lose(in, result, describe_child(written_.shape, was, i));
+                lose_skippable(in, result, describe_child(written_.shape, was, i));
         }
         if (in.has_more()) result.fits_writer = false;
     }
@@ -171,13 +177,15 @@ class LossCheck {
     template <class In>
     void walk_number(In& in, Place at, Result& result) const {
         const ShapePart& was = written_.shape[at.written];
+        const PartDetails& had = written_.details_of(at.written);
         const PartDetails& has = reading_.details_of(at.reading);
         const std::uint64_t number = in.number();
         if (!fits(was, number, has.bits))
             return lose(in, result, fmt::format("a number that needs more than {} bits", has.bits));
-        const std::uint64_t missing = missing_enumerators(written_.details_of(at.written), has);
-        if (const std::uint64_t bit = missing & enumerator_bit(was, number))
-            lose(in, result, describe_enumerator(was, bit));
+        const std::uint64_t bit = enumerator_bit(was, number);
+        if (had.enumerators != 0 && (bit & ~had.enumerators) != 0) result.fits_writer = false;
+        if ((bit & missing_enumerators(had, has)) != 0)
+            lose_skippable(in, result, describe_enumerator(was, bit));
     }
 
     /// A signed number takes as many bits encoded as it does in memory.

@@ -123,8 +123,8 @@ class CommandRunner {
         if (service_.database && service_.database->position() != context.position())
             throw std::runtime_error(
                 fmt::format("on_node_upgrade must store context.position(), and has not for "
-                            "version {}. Correct "
-                            "the program, and remove the directory `state`, which is then rebuilt",
+                            "version {}. Correct the program, and remove the directory `state`, "
+                            "which is then rebuilt",
                             version_));
     }
 

@@ -136,8 +136,7 @@ class StoredTypes {
             if (place)
                 log_.warn(
                     "{}. None is stored here, but this program cannot share a cluster with a "
-                    "replica "
-                    "that has the earlier types",
+                    "replica that has the earlier types",
                     *place);
             if (has_data) kept.push_back({earlier.shape, replaced_at, earlier.details});
         }

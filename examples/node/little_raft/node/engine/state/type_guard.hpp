@@ -75,11 +75,7 @@ class TypeGuard {
         // Safety: the database has the effect of this command, which this program does not know.
         if (is_in_database && !is_accepted && service_.decodes && !service_.decodes(bytes))
             throw_unreadable("a command");
-        if (const auto loss = is_accepted ? std::nullopt : find_loss(bytes))
-            throw Unreadable(fmt::format(
-                "this program cannot read a command whole, because it lacks {}. To drop that part "
-                "on this replica, give --accept-changed-types once",
-                *loss));
+        if (!is_accepted) check_command(bytes);
         if (usage_) usage_->add(bytes);
     }
 
@@ -101,7 +97,7 @@ class TypeGuard {
             return [](const ReadState&) {};
         if (lacking)
             return [part = *lacking](const ReadState&) {
-                refuse_snapshot("the database has applied commands with " + part);
+                refuse_snapshot("the database has applied commands with " + part, advice_to_accept);
             };
         std::vector<LossCheck> checks;
         if (written) checks.emplace_back(written->state, own_.state_type());
@@ -112,6 +108,9 @@ class TypeGuard {
     }
 
  private:
+    static constexpr std::string_view advice_to_accept =
+        ". To go on without that part, give --accept-changed-types once";
+
     struct Writer {
         LossCheck check;
         std::uint64_t last_index;
@@ -122,13 +121,14 @@ class TypeGuard {
      public:
         void add(LossCheck::Result result) {
             is_whole_ |= result.fits_writer && !result.loss;
-            if (!loss_) loss_ = std::move(result.loss);
+            if (!first_.loss) first_ = std::move(result);
         }
-        std::optional<std::string> loss() const { return is_whole_ ? std::nullopt : loss_; }
+        std::optional<std::string> loss() const { return is_whole_ ? std::nullopt : first_.loss; }
+        std::string_view advice() const { return first_.is_skippable ? advice_to_accept : ""; }
 
      private:
         bool is_whole_ = false;
-        std::optional<std::string> loss_;
+        LossCheck::Result first_;  // With a loss.
     };
 
     /// Without details or with another meaning, a type would find losses in sound commands.
@@ -148,28 +148,32 @@ class TypeGuard {
         return writers;
     }
 
-    std::optional<std::string> find_loss(std::string_view command) const {
+    void check_command(std::string_view command) const {
         Verdict verdict;
         for (const auto* writers : {&earlier_, &registered_, &announced_})
             for (const Writer& writer : *writers) {
                 Reader in(command);
                 verdict.add(writer.check.check(in));
             }
-        return verdict.loss();
+        if (const auto loss = verdict.loss())
+            throw Unreadable(
+                fmt::format("this program cannot read a command, because it holds {}{}", *loss,
+                            verdict.advice()));
     }
 
     static void check_state(const std::vector<LossCheck>& checks, const ReadState& read) {
         Verdict verdict;
         for (const LossCheck& check : checks)
             if (check.can_lose()) read([&](StreamReader& in) { verdict.add(check.check(in)); });
-        if (const auto loss = verdict.loss()) refuse_snapshot("the snapshot holds " + *loss);
+        if (const auto loss = verdict.loss())
+            refuse_snapshot("the snapshot holds " + *loss, verdict.advice());
     }
 
-    [[noreturn]] static void refuse_snapshot(const std::string& finding) {
+    [[noreturn]] static void refuse_snapshot(const std::string& finding, std::string_view advice) {
         throw Unreadable(fmt::format(
             "{}, which this program cannot read. Start the program that saved the snapshot, or a "
-            "later one. To go on without that part, give --accept-changed-types once",
-            finding));
+            "later one{}",
+            finding, advice));
     }
 
     const Service& service_;
