@@ -8,6 +8,8 @@
 // - the file `synced` lists what was synced, a path in each line, if it is there;
 // - the file `direct` gets a line for each direct append, if it is there;
 // - a file `no_direct` refuses direct appends, as many containers do;
+// - a file `no_flags` ignores the flags of a direct append, and so does not sync it, as gVisor
+// does;
 // - the file `names` tells how to take back what was created, renamed or removed in the replica's
 //   directory since that was synced. The files `gone.*` are links to what was removed;
 // - the files `undo.*` tell how to take back what was written to a file since its last sync.
@@ -241,7 +243,12 @@ void* submit_when_mended(void* append) {
 }
 
 /// The bytes are written at once, and are durable only when the process has seen the append end.
-long submit(long context, const iocb& request) {
+long submit(long context, iocb request) {
+    if (there("no_flags")) request.aio_rw_flags = 0;
+    if (request.aio_nbytes == 0) {
+        Append probe{context, request, {}, 0};
+        return submit_to_system(probe);
+    }
     if (!(request.aio_rw_flags & RWF_NOWAIT)) wait_while_hung();
     std::lock_guard lock(mutex);
     const int fd = static_cast<int>(request.aio_fildes);

@@ -97,6 +97,11 @@ def test_power_without_direct_appends(c):
     assert not any(map(appends_directly, c))
 
 
+def test_power_where_direct_appends_are_not_synced(c):
+    start_on_broken_disks(c, "no_flags")
+    lose_power_under_load(c)
+
+
 def test_power_through_the_page_cache(c):
     os.environ["LITTLE_RAFT_DIRECT_IO"] = "0"
     start_on_broken_disks(c)

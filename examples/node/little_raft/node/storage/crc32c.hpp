@@ -5,10 +5,6 @@
 #ifndef LITTLE_RAFT_NODE_CRC32C_HPP
 #define LITTLE_RAFT_NODE_CRC32C_HPP
 
-#if defined(__AARCH64EL__)
-#include <sys/auxv.h>
-#endif
-
 #include <array>
 #include <cstdint>
 #include <cstring>
@@ -62,7 +58,13 @@ inline std::uint64_t update_by_word(std::uint64_t state, const char* bytes) {
 
 #elif defined(__AARCH64EL__)
 
-inline bool has_instructions() { return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+/// Its header would bring all macros of <elf.h> into users' programs.
+unsigned long read_auxiliary_value(unsigned long type) __asm__("getauxval");
+
+inline bool has_instructions() {
+    constexpr unsigned long capabilities = 16, crc32 = 1 << 7;  // AT_HWCAP, HWCAP_CRC32
+    return (read_auxiliary_value(capabilities) & crc32) != 0;
+}
 inline std::uint64_t update_by_word(std::uint64_t state, const char* bytes) {
     std::uint64_t word = 0;
     std::memcpy(&word, bytes, sizeof word);

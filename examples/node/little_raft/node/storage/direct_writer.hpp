@@ -2,10 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_DIRECT_WRITER_HPP
 #define LITTLE_RAFT_NODE_DIRECT_WRITER_HPP
 
-#include <linux/aio_abi.h>
 #include <sys/eventfd.h>
 #include <sys/syscall.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -30,6 +28,31 @@ inline bool is_direct_io_disabled() {
     return setting && std::string_view(setting) == "0";
 }
 
+/// The kernel's interface. Its own header would bring macros such as BLOCK_SIZE into users'
+/// programs.
+namespace aio {
+
+struct Write {                                                                     // struct iocb
+    static constexpr std::uint64_t dsync = 2, nowait = 8, unknown_flag = 1 << 30;  // RWF_*
+
+    std::uint64_t tag = 0;
+    std::uint64_t flags_and_key = 0;  // The flags are the upper half, in either byte order.
+    std::uint16_t operation = 1;      // IOCB_CMD_PWRITE
+    std::int16_t priority = 0;
+    std::int32_t file = -1;
+    std::uint64_t address = 0, size = 0, offset = 0, reserved = 0;
+    std::uint32_t signals_event = 1;  // IOCB_FLAG_RESFD
+    std::int32_t event = -1;
+};
+static_assert(sizeof(Write) == 64);
+
+struct End {  // struct io_event
+    std::uint64_t tag = 0, request = 0;
+    std::int64_t result = 0, second_result = 0;
+};
+
+}  // namespace aio
+
 /// One write at a time. No member throws, and only wait() and the destructor wait for the disk.
 class AioWriter {
  public:
@@ -48,18 +71,10 @@ class AioWriter {
     /// False: nothing was written. Otherwise the bytes must stay until the write has ended.
     /// Precondition: the file bypasses the cache, and the range is aligned.
     bool submit(const auto& file, std::uint64_t offset, std::string_view bytes) {
-        if (context_ == 0 && !set_up()) return false;
-        iocb request{};
-        request.aio_lio_opcode = IOCB_CMD_PWRITE;
-        request.aio_rw_flags = RWF_DSYNC | RWF_NOWAIT;
-        request.aio_fildes = static_cast<std::uint32_t>(file.descriptor());
-        request.aio_buf = reinterpret_cast<std::uintptr_t>(bytes.data());
-        request.aio_nbytes = size_ = bytes.size();
-        request.aio_offset = static_cast<std::int64_t>(offset);
-        request.aio_flags = IOCB_FLAG_RESFD;
-        request.aio_resfd = static_cast<std::uint32_t>(event_);
-        iocb* requests[] = {&request};
-        if (::syscall(SYS_io_submit, context_, 1L, requests) == 1) return true;
+        if (context_ == 0 && !set_up(file.descriptor())) return false;
+        size_ = bytes.size();
+        if (submit_write(file.descriptor(), offset, bytes, aio::Write::dsync | aio::Write::nowait))
+            return true;
         if (errno != EAGAIN) is_available_ = false;
         return false;
     }
@@ -76,25 +91,40 @@ class AioWriter {
 
  private:
     /// This fails if a filter forbids the calls, or if the limit fs.aio-max-nr is used up.
-    bool set_up() {
-        is_available_ = ::syscall(SYS_io_setup, 1L, &context_) == 0 && !poll();
+    bool set_up(int file) {
+        is_available_ =
+            ::syscall(SYS_io_setup, 1L, &context_) == 0 && !poll() && !ignores_flags(file);
         return is_available_;
     }
 
+    /// Safety: gVisor takes a write with any flags, and reports its end without having synced it.
+    bool ignores_flags(int file) { return submit_write(file, 0, "", aio::Write::unknown_flag); }
+
+    bool submit_write(int file, std::uint64_t offset, std::string_view bytes, std::uint64_t flags) {
+        aio::Write request{.flags_and_key = flags << 32,
+                           .file = file,
+                           .address = reinterpret_cast<std::uintptr_t>(bytes.data()),
+                           .size = bytes.size(),
+                           .offset = offset,
+                           .event = event_};
+        aio::Write* requests[] = {&request};
+        return ::syscall(SYS_io_submit, context_, 1L, requests) == 1;
+    }
+
     std::optional<DirectResult> take_result(timespec* timeout) {
-        io_event event{};
-        const long count = ::syscall(SYS_io_getevents, context_, 1L, 1L, &event, timeout);
+        aio::End end;
+        const long count = ::syscall(SYS_io_getevents, context_, 1L, 1L, &end, timeout);
         if (count == 0 || (count < 0 && errno == EINTR)) return std::nullopt;
         if (count < 0) return DirectResult{.error = errno};
-        if (event.res >= 0) return DirectResult{static_cast<std::uint64_t>(event.res) == size_};
-        const int error = static_cast<int>(-event.res);
+        if (end.result >= 0) return DirectResult{static_cast<std::uint64_t>(end.result) == size_};
+        const int error = static_cast<int>(-end.result);
         const bool is_declined = error == EAGAIN || error == EINVAL || error == EOPNOTSUPP;
         return DirectResult{.error = is_declined ? 0 : error};
     }
 
     int event_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     bool is_available_ = event_ >= 0;
-    aio_context_t context_ = 0;
+    unsigned long context_ = 0;
     std::uint64_t size_ = 0;  // Of the write that is under way.
 };
 
