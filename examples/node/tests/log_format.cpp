@@ -3,6 +3,7 @@
 #include <linux/seccomp.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/uio.h>
 
 #include <thread>
 
@@ -127,9 +128,10 @@ bool has_direct_writes(const std::string& directory) {
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
     works = works && ::pwritev2(fd, &range, 1, 0, RWF_DSYNC | RWF_NOWAIT) > 0;
     ::close(fd);
-    aio_context_t context = 0;
+    unsigned long context = 0;
+    constexpr int tmpfs = 0x01021994;
     struct statfs system {};
-    works = works && ::statfs(directory.c_str(), &system) == 0 && system.f_type != TMPFS_MAGIC;
+    works = works && ::statfs(directory.c_str(), &system) == 0 && system.f_type != tmpfs;
     works = works && ::syscall(SYS_io_setup, 1L, &context) == 0;
     if (works) ::syscall(SYS_io_destroy, context);
     works = works && node::detail::MappedPage(File(directory + "/probe", O_RDWR)).is_usable();
@@ -315,6 +317,20 @@ TEST_CASE("log_direct_append_notices_a_missing_file") {
         CHECK_THROWS_AS(log.append(1, 10), DiskError);
         CHECK(log.storage.error().find("was deleted, moved or replaced") != std::string::npos);
     }
+}
+
+TEST_CASE("log_direct_append_notices_a_changed_symbolic_link") {
+    ScratchOnDisk scratch;
+    const std::string link = scratch.path + "/link";
+    fs::create_directory(scratch.path + "/data");
+    fs::create_directory_symlink("data", link);
+    Log log(link, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    fs::create_directory(scratch.path + "/other");
+    fs::remove(link);
+    fs::create_directory_symlink("other", link);
+    CHECK_THROWS_AS(log.append(1, 10), DiskError);
 }
 
 TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {

@@ -4,15 +4,12 @@
 #define LITTLE_RAFT_NODE_POSIX_DISK_HPP
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include <array>
-#include <climits>
 #include <csignal>
 #include <filesystem>
 #include <span>
@@ -38,10 +35,7 @@ class File {
         ::fstat(fd_, &opened_);
     }
     File(const File&) = delete;
-    ~File() {
-        if (link_ >= 0) ::close(link_);
-        ::close(fd_);
-    }
+    ~File() { ::close(fd_); }
 
     const std::string& path() const { return path_; }
     int descriptor() const { return fd_; }
@@ -88,12 +82,6 @@ class File {
         if (detail::is_direct_io_disabled() || is_in_memory() || !set_direct(true)) return;
         // A direct write would have to wait until the cached pages of its range are gone.
         ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
-        // The link stays open, because following its path would cost most of each check.
-        const std::string link = "/proc/self/fd/" + std::to_string(fd_);
-        link_ = ::open(link.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC);
-        PathBuffer buffer;
-        place_ = read_link(buffer);
-        require_in_place();
     }
     bool bypasses_cache() const { return bypasses_cache_; }
     void sync() {
@@ -156,20 +144,12 @@ class File {
         if (!exists || found.st_dev != opened_.st_dev || found.st_ino != opened_.st_ino)
             throw DiskError::of_removal(path_);
     }
-    /// For the loop. To follow a path may need the disk, but the kernel knows from memory where an
-    /// open file is, and whether it was deleted. False: ask require_in_place().
-    /// Precondition: bypasses_cache().
-    bool is_surely_in_place() const {
-        PathBuffer buffer;
-        return !place_.empty() && read_link(buffer) == place_;
-    }
 
  private:
-    using PathBuffer = std::array<char, PATH_MAX>;
-
     bool is_in_memory() const {
+        constexpr int tmpfs = 0x01021994;
         struct statfs system {};
-        return ::fstatfs(fd_, &system) == 0 && system.f_type == TMPFS_MAGIC;
+        return ::fstatfs(fd_, &system) == 0 && system.f_type == tmpfs;
     }
 
     bool set_direct(bool is_direct) {
@@ -177,12 +157,6 @@ class File {
         if (::fcntl(fd_, F_SETFL, is_direct ? flags | O_DIRECT : flags) != 0) return false;
         bypasses_cache_ = is_direct;
         return true;
-    }
-
-    /// Empty if /proc is not mounted, or if no descriptor was free for the link.
-    std::string_view read_link(PathBuffer& into) const {
-        const ssize_t size = ::readlinkat(link_, "", into.data(), into.size());
-        return {into.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
     }
 
     /// It does not ask for the file's times. After that, Linux would stamp each write anew, and
@@ -203,8 +177,6 @@ class File {
     struct stat opened_ {};
     off_t offset_ = 0;
     bool bypasses_cache_ = false;
-    int link_ = -1;      // The descriptor's link in /proc.
-    std::string place_;  // Where the link led at first.
 };
 
 /// Makes durable which files a directory has.

@@ -88,10 +88,12 @@ class SegmentWriter {
             const char* failure = result.error == EIO ? "cannot sync " : "cannot write ";
             throw DiskError::of_code(failure + file_->path(), result.error);
         }
-        if (!result.is_durable || !file_->is_surely_in_place()) {
+        if (!result.is_durable) {
             ++refusals_in_a_row_;
             return false;
         }
+        // Only local file systems take direct appends, and they keep an open file's path in memory.
+        file_->require_in_place();
         refusals_in_a_row_ = 0;
         accept_staged();
         return true;

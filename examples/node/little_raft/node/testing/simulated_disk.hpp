@@ -192,9 +192,8 @@ class SimulatedFile {
     void free_if_deleted() const {}
     bool lock(int = LOCK_EX) { return holds_lock_ = !std::exchange(inode_->is_locked, true); }
     void require_in_place() const {
-        if (!is_surely_in_place()) throw DiskError::of_removal(path_);
+        if (volume_.find(path_) != inode_) throw DiskError::of_removal(path_);
     }
-    bool is_surely_in_place() const { return volume_.find(path_) == inode_; }
 
  private:
     friend class SimulatedPage;
