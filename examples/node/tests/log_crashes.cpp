@@ -6,6 +6,10 @@
 #include "subject.hpp"
 #include "support.hpp"
 
+#if defined(BLOCK_SIZE) || defined(TMPFS_MAGIC)
+#error "The storage defines macros of the system whose names users' programs may have."
+#endif
+
 namespace {
 
 using namespace little_raft;
@@ -51,6 +55,8 @@ class Site {
     Volume volume;
     std::string warnings;
     std::set<std::string> names_seen;
+    bool compacts = true;
+    std::optional<std::uint64_t> free_bytes;  ///< Before each append.
 
  private:
     StorageOptions options() {
@@ -73,8 +79,9 @@ class Site {
     }
 
     void append(Storage& storage, std::uint64_t index) {
+        if (free_bytes) volume.faults.capacity = volume.bytes_used() + *free_bytes;
         if (index >= 3) storage.raise_cluster_version(2);
-        if (index % 10 == 0) storage.compact({{1}, {index - 2}});
+        if (compacts && index % 10 == 0) storage.compact({{1}, {index - 2}});
         storage.append({index}, {{{1}, command_at(index)}});
         storage.sync_and_wait();
         if (process_->is_alive) acknowledged_ = index;
@@ -142,4 +149,22 @@ TEST_CASE("log_trusts_no_failed_operation") {
         crash_at(site, 12 + operation % 7, /*loses_power=*/true);
         REQUIRE(site.run());
     });
+}
+
+TEST_CASE("log_starts_on_a_disk_that_spare_files_have_filled") {
+    Site site(Volume::Appends::direct_on_loop, 1);
+    REQUIRE(site.run());
+    site.volume.create("/data/spare.1")->change({0, std::string(1000, 'x')});
+    site.volume.faults.capacity = site.volume.bytes_used();
+    CHECK(site.run());
+}
+
+TEST_CASE("log_keeps_no_spare_files_on_a_nearly_full_disk") {
+    Site site(Volume::Appends::direct_on_loop, 1);
+    site.compacts = false;
+    site.free_bytes = 9 * Inode::block_bytes;
+    REQUIRE(site.run());
+    REQUIRE(site.names_seen.contains("raft.6.packed"));
+    for (const std::string& name : site.names_seen)
+        CHECK_MESSAGE(!name.starts_with("spare."), name);
 }

@@ -4,9 +4,8 @@
 //                 first format              second format
 //     marker      the log's                 derived from the log's and the segment's number
 //     checksum    8 bytes of SHA-256        CRC32C
-//     padding     none                      zeros up to the next block, unless the segment is
-//     packed the rest    zeros                     zeros, or batches from an earlier use of the
-//     file
+//     padding     none                      zeros up to the next block; none once it is packed
+//     the rest    zeros                     zeros, or batches from an earlier use of the file
 //
 // A checksum covers the checksum before it, so no batch can be left out or moved. The log's marker
 // is drawn at random when the log is made, so no client can put a marker into a batch.

@@ -129,9 +129,9 @@ class BasicSegments {
         writer_->trim();
         writer_->sync();
         writer_->require_in_place();
+        spares_.remove_all();  // The index may need their room.
         index_.write_to<Disk>(directory_);
         synced_.remove();
-        spares_.remove_all();
     }
 
     /// Throws if a file of the log is gone.

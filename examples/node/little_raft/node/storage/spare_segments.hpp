@@ -19,12 +19,15 @@ class SpareSegments {
     SpareSegments(std::string directory, std::uint64_t segment_bytes)
         : directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
 
-    /// Removes the file if there are enough spare files. Precondition: no durable index names it.
+    /// Removes the file if there are enough spare files. A nearly full disk needs its room for
+    /// other files, so it keeps no spare files. Precondition: no durable index names the file.
     void keep(const std::string& path, std::uint64_t number) {
         if (!Disk::exists(path)) return;
         const std::uint64_t bytes = std::max(Disk::size_of(path), segment_bytes_);
-        if (bytes_ + bytes > Disk::tuning().spare_segments_max * segment_bytes_)
-            return Disk::remove(path);
+        const std::uint64_t bytes_max = Disk::tuning().spare_segments_max * segment_bytes_;
+        const bool is_nearly_full = Disk::free_bytes(directory_).value_or(bytes_max) < bytes_max;
+        while (is_nearly_full && !spares_.empty()) Disk::remove(take_path());
+        if (is_nearly_full || bytes_ + bytes > bytes_max) return Disk::remove(path);
         Spare spare{directory_ + "/spare." + std::to_string(number), bytes};
         Disk::rename(path, spare.path);
         spares_.push_back(std::move(spare));
@@ -34,12 +37,12 @@ class SpareSegments {
     /// Gives this name to a spare file. False: there is none.
     bool reuse_as(const std::string& path) {
         while (!spares_.empty()) {
-            const Spare spare = std::move(spares_.back());
-            spares_.pop_back();
-            bytes_ -= spare.bytes;
-            if (!Disk::exists(spare.path)) continue;  // An operator may delete spare files.
-            Disk::rename(spare.path, path);
-            return true;
+            try {
+                Disk::rename(take_path(), path);
+                return true;
+            } catch (const DiskError& error) {
+                if (error.code != ENOENT) throw;  // An operator may delete spare files.
+            }
         }
         return false;
     }
@@ -58,6 +61,14 @@ class SpareSegments {
         std::string path;
         std::uint64_t bytes;  // A small file counts as a whole segment.
     };
+
+    /// Forgets the newest spare file.
+    std::string take_path() {
+        Spare spare = std::move(spares_.back());
+        spares_.pop_back();
+        bytes_ -= spare.bytes;
+        return std::move(spare.path);
+    }
 
     std::string directory_;
     std::uint64_t segment_bytes_;
