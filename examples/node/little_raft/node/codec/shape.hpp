@@ -37,6 +37,14 @@ struct ShapePart {
 /// The type itself comes first. A recursive type refers back to an earlier part.
 using Shape = std::vector<ShapePart>;
 
+/// Whether all children exist. Code that follows a shape relies on it, so check each decoded shape.
+inline bool is_well_formed(const Shape& shape) {
+    for (const ShapePart& part : shape)
+        for (const std::uint32_t child : part.children)
+            if (child >= shape.size()) return false;
+    return true;
+}
+
 /// Which values a part holds. Zero or empty means unknown. This is a stored format. It is separate
 /// from ShapePart, because replicas of version 0.2.0 compare digests of shapes with this version.
 struct PartDetails {

@@ -19,6 +19,14 @@ class TypeUsage {
     struct Record {
         Shape shape = {};
         std::vector<Use> uses = {};
+
+        bool is_well_formed() const {
+            auto fits = [](const ShapePart& part, const Use& use) {
+                return use.children <= part.children.size();
+            };
+            return detail::is_well_formed(shape) &&
+                   std::equal(shape.begin(), shape.end(), uses.begin(), uses.end(), fits);
+        }
     };
 
     explicit TypeUsage(DescribedType type) : type_(std::move(type)), uses_(type_.shape.size()) {}

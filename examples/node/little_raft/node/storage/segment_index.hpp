@@ -15,6 +15,21 @@ struct SegmentIndex {
     /// By their numbers. No segment in the first format follows a segment in the second.
     std::vector<SegmentRecord> segments;
 
+    /// Whether a log can have written this index. Precondition: it has a segment.
+    bool is_consistent() const {
+        constexpr std::uint64_t block_bytes_max = std::uint64_t{1} << 20;
+        SegmentRecord previous;
+        for (const SegmentRecord& segment : segments) {
+            if (segment.number <= previous.number || segment.block_bytes > block_bytes_max)
+                return false;
+            const bool needs_second_format =
+                previous.has_second_format() || segment.is_reused || segment.is_packed;
+            if (needs_second_format && !segment.has_second_format()) return false;
+            previous = segment;
+        }
+        return marker.size() == log_marker_size && !segments.back().is_packed;
+    }
+
     /// Version 0.2.0 refuses the second format, which is written once a segment has it.
     template <class Disk>
     static BasicCheckedFile<Disk> file_in(const std::string& directory) {

@@ -55,6 +55,7 @@ class BasicSegments {
             create();
             return;
         }
+        if (!stored->is_consistent()) throw DiskError::of_damage(index_path() + " is damaged");
         index_ = std::move(*stored);
         uses_second_format_ = index_.segments.back().has_second_format();
         for (SegmentRecord& segment : index_.segments) read(segment, log, on_batch);

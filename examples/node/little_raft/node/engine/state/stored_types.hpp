@@ -76,6 +76,13 @@ class StoredTypes {
         // See TypeHistory. Version 0.2.0 ignores these two.
         DescribedType previous_command = {};
         Index accepted_up_to = {};
+
+        bool is_well_formed() const {
+            for (const auto* versions : {&commands, &states})
+                for (const Version& version : *versions)
+                    if (!detail::is_well_formed(version.shape)) return false;
+            return detail::is_well_formed(previous_command.shape);
+        }
     };
 
     StoredTypes(std::string path, std::string shape)
@@ -111,7 +118,10 @@ class StoredTypes {
 
     std::optional<Contents> read() const {
         try {
-            return file_.template read_value<Contents>();
+            auto stored = file_.template read_value<Contents>();
+            if (stored && !stored->is_well_formed())
+                throw DiskError::of_damage(file_.path + " is damaged");
+            return stored;
         } catch (const DiskError& error) {
             throw DiskError(fmt::format(
                 "{}. To open the data without that file, give --accept-changed-types once",

@@ -16,7 +16,8 @@ namespace little_raft::node::detail {
 
 /// `shape` is that of a Service. The result is empty if nothing is known.
 inline MachineShape parse_shape(std::string_view shape) {
-    return from_bytes<MachineShape>(shape).value_or(MachineShape{});
+    const MachineShape parsed = from_bytes<MachineShape>(shape).value_or(MachineShape{});
+    return is_well_formed(parsed.command) && is_well_formed(parsed.state) ? parsed : MachineShape{};
 }
 
 /// What a snapshot says about the program that saved it. This is a stored format.
@@ -91,7 +92,10 @@ class TypeGuard {
     /// `description` is what describe_snapshot() has returned to the writer. Version 0.2.0 has
     /// written none, so the directory's earlier types stand in for it if `is_stored_here`.
     SnapshotCheck on_snapshot(std::string_view description, Index index, bool is_stored_here) {
-        const auto written = from_bytes<SnapshotTypes>(description);
+        auto written = from_bytes<SnapshotTypes>(description);
+        if (written &&
+            !(is_well_formed(written->state.shape) && written->commands.is_well_formed()))
+            written.reset();
         const auto lacking = usage_ && written ? usage_->merge(written->commands) : std::nullopt;
         if (history_.accepts_snapshots || index.value <= history_.accepted_up_to)
             return [](const ReadState&) {};
