@@ -259,6 +259,7 @@ static void get_past_a_failing_hook(bool is_on_disk) {
     cluster.hook = [](const NodeApplyContext&) { throw std::runtime_error("no such column"); };
     cluster.start(1, {1, 2});
     REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    CHECK(has(cluster.status(1).fault, "upgrade.2 failed (correct on_node_upgrade"));
     CHECK(has(cluster.status(1).fault, "--alone --skip upgrade.2): no such column"));
     CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
 

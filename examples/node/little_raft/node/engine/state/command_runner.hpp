@@ -224,10 +224,13 @@ class CommandRunner {
     }
 
     [[noreturn]] static void throw_failure(const CommandId& id, const std::exception& wrong) {
+        const char* advice = id.is_upgrade()
+                                 ? "correct on_node_upgrade, and start that program; as a last "
+                                   "resort, stop all replicas"
+                                 : "if it does on every replica, stop them all";
         throw std::runtime_error(
-            fmt::format("{} failed (if it does on every replica, stop them all and run one with "
-                        "--alone --skip {}): {}",
-                        id.kind_and_text(), id.text(), wrong.what()));
+            fmt::format("{} failed ({} and run one with --alone --skip {}): {}", id.kind_and_text(),
+                        advice, id.text(), wrong.what()));
     }
 
     void require_skippable(const CommandId& id, std::uint64_t number) {
