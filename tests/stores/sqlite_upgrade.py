@@ -49,11 +49,12 @@ def expect_first_version(c, upgraded):
     """The replica `upgraded` has the second program, and must behave as the first program does."""
     def is_copy_refused():
         answer = c.ask(upgraded, "copy copied words")
-        assert answer.startswith("error: not done"), answer
-        return "version 2" in answer  # A slow cluster gives other reasons.
+        assert answer.startswith("error"), answer
+        return answer.startswith("error: not done: the command needs version 2")  # A slow cluster gives other errors.
 
     wait_until(is_copy_refused, "the new command is refused for its version")
     expect_version(c, 1)
+    assert c.insist(upgraded, "get copied") == ""
     assert " " not in c.insist(upgraded, "get words")
     assert c.insist(upgraded, "writes words") == "0"
 
@@ -116,7 +117,7 @@ def release(c):
 
 def expect_refusal(*arguments):
     ended = finish(FIRST, *arguments)
-    assert ended.returncode == 1 and "version 2" in ended.stderr, ended
+    assert ended.returncode == 1 and "is at version 2 of the state machine" in ended.stderr, ended
 
 
 def refused_rollback(c):

@@ -2,6 +2,7 @@
 import atexit
 import json
 import os
+import pathlib
 import select
 import subprocess
 import time
@@ -45,6 +46,14 @@ def finish(*command, status=0):
         raise AssertionError(f"{' '.join(map(str, command[1:]))[-200:]} ended with {ended.returncode}, "
                              f"and should with {status}: {said[:2000]}")
     return said
+
+
+def files_of(directory):
+    return {path: path.read_bytes() for path in pathlib.Path(directory).rglob("*") if path.is_file()}
+
+
+def log_format(directory):
+    return pathlib.Path(directory, "raft.index").read_bytes().split(b"\n")[0].decode()
 
 
 class Service:

@@ -19,7 +19,6 @@ import json
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import sys
 import tarfile
@@ -27,6 +26,7 @@ import tempfile
 import time
 
 from harness import try_to_reserve, wait_until
+from resp import insist
 from service import Service, end_all, expect, finish, kind, soon, started
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -110,33 +110,8 @@ def node_backup(home, machine):
     check_nodes(home, machine, {9: home / "9"})
 
 
-def exchange(stream, *words):
-    """The reply to one command. Bytes are text in Latin-1."""
-    def reply():
-        line = stream.readline().decode("latin-1").rstrip("\r\n")
-        if line in ("$-1", "*-1"):
-            return None
-        if line.startswith("*"):
-            return [reply() for _ in range(int(line[1:]))]
-        return stream.read(int(line[1:]) + 2)[:-2].decode("latin-1") if line.startswith("$") else line
-    stream.write((f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode("latin-1"))
-    stream.flush()
-    return reply()
-
-
 def ask(replica, *words):
-    """Waits for a leader."""
-    end = time.monotonic() + 90
-    while time.monotonic() < end:
-        try:
-            with socket.create_connection((f"{NETWORK}.{replica}", KV_PORT), 30) as connection:
-                reply = exchange(connection.makefile("rwb"), *words)
-            if not str(reply).startswith(("-CLUSTERDOWN", "-TRYAGAIN", "-UNKNOWN")):
-                return reply
-        except OSError:
-            pass
-        time.sleep(0.05)
-    raise AssertionError(f"replica {replica} does not answer {words}")
+    return insist((f"{NETWORK}.{replica}", KV_PORT), *words)
 
 
 def start_server(home, replica, directory, *options):
