@@ -144,7 +144,8 @@ class TlsSession {
     }
 
     std::error_code attempt(const auto& operation) {
-        ERR_clear_error();
+        // SSL_get_error() needs an empty queue of errors. Looking costs much less than clearing.
+        if (ERR_peek_error() != 0) ERR_clear_error();
         socket_error_ = {};
         const int result = operation();
         if (result > 0) return {};
