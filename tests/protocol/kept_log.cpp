@@ -69,3 +69,28 @@ TEST_CASE_TEMPLATE("a follower needs a snapshot exactly if it lacks more than th
                 CHECK(cluster[follower].machine.snapshots_set == (lacks > kept ? 1 : 0));
             });
 }
+
+TEST_CASE_TEMPLATE("a follower that was sent a snapshot finds the log behind it, while it is slow",
+                   M, PlainMachine, SteppingMachine, DatabaseMachine) {
+    for (bool sync_blocks : {false, true})
+        with_all_limits<M>([&](WatchedCluster<M>& cluster, std::uint64_t follower) {
+            CAPTURE(sync_blocks);
+            cluster.isolated = {follower};
+            cluster.write(2 * kept);
+            take_snapshots(cluster);
+            cluster.isolated.clear();
+            cluster[follower].disk.takes = 300ms;
+            cluster[follower].disk.blocks = sync_blocks;
+            REQUIRE(cluster.run_until(1s, [&] { return cluster[follower].machine.snapshots_set; }));
+            for (int round = 0; round < 3; ++round) {
+                cluster.write(kept);
+                take_snapshots(cluster);
+            }
+            cluster.settle();
+            CHECK(cluster[follower].machine.snapshots_set == 1);
+            cluster.write(1);
+            take_snapshots(cluster);
+            CHECK(cluster[1].status().first_log_index + kept ==
+                  cluster[1].status().snapshot.index + 1);
+        });
+}
