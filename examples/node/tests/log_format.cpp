@@ -264,6 +264,21 @@ TEST_CASE("log_spare_files_are_bounded") {
     CHECK(files_in(scratch.path, "spare.").empty());
 }
 
+TEST_CASE("log_packs_small_batches_again_after_large_batches") {
+    Scratch scratch;
+    Log log(scratch.path, 32 * block);
+    log.storage.raise_cluster_version(2);
+    log.append(32, large);
+    for (int segment = 0; segment < 3; ++segment) {
+        log.append(1, large);
+        log.append(31, 10);
+    }
+    log.append(1, 10);
+    // raft.3 follows large batches, so its first large batch has ended the copy.
+    for (const char* name : {"raft.2", "raft.3", "raft.4.packed", "raft.5.packed"})
+        CHECK_MESSAGE(fs::exists(scratch.path + "/" + name), std::string(name));
+}
+
 TEST_CASE("log_of_small_batches_is_packed") {
     constexpr std::uint64_t count = 1000, segment_bytes = 32 * block;
     Scratch scratch;

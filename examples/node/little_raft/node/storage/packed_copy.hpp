@@ -16,23 +16,30 @@ namespace little_raft::node::detail {
 
 class PackedCopy {
  public:
-    PackedCopy(const SegmentRecord& segment, std::uint64_t segment_bytes)
-        : allowance_(segment_bytes / 16) {
+    /// After a segment of large batches, the first large batch ends the copy.
+    PackedCopy(const SegmentRecord& segment, std::uint64_t segment_bytes,
+               bool follows_large_batches = false)
+        : allowance_(follows_large_batches ? 0 : segment_bytes / 16) {
         if (segment.has_padding()) bytes_.emplace();
     }
 
     /// With this batch and its padding, the segment has `segment_size` bytes. The copy is given up
     /// as soon as it is well above half of that, so that large batches are not copied in vain.
     void add(std::string_view batch, std::uint64_t segment_size) {
-        if (bytes_ && bytes_->size() + batch.size() > segment_size / 2 + allowance_) bytes_.reset();
+        packed_size_ += batch.size();
+        if (packed_size_ > segment_size / 2 + allowance_) bytes_.reset();
         if (bytes_) bytes_->append(batch);
     }
+
+    /// Also if the copy was given up.
+    std::uint64_t packed_size() const { return packed_size_; }
 
     /// Nothing if packing does not pay.
     std::optional<std::string> take() { return std::exchange(bytes_, std::nullopt); }
 
  private:
     std::uint64_t allowance_;
+    std::uint64_t packed_size_ = 0;
     std::optional<std::string> bytes_;
 };
 

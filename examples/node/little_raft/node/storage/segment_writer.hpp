@@ -38,6 +38,9 @@ class SegmentWriter {
     /// Of the durable batches, with their padding.
     std::uint64_t size() const { return segment_.size; }
     std::optional<std::string> take_packed_copy() { return copy_.take(); }
+    bool has_large_batches() const {
+        return segment_.has_padding() && copy_.packed_size() > size() / 2;
+    }
     void require_in_place() const { file_->require_in_place(); }
 
     /// `write` appends the content to a string. This does not touch the disk.

@@ -201,8 +201,9 @@ class BasicSegments {
         longer.segments.push_back(next);
         replace_index(std::move(longer));
         if (trims) writer_->trim();
-        writer_.emplace(std::move(file), next, BatchChain(marker(), next),
-                        PackedCopy(next, segment_bytes_), buffer_);
+        PackedCopy copy(next, segment_bytes_, writer_ && writer_->has_large_batches());
+        writer_.emplace(std::move(file), next, BatchChain(marker(), next), std::move(copy),
+                        buffer_);
     }
 
     /// Replaces the segment before the last by its copy. During a shortage it stays as it is.
