@@ -25,6 +25,7 @@
 #include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft/node/api/leader_work.hpp"
 #include "little_raft/node/engine/engine.hpp"
+#include "little_raft/node/util/deadline.hpp"
 #include "little_raft/node/util/log_thread.hpp"
 #ifndef LITTLE_RAFT_NODE_COMPILED
 #include "little_raft/node/engine/engine_impl.hpp"
@@ -433,8 +434,7 @@ class Node {
     }
 
     void ask(Call& call, Timeout timeout) {
-        const Time now = Clock::now();
-        call.deadline = now + std::min(timeout.value_or(options_->timeout), never - now);
+        call.deadline = node::detail::deadline_after(timeout.value_or(options_->timeout));
         engine_.ask(std::move(call));
     }
 

@@ -3,6 +3,7 @@
 
 #include "little_raft/node/engine/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
+#include "little_raft/node/util/deadline.hpp"
 #include "subject.hpp"
 #include "support.hpp"
 
@@ -14,18 +15,22 @@ using Test = TextTest<Membership>;
 using TextTransport = node::Transport<Put, std::string>;
 using Append = AppendEntries<Put, Membership>;
 
+node::TransportOptions<> usual_options(std::uint64_t id) {
+    return {.id = {id},
+            .address = node::Address::parse(own_address(id)).value(),
+            .bind = own_host(),
+            .secret = "a secret of the tests",
+            .queue_max = 8 << 20,
+            .on_event = {}};
+}
+
 struct Pair {
     asio::io_context io;
     std::function<void(node::TransportOptions<>&)> change;
     TextTransport one{io, options(1)}, two{io, options(2)};
 
     node::TransportOptions<> options(std::uint64_t id) const {
-        node::TransportOptions<> usual{.id = {id},
-                                       .address = node::Address::parse(own_address(id)).value(),
-                                       .bind = own_host(),
-                                       .secret = "a secret of the tests",
-                                       .queue_max = 8 << 20,
-                                       .on_event = {}};
+        node::TransportOptions<> usual = usual_options(id);
         if (change) change(usual);
         return usual;
     }
@@ -47,6 +52,68 @@ struct Pair {
         for (Time end = Clock::now() + 60s; !holds(); turn()) REQUIRE((Clock::now() < end));
     }
 };
+
+/// Replica 2 is a transport. Replica 1 has only a listener and a dialer, so that the test sees and
+/// chooses the connection of each frame.
+struct OpenPair {
+    using Listener = node::Listener<node::Address>;
+    using Dialer = node::detail::Dialer<node::Address>;
+
+    asio::io_context io;
+    TextTransport two{io, usual_options(2)};
+    node::Endpoint<node::Address> one{io, usual_options(1)};
+    node::Roster<node::Address> roster;
+    std::vector<Index> on_accepted, on_dialled;  // The responses that replica 1 has received.
+    Listener listener{
+        one,
+        roster,
+        {[](auto&) {}, [this](auto&, std::string_view frame) { return note(frame, on_accepted); },
+         [](ReplicaId) {}}};
+    std::shared_ptr<Dialer> dialer;
+
+    explicit OpenPair(const std::function<void(node::Introduction&)>& change_hello = [](auto&) {}) {
+        node::Introduction hello = one.introduction;
+        change_hello(hello);
+        listener.listen();
+        two.listen();
+        two.set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
+        dialer = std::make_shared<Dialer>(
+            one, ReplicaId{2}, two.address(), [hello] { return hello; }, [] {});
+        dialer->on_frame = [this](auto, std::string_view frame) { return note(frame, on_dialled); };
+        dialer->dial();
+        run_until([&] { return two.is_connected({1}) && dialer->is_welcomed(); });
+        two.flush();
+    }
+    ~OpenPair() {
+        dialer->stop();
+        listener.stop();
+    }
+
+    static bool note(std::string_view frame, std::vector<Index>& into) {
+        if (const auto message = Test::decode(std::string(frame)))
+            into.push_back(std::get<AppendEntriesResponse>(message->body).match_index);
+        return true;
+    }
+    void run_until(const std::function<bool()>& holds) {
+        for (Time end = Clock::now() + 60s; !holds(); io.run_for(2ms))
+            REQUIRE((Clock::now() < end));
+    }
+    /// Replica 2 sends it.
+    void respond(const AppendEntriesResponse& response) {
+        const std::size_t before = on_accepted.size() + on_dialled.size();
+        two.send_message({1}, {{2}, {1}, {1}, response});
+        two.flush();
+        run_until([&] { return on_accepted.size() + on_dialled.size() > before; });
+    }
+    /// Replica 1 sends it on the connection that replica 2 has dialled.
+    void send_back(const TextTransport::Message& message) {
+        node::Channel& channel = *listener.find({2})->channel;
+        channel.send([&](std::string& out) { out += Test::encode(message); });
+        channel.flush();
+    }
+};
+
+AppendEntriesResponse acknowledgement(std::uint64_t index) { return {true, {index}, {}}; }
 
 }  // namespace
 
@@ -97,6 +164,62 @@ TEST_CASE("transport_keeps_notes_in_order_and_responses_ahead") {
     pair.one.send_message({2}, {{1}, {2}, {1}, AppendEntriesResponse{}});
     pair.run_until([&] { return arrived.ends_with('e'); });
     CHECK(arrived == "a!bcde");
+}
+
+TEST_CASE("acknowledgements_return_on_the_connection_of_the_entries") {
+    OpenPair pair;
+    pair.respond(acknowledgement(1));
+    pair.respond({false, {2}, {}});
+    pair.two.send_note({1}, "it is about to leave, so the acknowledgement joins it");
+    pair.respond(acknowledgement(3));
+    CHECK((pair.on_dialled == std::vector<Index>{{1}}));
+    CHECK((pair.on_accepted == std::vector<Index>{{2}, {3}}));
+}
+
+TEST_CASE("acknowledgements_reach_earlier_versions_in_the_usual_way") {
+    OpenPair pair([](node::Introduction& hello) { hello.abilities = 0; });
+    pair.respond(acknowledgement(1));
+    CHECK((pair.on_accepted == std::vector<Index>{{1}}));
+}
+
+TEST_CASE("a_dialer_takes_only_acknowledgements_of_a_process_that_was_let_in") {
+    const TextTransport::Message wrong[] = {{{1}, {2}, {1}, Append{}},
+                                            {{1}, {2}, {1}, AppendEntriesResponse{}},
+                                            {{3}, {2}, {1}, acknowledgement(1)},
+                                            {{1}, {3}, {1}, acknowledgement(1)}};
+    for (const bool is_twin : {false, true})
+        for (const auto& message : wrong) {
+            OpenPair pair([&](node::Introduction& hello) { hello.process += is_twin; });
+            pair.send_back({{1}, {2}, {1}, acknowledgement(1)});
+            pair.send_back(message);
+            pair.run_until([&] { return pair.two.counters().malformed == 1; });
+            CHECK(pair.two.receive_messages().size() == (is_twin ? 0 : 1));
+        }
+}
+
+TEST_CASE("an_acknowledgement_that_waits_holds_up_no_pong") {
+    OpenPair pair;
+    // Nobody flushes it, so it can leave only with the pong that answers a ping.
+    pair.two.send_message({1}, {{2}, {1}, {1}, acknowledgement(1)});
+    pair.run_until([&] { return !pair.on_dialled.empty(); });
+    CHECK(pair.one.counters.connects == 1);
+}
+
+TEST_CASE("a_deadline_is_never_early") {
+    using node::detail::deadline_after;
+    for (const Duration timeout : {Duration{}, Duration(1s), Duration(10s)}) {
+        const Duration late_max = timeout < 5s ? 0ms : 60ms;
+        bool is_in_time = false;
+        // A virtual machine can stall the coarse clock, so one attempt might fail.
+        for (int attempt = 0; attempt < 100 && !is_in_time; ++attempt) {
+            std::this_thread::sleep_for(1ms);
+            const Time before = Clock::now(), deadline = deadline_after(timeout);
+            CHECK((deadline <= Clock::now() + timeout + late_max));
+            is_in_time = deadline >= before + timeout;
+        }
+        CHECK(is_in_time);
+    }
+    CHECK((deadline_after(Duration::max()) == never));
 }
 
 TEST_CASE("transport_starts_tls_if_both_can") {

@@ -130,7 +130,7 @@ class Connection : public std::enable_shared_from_this<Connection<Network>> {
 
     void maybe_pong() {
         const Time now = Network::now();
-        if (!is_pinged_ || now < next_pong_ || queued() > 0) return;
+        if (!is_pinged_ || now < next_pong_ || is_writing_) return;
         next_pong_ = now + pong_interval;
         send([](std::string& out) { out += pong_frame; });
         flush();

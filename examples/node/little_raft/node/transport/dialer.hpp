@@ -31,6 +31,8 @@ class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
     bool lost = false;  ///< The other side has lost its disk, and is sent no messages.
     /// If it is set, it hears of each refusal instead of the log.
     std::function<void(const std::string&)> on_complaint;
+    /// Gets each frame that the other side's process sends after its welcome. False: hang up.
+    std::function<bool(std::uint64_t process, std::string_view)> on_frame;
 
     const Address& address() const { return address_; }
     /// The other side has refused this replica as one that was removed.
@@ -131,7 +133,8 @@ class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
 
     /// False: close it.
     bool take(std::string_view frame) {
-        if (welcomed_) return hear_of_twin(frame), false;  // No more is expected.
+        if (welcomed_ && frame.starts_with(twin_magic)) return hear_of_twin(frame), false;
+        if (welcomed_) return other_ && on_frame && on_frame(other_->process, frame);
         Reader reader(frame);
         return said_.acceptor_nonce.empty() ? take_challenge(reader) : take_welcome(reader);
     }
@@ -205,7 +208,6 @@ class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
     }
 
     void hear_of_twin(std::string_view frame) {
-        if (!frame.starts_with(twin_magic)) return;
         std::string text = printable(frame.substr(twin_magic.size()));
         if (std::exchange(twin_, text) != text)
             endpoint_.log.error("replica {} says: {}. Stop one of them", id_.value, text);

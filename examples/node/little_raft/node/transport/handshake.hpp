@@ -51,6 +51,10 @@ struct Introduction {
     /// Only from a program that declares versions, or holds the version back.
     std::optional<detail::ProgramNotice> program = {};
 
+    /// The transport's own bit of `abilities`: the dialer takes acknowledgements of entries on the
+    /// connections that it has dialled.
+    static constexpr std::uint64_t takes_acknowledgements = std::uint64_t{1} << 63;
+
     detail::ProgramNotice program_or_default() const {
         return program.value_or(
             detail::ProgramNotice{{}, identity.empty() ? 0 : detail::first_node_version});

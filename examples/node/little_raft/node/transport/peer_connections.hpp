@@ -8,6 +8,7 @@
 //     dialer    hello       cluster, from, to, address, a nonce, proof              --> acceptor
 //     acceptor  welcome     its proof, or why it refuses                            --> dialer
 //     dialer    frames      one message each, or what it says of itself when that changes
+//     acceptor  frames      acknowledgements of entries; see send_back()            --> dialer
 //
 // Both nonces end with what the replica says of itself: see Introduction. So replicas of another
 // cluster are refused even where name and secret are the same.
@@ -233,6 +234,8 @@ class PeerConnections {
         urgency_.on_flush();
         for (auto& [id, link] : links_)
             if (link->is_welcomed()) link->channel().flush();
+        for (const auto& channel : unflushed_sessions_) channel->flush();
+        unflushed_sessions_.clear();
     }
 
     /// Whether somebody waits for what was queued since then; see Urgency.
@@ -249,6 +252,7 @@ class PeerConnections {
         Link* link = link_with_room(to);
         if (!link) return;
         Channel& channel = link->channel();
+        if (is_acknowledgement(message) && channel.queued() == 0 && send_back(to, message)) return;
         std::size_t bytes = bytes_of_entries(message);
         // Entries that must wait anyway stay shared until their turn.
         // Liveness: responses and votes pass notes, of which megabytes may wait on a narrow link.
@@ -338,6 +342,40 @@ class PeerConnections {
         return nullptr;
     }
 
+    // ----- Acknowledgements ----------------------------------------------------------------------
+
+    static bool is_acknowledgement(const Message& message) {
+        const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
+        return response && response->success && response->read == Time{};
+    }
+
+    /// Uses the connection on which the entries have arrived. With data in both directions, TCP
+    /// needs no packets for its own acknowledgements, which halves the packets of a write. The
+    /// order does not matter, because the latest acknowledgement includes all earlier ones.
+    /// False: the message must take the usual way.
+    bool send_back(ReplicaId to, const Message& message) {
+        const Session* session = listener_.find(to);
+        if (!session || !session->said) return false;
+        if ((session->said->abilities & Introduction::takes_acknowledgements) == 0) return false;
+        Channel& channel = *session->channel;
+        if (channel.queued() >= Channel::part_max) return false;
+        if (channel.queued() == 0) unflushed_sessions_.push_back(session->channel);
+        channel.send([&](std::string& out) { encode_message(message, out); });
+        return true;
+    }
+
+    /// Safety: only the listener checks whether a replica belongs here. So an acknowledgement
+    /// counts only while the listener has let in the process that sends it.
+    bool take_acknowledgement(ReplicaId from, std::uint64_t process, std::string_view frame) {
+        std::optional<Message> message = decode_from(from, frame);
+        if (!message || !is_acknowledgement(*message)) return ++endpoint_.counters.malformed, false;
+        const Session* session = listener_.find(from);
+        if (!session || !session->said || session->said->process != process) return true;
+        receive(std::move(*message));
+        on_news();
+        return true;
+    }
+
     // ----- Members -------------------------------------------------------------------------------
 
     void dial(ReplicaId id, const Address& address) {
@@ -347,6 +385,7 @@ class PeerConnections {
         link = std::make_shared<Link>(
             endpoint_, id, address, [this, id] { return introduction_to(id); },
             [this] { on_news(); });
+        link->on_frame = std::bind_front(&PeerConnections::take_acknowledgement, this, id);
         link->dial();
     }
 
@@ -458,16 +497,26 @@ class PeerConnections {
             on_note(*session.from, frame.substr(note_magic.size()));
             return true;
         }
-        auto message = decode_message<Message>(frame);
-        bool sound =
-            message && message->from == session.from && message->to == endpoint_.options.id;
-        if (!sound || !is_within_limits(*message)) return ++endpoint_.counters.malformed, false;
+        std::optional<Message> message = decode_from(*session.from, frame);
+        if (!message) return ++endpoint_.counters.malformed, false;
         if (usurps(*message)) return ++endpoint_.counters.ignored, true;
         if (const auto* chunk = std::get_if<Install>(&message->body))
             snapshots_received_.note(message->from, *chunk, Network::now());
-        urgency_.on_receive(*message);
-        received_.push_back(std::move(*message));
+        receive(std::move(*message));
         return true;
+    }
+
+    /// Nothing unless the frame is a valid message from that replica to this replica.
+    std::optional<Message> decode_from(ReplicaId from, std::string_view frame) const {
+        std::optional<Message> message = decode_message<Message>(frame);
+        bool sound = message && message->from == from && message->to == endpoint_.options.id;
+        if (!sound || !is_within_limits(*message)) message.reset();
+        return message;
+    }
+
+    void receive(Message&& message) {
+        urgency_.on_receive(message);
+        received_.push_back(std::move(message));
     }
 
     typename Network::TlsWatcher tls_watcher_;
@@ -480,6 +529,7 @@ class PeerConnections {
     std::map<std::string, std::shared_ptr<Link>> join_links_;
     std::map<ReplicaId, Address> announced_addresses_;
     std::map<ReplicaId, Acknowledgement> reminders_;
+    std::vector<std::shared_ptr<Channel>> unflushed_sessions_;  // Filled by send_back().
     std::vector<Message> received_;
     Urgency<Append> urgency_;
     Term term_;  // Of what was sent last: this replica's, or one before.

@@ -71,7 +71,7 @@ class TlsSession {
         if (error) return 0;
         key_usage_.on_sent(count);
         // Liveness: reads wait until the update has left. The other side sends too little to be
-        // held up in the same way, because messages flow in one direction of a connection.
+        // held up in the same way, because an acceptor sends only acknowledgements and pongs.
         key_usage_.update_if_due(ssl_.get());
         return count;
     }
