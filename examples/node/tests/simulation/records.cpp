@@ -167,6 +167,9 @@ TEST_CASE("a_missing_or_damaged_record_is_named") {
     internal::ReleaseRecord record = internal::RecordText::parse(text);
     record.lists.front().snapshots.front().files["../outside"] = "";
     require_refusal(internal::RecordText::of(record), "its contents make no sense");
+    record = internal::RecordText::parse(text);
+    record.command.shape.front().children.push_back(1000);
+    require_refusal(internal::RecordText::of(record), "its contents make no sense");
     require_refusal(internal::RecordText::of({}), "its contents make no sense");
 }
 

@@ -152,7 +152,10 @@ class RecordText {
     }
 
     static bool is_sound(const ReleaseRecord& record) {
-        return !record.lists.empty() &&
+        for (const Shape* shape :
+             {&record.command.shape, &record.state.shape, &record.answer_shape})
+            if (!is_well_formed(*shape)) return false;
+        return !record.command.shape.empty() && !record.lists.empty() &&
                std::all_of(record.lists.begin(), record.lists.end(), [&](const RecordedList& list) {
                    return !list.inputs.empty() && !list.snapshots.empty() &&
                           list.snapshots.back().count == list.inputs.size() &&
