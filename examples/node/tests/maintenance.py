@@ -12,7 +12,7 @@ from harness import Process, wait_until
 from history import Workload
 from processes import main
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "guide/node_admin.md"
+GUIDE = pathlib.Path(__file__).resolve().parents[2] / "guide/node_operations.md"
 # The shell asks this test for what a supervisor does, and reads its commands and the test's replies from its input.
 SUPERVISOR = """
 set -euo pipefail
