@@ -15,7 +15,7 @@ last_legs=(asan determinism)
 ci_legs=(format lint workflows budget tests extended starter compat asan-services tsan tsan-services workloads node-ratchet
     current packages playground "${background_legs[@]}" "${last_legs[@]}")
 nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring
-    kubernetes planted)
+    kubernetes node-fuzz planted)
 
 leg_format() {
     tests/build/need clang-format
@@ -210,6 +210,17 @@ leg_node-soak() {
     "$build_dir/tests/node/simulation/node_soak" --options "$seed" 1000000 300
     "$build_dir/tests/node/simulation/node_soak" --upgrades "$seed" 1000000 300
     compiler=clang++ sanitize=address,undefined build_and_test node_simulation
+}
+
+# Other random choices each day; LITTLE_RAFT_SEED repeats them.
+leg_node-fuzz() {
+    local names
+    local -x LITTLE_RAFT_SEED=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)} LITTLE_RAFT_FUZZ_SECONDS=${LITTLE_RAFT_FUZZ_SECONDS:-60}
+    compiler=clang++ sanitize=address,undefined
+    configure
+    mapfile -t names < <(look_up 1 fuzz | grep '^node[.]')
+    echo "LITTLE_RAFT_SEED=$LITTLE_RAFT_SEED"
+    build_and_test "${names[@]}"
 }
 
 # ----- Running legs ------------------------------------------------------------------------------

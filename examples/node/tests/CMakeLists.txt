@@ -69,3 +69,6 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
 endif()
 
 add_subdirectory(simulation)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    add_subdirectory(fuzz)
+endif()

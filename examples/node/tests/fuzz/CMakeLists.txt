@@ -1,0 +1,22 @@
+# Each target of the fuzzer is a CTest test node.fuzz_NAME. The number of runs is fixed, so a test repeats.
+add_executable(fuzz_node main.cpp)
+# The depth of the stack varies between runs, and the other two only cost time.
+target_compile_options(fuzz_node PRIVATE -fsanitize=fuzzer -fno-sanitize-coverage=stack-depth,trace-cmp,indirect-calls)
+target_link_options(fuzz_node PRIVATE -fsanitize=fuzzer)
+target_link_libraries(fuzz_node PRIVATE little_raft::node little_raft_test_settings)
+
+function(little_raft_add_fuzz_test name runs)
+    little_raft_add_test(node.fuzz_${name} fuzz fuzz_node fuzz_node --target=${name} -runs=${runs})
+endfunction()
+little_raft_add_fuzz_test(msgpack 10000)
+little_raft_add_fuzz_test(handshake 10000)
+little_raft_add_fuzz_test(frames 5000)
+little_raft_add_fuzz_test(messages 10000)
+little_raft_add_fuzz_test(notes 10000)
+little_raft_add_fuzz_test(shapes 5000)
+little_raft_add_fuzz_test(admin 10000)
+little_raft_add_fuzz_test(segments 2000)
+little_raft_add_fuzz_test(snapshot 5000)
+little_raft_add_fuzz_test(types 2000)
+little_raft_add_fuzz_test(programs 2000)
+little_raft_add_fuzz_test(snapshot_types 2000)

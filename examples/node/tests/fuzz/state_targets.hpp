@@ -1,0 +1,108 @@
+// Targets for the node's own part of a snapshot: the members' programs, keys, sessions, and the
+// types of the program that saved it.
+#pragma once
+
+#include "little_raft/node/engine/state/replicated_state.hpp"
+#include "type_targets.hpp"
+
+namespace fuzz {
+
+/// Its command and its state are both a T. It answers each command with a text.
+template <class T>
+Service service_with_type() {
+    Service service;
+    service.apply = [](std::string_view) { return Answer{"an answer"}; };
+    service.shape = shape_of_machine<T>();
+    return service;
+}
+
+// ----- Programs, keys and sessions ---------------------------------------------------------------
+
+/// It runs an earlier program than a member in the seeds, so it checks commands.
+inline internal::ReplicatedState earlier_state(internal::ReplicatedState::OnReply on_reply = {}) {
+    static const Service service = service_with_type<EarlierValue>();
+    return {service, std::move(on_reply)};
+}
+
+/// The node's part of a snapshot, and a command.
+inline Seeds program_seeds() {
+    ClientId client;
+    auto state = earlier_state([&](const internal::SessionReply& reply) { client = reply.client; });
+    Seeds seeds;
+    auto apply = [&](const Proposal& entry) {
+        EXPECT(state.apply(entry, [] { return false; }));
+        for (const std::string& value : msgpack_seeds())
+            seeds.push_back(state.save_own() + separator + value);
+    };
+    std::string commands;
+    Writer out(commands);
+    const std::string with_key = to_bytes(internal::Conditions{"a key"}) + to_bytes(EarlierValue{});
+    internal::BatchItem{with_key, true}.put(out);
+    const internal::MemberProgram later{{1, 2}, shape_of_machine<Value>()};
+    apply({{}, 1, 0, OpenSession{}});
+    apply({client, 1, 1, internal::StampedBatch{SharedBytes(commands)}});
+    EXPECT(!state.runner().keys.empty());
+    apply({{}, 0, 0, internal::RecordPrograms{{{ReplicaId{2}, later}}}});
+    return seeds;
+}
+
+/// A state that loads is saved in a form that loads as the same state.
+inline void run_programs(std::string_view input) {
+    const std::vector<std::string_view> parts = split(input);
+    auto state = earlier_state(), copy = earlier_state();
+    try {
+        state.load_own(parts.front());
+    } catch (const std::runtime_error&) {
+        return;
+    }
+    copy.load_own(state.save_own());
+    EXPECT(copy.save_own() == state.save_own());
+    state.runner().types.begin_entry(Index{1});
+    try {
+        state.runner().types.on_command(parts.back(), false);
+    } catch (const internal::Unreadable&) {
+        EXPECT(!state.cluster.programs.empty());
+    }
+}
+
+// ----- The types of the writer -------------------------------------------------------------------
+
+/// The guard of such a service also records which parts of the command are in use.
+template <class T>
+Service service_with_database() {
+    Service service = service_with_type<T>();
+    service.decodes = [](std::string_view) { return true; };
+    return service;
+}
+
+/// The description of the types, and the user's state.
+inline Seeds snapshot_type_seeds() {
+    Seeds seeds;
+    for (const Service& service : {service_with_type<Value>(), service_with_database<Value>()})
+        for (const std::string& value : msgpack_seeds()) {
+            internal::TypeGuard writer(service);
+            writer.on_command(value, false);
+            seeds.push_back(writer.describe_snapshot() + separator + value);
+        }
+    return seeds;
+}
+
+/// Nothing but a refusal of the snapshot may come out.
+inline void run_snapshot_types(std::string_view input) {
+    static const Service readers[] = {service_with_database<EarlierValue>(),
+                                      service_with_database<Value>()};
+    const std::vector<std::string_view> parts = split(input);
+    auto read_state = [&](const auto& check) {
+        internal::StreamReader in(parts.back());
+        check(in);
+    };
+    for (const Service& reader : readers) {
+        try {
+            internal::TypeGuard(reader).on_snapshot(parts.front(), Index{1}, false)(read_state);
+        } catch (const internal::Unreadable& refusal) {
+            EXPECT(std::string_view(refusal.what()).find("cannot read") != input.npos);
+        }
+    }
+}
+
+}  // namespace fuzz
