@@ -59,14 +59,15 @@ inline std::optional<std::uint64_t> unpack_command(std::string_view body, Words&
 
 }  // namespace kv
 
-/// On the wire and on disk. An entry of the first version is as 0.1.0 has it.
+/// On the wire and on disk. An entry of the first version is as 0.1.0a and 0.1.0b have it.
 template <>
 struct little_raft::node::TransitionFormat<kv::Command> {
     /// No body begins so, since MessagePack does not use this byte.
     static constexpr std::string_view has_version = "\xc1";
 
-    /// Safety: 0.1.0 skips a body that it does not know. But it expects a number after the first
-    /// string, so it cannot decode an entry that has a version, and never acknowledges one.
+    /// Safety: 0.1.0a and 0.1.0b skip a body that they do not know. But they expect a number after
+    /// the first string, so they cannot decode an entry that has a version, and never acknowledge
+    /// such an entry.
     static void put(Writer& out, const kv::Command& command) {
         if (command.version > kv::first_version) out.bytes(has_version);
         out.bytes(*command.body).number(command.id.process).number(command.id.number);

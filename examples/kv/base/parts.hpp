@@ -33,7 +33,7 @@ inline void log_event(const node::Event& event) {
 /// Of TransportOptions::abilities; see server/forwarder.hpp.
 inline constexpr std::uint64_t ability_to_take_forwarded = 1;
 
-/// Those of version 0.1.0, so that a cluster is upgraded one replica at a time.
+/// Those of version 0.1.0a, so that a cluster is upgraded one replica at a time.
 inline TransportOptions default_transport_options() {
     TransportOptions options{.on_event = log_event,
                              .protocol = "little_raft kv 3",

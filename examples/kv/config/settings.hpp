@@ -361,7 +361,7 @@ class ConfigFile : public CLI::ConfigBase {
                                                  std::to_string(before->number));
     }
 
-    /// Version 0.1.0 ended every value at its first #. Safety: a replica that began anew elsewhere
+    /// Version 0.1.0a ended every value at its first #. Safety: a replica that began anew elsewhere
     /// would have forgotten what it promised.
     static void check_directory(const ConfigLine& line) {
         std::size_t end = line.value.find('#');

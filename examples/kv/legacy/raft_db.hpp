@@ -45,7 +45,7 @@ class RaftDb {
         end_conversion();
     }
 
-    /// For a step back to version 0.1.0.
+    /// For a step back to version 0.1.0a.
     void give_back() {
         take_over();
         const auto origin = origin_file_.read_value<node::Origin>();

@@ -222,7 +222,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     }
 
  private:
-    /// No client can send it: it is no command that find_command() knows, so version 0.1.0 skips
+    /// No client can send it: it is no command that find_command() knows, so version 0.1.0a skips
     /// it.
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.

@@ -61,7 +61,7 @@ struct Refusal {
     }
 };
 
-/// Version 0.1.0 does not: it ignores notes, or hangs up.
+/// Versions 0.1.0a and 0.1.0b do not: they ignore notes, or hang up.
 inline bool takes_forwarded_writes(const Transport::Peer& peer) {
     return peer.said && (peer.said->abilities & ability_to_take_forwarded) != 0;
 }

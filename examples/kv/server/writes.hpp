@@ -137,7 +137,7 @@ class Writes {
     }
 
  private:
-    /// Safety: version 0.1.0 skips entries that it does not know. It takes part in no first start,
+    /// Safety: version 0.1.0a skips entries that it does not know. It takes part in no first start,
     /// and in no cluster that has an identity.
     bool may_have_old_members() const {
         return server_.storage.identity().empty() && !server_.storage.is_marked();
@@ -217,7 +217,7 @@ class Writes {
         server_.needs_poll = true;
     }
 
-    /// By more than the clocks of replicas differ as a rule. Safety: version 0.1.0 knows no way
+    /// By more than the clocks of replicas differ as a rule. Safety: version 0.1.0a knows no way
     /// back for its clock, and where there is an identity, it takes no part.
     bool is_ahead(std::uint64_t wall) const {
         return server_.machine.store().time() > wall + 1000 && !server_.storage.identity().empty();

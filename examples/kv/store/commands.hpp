@@ -34,7 +34,7 @@ struct CommandSpec {
     /// far apart; 0 where there are none.
     int first_key = 0, last_key = 0, key_step = 0;
     bool grows = false;   ///< It may take more memory, so it is refused where there is none left.
-    bool is_new = false;  ///< It goes into the log, and version 0.1.0 cannot apply it.
+    bool is_new = false;  ///< It goes into the log, and version 0.1.0a cannot apply it.
     /// Safety: a new command of any kind names a new version here, since scripts see the table.
     std::uint64_t since = first_version;
 };

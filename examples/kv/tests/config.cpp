@@ -230,7 +230,7 @@ TEST_CASE("config_mistakes") {
 }
 
 TEST_CASE("config_directory") {
-    // Where version 0.1.0 took what follows a # for a comment, the data is not forgotten.
+    // Where version 0.1.0a took what follows a # for a comment, the data is not forgotten.
     TemporaryDirectory files;
     std::string path = (files.path() / "data").string();
     for (const auto& [data, text] : std::vector<std::pair<std::string, std::string>>{

@@ -1,5 +1,5 @@
-// A cluster's identity: replicas and data of another one are refused, and clusters of version 0.1.0
-// get one when they are upgraded.
+// A cluster's identity: replicas and data of another one are refused, and clusters of version
+// 0.1.0a get one when they are upgraded.
 #include <doctest/doctest.h>
 
 #include "faults.hpp"
@@ -121,7 +121,7 @@ TEST_CASE("upgrade") {
     for (std::size_t i : {0u, 1u, 2u}) CHECK(identity_of(cluster, i) == identity);
     workload.finish_and_check();
 
-    // From here on version 0.1.0 does not open the data, and is refused.
+    // From here on version 0.1.0a does not open the data, and is refused.
     stop(cluster, 2);
     cluster.set_server(settings.released);
     CHECK(downgrade(cluster, 2).output.find("cannot go back") != std::string::npos);
@@ -148,7 +148,7 @@ TEST_CASE("upgrade_before_start") {
     cluster.set_server(settings.server);
     for (std::size_t i : {0u, 1u, 2u}) cluster.start(i);
     CHECK(write(cluster, {"SET", "kept", "1"}).is("+OK"));
-    // Version 0.1.0 does not take a directory for empty that it has never had.
+    // Version 0.1.0a does not take a directory for empty that it has never had.
     stop(cluster, 1);
     cluster.set_server(settings.released);
     check_refuses_data(cluster, 1);

@@ -244,7 +244,7 @@ TEST_CASE("version_recovery") {
     }
 }
 
-/// From the second release, commit de9d032, one replica at a time.
+/// From 0.1.0b, commit de9d032, one replica at a time.
 TEST_CASE("upgrade_second_release") {
     REQUIRE(!settings.released.empty());
     check_replies_of_second_release();

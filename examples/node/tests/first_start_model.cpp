@@ -195,7 +195,7 @@ TEST_CASE("first_start_model") {
         bool loses_disks = model.chance(0.7);
         // Where disks are lost, two replicas often have begun without the third.
         if (loses_disks && model.chance(0.8)) {
-            // Marks of version 0.1.0 have no numbers.
+            // Marks of version 0.1.0b have no numbers.
             const Mark mark = model.chance(0.5) ? Mark{} : Mark{1, "an identity"};
             for (Replica& replica : model.replicas) replica.storage.mark = mark;
             for (std::size_t i : {0u, 1u}) model.replicas[i].storage.history = 1;

@@ -225,7 +225,7 @@ class Bootstrap {
         return found;
     }
     bool is_witness(const Peer& peer) const {
-        // kv_server 0.1.0 cannot say whether it has a log, nor whether this one votes.
+        // kv_server 0.1.0a cannot say whether it has a log, nor whether this one votes.
         if (!peer.said) return !bootstrap_.empty();
         return peer.said->disk == Introduction::log && (!bootstrap_.empty() || peer.said->you_vote);
     }

@@ -8,12 +8,12 @@
 namespace little_raft::node {
 
 /// The first leader proposes it through the log, in a new cluster before any client's write. It is
-/// that of the bootstrap marks, or random if those have none. Logs of kv_server 0.1.0 have no
+/// that of the bootstrap marks, or random if those have none. Logs of kv_server 0.1.0a have no
 /// identity. There a leader waits until every member is connected and knows of identities, since
 /// from then on that version is refused.
 ///
-/// A replica that went back to 0.1.0 at that very moment may have skipped the one in the log. If it
-/// leads later, it proposes what the others say, so that there is never a second one.
+/// A replica that went back to 0.1.0a at that very moment may have skipped the one in the log. If
+/// it leads later, it proposes what the others say, so that there is never a second one.
 ///
 /// Ask whenever the leader changes, and in each turn of the loop. Nothing: none is due.
 template <class Host = detail::SystemHost>

@@ -228,7 +228,7 @@ struct OwnAdministration {
 
 }  // namespace detail
 
-// The names of version 0.1.0.
+// The names of version 0.1.0b.
 using Wish = detail::AdminRequest;
 using WishReply = detail::AdminReply;
 using Note = detail::PeerMessage;

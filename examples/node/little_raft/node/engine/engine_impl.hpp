@@ -7,7 +7,7 @@
 #include <csignal>
 
 #include "../api/command_line.hpp"
-#include "../util/mailbox.hpp"  // Programs written for version 0.1.0 get it from here.
+#include "../util/mailbox.hpp"  // Programs written for version 0.1.0b get it from here.
 #include "../util/process.hpp"
 #include "engine.hpp"
 #include "loop.hpp"

@@ -73,7 +73,7 @@ StorageOptions storage_options(const NodeOptions& o) {
             .cluster_version_of_log_blocks = detail::version_of_programs};
 }
 
-/// Of version 0.1.0, which listened by IPv4 alone.
+/// Of version 0.1.0b, which listened by IPv4 alone.
 inline std::string interface_for(const std::string& host) {
     const std::string interface = detail::where_to_listen({}, {host}).host;
     return interface.empty() ? "0.0.0.0" : interface;

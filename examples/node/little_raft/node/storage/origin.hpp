@@ -30,7 +30,7 @@ struct Origin {
     bool marked = false;
     std::string identity;
     std::string next_identity;  ///< Drawn by a recovery: the only one that may replace `identity`.
-    // Version 0.1.0 ignores the following, and drops them when it writes the file.
+    // Version 0.1.0b ignores the following, and drops them when it writes the file.
     detail::BootstrapMark mark = {};
     std::set<std::string> former_addresses = {};  ///< From which a recovery has moved this replica.
     std::uint64_t session = 0;  ///< Of the last process, if the next one is to close it.
@@ -44,7 +44,7 @@ struct Origin {
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";
 
-    /// Version 0.1.0 refuses the second format, which is written once the directory needs more
+    /// Version 0.1.0b refuses the second format, which is written once the directory needs more
     /// than the first cluster version.
     template <class Disk = detail::PosixDisk>
     static detail::BasicCheckedFile<Disk> file_in(const std::string& directory) {

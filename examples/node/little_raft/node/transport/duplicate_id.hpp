@@ -8,7 +8,7 @@
 
 namespace little_raft::node {
 
-/// Begins the frame that tells a dialer of its twin. kv_server 0.1.0 does not listen to it.
+/// Begins the frame that tells a dialer of its twin. kv_server 0.1.0a does not listen to it.
 inline constexpr std::string_view twin_magic = "kv twin ";
 
 namespace detail {

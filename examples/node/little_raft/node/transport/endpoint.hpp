@@ -35,7 +35,7 @@ struct TransportOptions {
     std::size_t queue_max = std::size_t{64} << 20;  ///< Bytes that wait to be sent to one replica.
     EventHook on_event = print_event;
     std::string protocol = "little_raft node 1";  ///< Programs of different ones do not talk.
-    /// Without certificates there is no TLS, as in kv_server 0.1.0. Each frame carries a tag then:
+    /// Without certificates there is no TLS, as in kv_server 0.1.0a. Each frame carries a tag then:
     /// nobody can change, repeat or insert one, but everybody on the way can read them.
     bool unencrypted = false;
     /// What the program understands; see cluster/version_gate.hpp.

@@ -19,7 +19,8 @@ namespace little_raft::node {
 /// the nonce, so that the proofs cover it. Later it is a frame of its own, whenever it changes.
 ///
 /// This is how versions negotiate: a new ability is a new field at the end, and is used only
-/// towards a replica that has named it. kv_server 0.1.0 says nothing, and sends random bytes alone.
+/// towards a replica that has named it. kv_server 0.1.0a says nothing, and sends random bytes
+/// alone.
 struct Introduction {
     enum Disk : std::uint8_t {
         log,     ///< A log, or at least a term.

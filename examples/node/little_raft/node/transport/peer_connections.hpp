@@ -135,7 +135,7 @@ class PeerConnections {
     struct Peer {
         ReplicaId id;
         Address address;
-        std::optional<Introduction> said;  ///< Nothing: it is of kv_server 0.1.0.
+        std::optional<Introduction> said;  ///< Nothing: it is of kv_server 0.1.0a.
     };
     std::vector<Peer> peers() const {
         std::vector<Peer> found;

@@ -51,7 +51,7 @@ class SharedKey {
         return *static_cast<Keys*>(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), place()));
     }
 
-    /// Version 0.1.0 ignores the name, and gives each key the same one.
+    /// Version 0.1.0b ignores the name, and gives each key the same one.
     static unsigned find(SSL* ssl, const char* name, unsigned char* out, unsigned room) {
         const Keys& keys = keys_of(ssl);
         const Key& key = name && keys.back().name == name ? keys.back() : keys.front();

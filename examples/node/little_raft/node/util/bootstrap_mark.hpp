@@ -9,7 +9,7 @@ namespace little_raft::node::detail {
 
 struct BootstrapMark {
     /// Random, so a lost disk never gets the same one again. 0: an initial member ran version
-    /// 0.1.0, whose marks have no numbers.
+    /// 0.1.0b, whose marks have no numbers.
     std::uint64_t number = 0;
     /// A digest of the numbers of all initial members, which becomes the cluster's identity. Empty
     /// until they are known.

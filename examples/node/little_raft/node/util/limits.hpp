@@ -17,7 +17,7 @@ namespace detail {
 
 inline constexpr std::size_t key_bytes_max = 255;
 
-/// What version 0.1.0 understands; see cluster/version_gate.hpp.
+/// What version 0.1.0b understands; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
 
 /// The simulation lowers these, so that a short run reaches them.

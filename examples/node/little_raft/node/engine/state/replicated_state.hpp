@@ -217,7 +217,7 @@ class ReplicatedState {
         if (is_large && may_drop_answers()) sessions_.trim(entry.client, kept_answer_bytes_max_);
     }
 
-    /// Safety: version 0.1.0 would take a dropped answer for an empty result.
+    /// Safety: version 0.1.0b would take a dropped answer for an empty result.
     bool may_drop_answers() const { return cluster.version >= version_of_services; }
 
     /// The submitter has taken them, unless it gets this batch within a snapshot.
