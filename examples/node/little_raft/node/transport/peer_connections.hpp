@@ -350,7 +350,7 @@ class PeerConnections {
     }
 
     /// Uses the connection on which the entries have arrived. With data in both directions, TCP
-    /// needs no packets for its own acknowledgements, which halves the packets of a write. The
+    /// needs no packets for its own acknowledgements, which saves a quarter of the packets. The
     /// order does not matter, because the latest acknowledgement includes all earlier ones.
     /// False: the message must take the usual way.
     bool send_back(ReplicaId to, const Message& message) {
