@@ -65,15 +65,14 @@ class StateFiles {
         state_.runner().require_own_database();
         if (answers_) answers_->begin(state_.runner().cluster(), /*writes=*/!scratch_);
     }
-    /// Until the identity is known, a database that was found may be that of another cluster.
-    bool is_in_doubt() const {
-        return database_ && state_.runner().cluster().empty() &&
-               !state_.runner().is_database_of(to_hex(storage_.identity()));
-    }
+    /// Whether the database that was found must not be read or saved yet.
+    bool is_in_doubt() const { return database_ && (may_be_foreign() || has_unchecked_commands()); }
 
     /// Precondition: no entry is applied in part.
     Save begin_save(Target target) {
-        if (is_in_doubt()) throw std::runtime_error("the cluster's identity is not known yet");
+        if (may_be_foreign()) throw std::runtime_error("the cluster's identity is not known yet");
+        if (has_unchecked_commands())
+            throw std::runtime_error("the database has commands that the log has yet to reach");
         state_.cluster.saved_at = Disk::wall_time();
         state_.cluster.types_of_writer = state_.runner().types.describe_snapshot();
         std::string own =
@@ -157,6 +156,17 @@ class StateFiles {
     static CheckpointFront checkpoint_in(std::string_view front) {
         front.remove_suffix(checkpoint_suffix.size());
         return decoded<CheckpointFront>(front, "the snapshot");
+    }
+
+    /// Until the identity is known, a database that was found may be that of another cluster.
+    bool may_be_foreign() const {
+        return database_ && state_.runner().cluster().empty() &&
+               !state_.runner().is_database_of(to_hex(storage_.identity()));
+    }
+    /// After a rollback, only the replay shows whether this program knows the database's commands.
+    bool has_unchecked_commands() const {
+        return awaits_type_check_ &&
+               state_.runner().is_behind_database(state_.position().index + 1);
     }
 
     std::string path_of(const typename Storage::Snapshots::Reservation& name) const {
@@ -250,6 +260,8 @@ class StateFiles {
     void skip_up_to(const DatabasePosition& has, const DatabasePosition& of_snapshot) {
         const bool is_inherited = has == of_snapshot && has.cluster != state_.runner().cluster();
         state_.runner().skip_up_to(is_inherited ? DatabasePosition{} : has);
+        awaits_type_check_ =
+            has != of_snapshot && !scratch_ && state_.runner().types.follows_newer_program();
     }
 
     void read_state(const OpenSnapshot& snapshot, std::uint64_t begin,
@@ -279,7 +291,7 @@ class StateFiles {
     typename Storage::Snapshots::Reservation scratch_;
     std::optional<Database<Disk>> database_;
     std::optional<AnswerFile<Disk>> answers_;
-    bool has_warned_of_timer_ = false;
+    bool has_warned_of_timer_ = false, awaits_type_check_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -26,6 +26,7 @@ class StoredTypes {
             return;
         }
         log_ = {options.on_event};
+        has_database_ = Disk::exists(storage.directory() + "/state");
         bool has_commands = false;
         auto note = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
         last_index_ = storage.follow_found_log(note).last.index;
@@ -148,7 +149,9 @@ class StoredTypes {
                     "{}. None is stored here, but this program cannot share a cluster with a "
                     "replica that has the earlier types",
                     *place);
-            if (has_data) kept.push_back({earlier.shape, replaced_at, earlier.details});
+            // A database may have commands that the log has lost.
+            if (has_data || (has_database_ && !place))
+                kept.push_back({earlier.shape, replaced_at, earlier.details});
         }
     }
 
@@ -158,7 +161,7 @@ class StoredTypes {
     std::string shape_;
     Contents contents_;
     TypeHistory history_;
-    bool is_recorded_ = false;
+    bool is_recorded_ = false, has_database_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -39,12 +39,15 @@ class TypeGuard {
         if (service.decodes) usage_.emplace(own_.command_type());
         for (const auto& [type, last_index] : history_.commands)
             add_writer(earlier_, type, last_index);
+        follows_newer_program_ = !earlier_.empty();
     }
 
     /// A leader then proposes no timer.
     bool has_member_without_timers = false;
 
     const MachineShape& own() const { return own_; }
+    /// Whether this directory may have commands that this program cannot read whole.
+    bool follows_newer_program() const { return follows_newer_program_; }
 
     /// The members' shapes according to the log, and according to their own messages.
     void set_registered(const ProgramRegister& programs) {
@@ -186,6 +189,7 @@ class TypeGuard {
     std::optional<TypeUsage> usage_;
     std::vector<Writer> earlier_, registered_, announced_;
     std::uint64_t index_ = 0;  // Of the entry that is being applied.
+    bool follows_newer_program_ = false;
     bool is_register_in_use_ = false, watches_commands_ = false;
 };
 
