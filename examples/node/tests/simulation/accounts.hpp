@@ -146,7 +146,10 @@ class OnDisk {
     void open(const std::filesystem::path& directory) {
         account = Account<Types>::at_version(version_min);
         position_.clear();
-        for (const std::string& bytes : database_.open(directory.string())) {
+        const SimulatedDatabase::Records records = database_.open(directory.string());
+        // As a schema does, the first record tells other releases at which version it was made.
+        if (records.empty()) database_.append(node::to_bytes(Record{{}, {}, account.totals}));
+        for (const std::string& bytes : records) {
             Record record = node::from_bytes<Record>(bytes).value();
             position_ = std::move(record.position);
             if (record.number) account.history.push_back(*record.number);

@@ -56,7 +56,9 @@ inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
     setup.uses_time = setup.timers_store_position = true;
     if (setup.keeping == Keeping::bytes) setup.keeping = Keeping::streams_off_loop;
     // Before cluster version 4, only needs_version protects a program from new commands.
-    const bool has_old_library = setup.rollout->names_versions && random.one_in(3);
+    // A release without the oldest rules needs that cluster version from the beginning.
+    const bool has_old_library = setup.rollout->names_versions && random.one_in(3) &&
+                                 setup.rollout->releases.back().version_min == 1;
     setup.begins_with_old_program = has_old_library;
     setup.old_cluster_version = 3;
     const std::vector<Step::Kind> kinds = draw_upgrade_kinds(random);

@@ -264,7 +264,7 @@ class Computer {
             return;
         const std::string text = fmt::format("replica {} says: {}", id.value, fault);
         was_refused =
-            world_.upgrade_laws && world_.upgrade_laws->excuses_stop(run_->deployment, text);
+            world_.upgrade_laws && world_.upgrade_laws->excuses_stop(id, run_->deployment, text);
         world_.verdict.require(was_refused, "a replica on a working disk starts and runs",
                                [&] { return std::string(text); });
     }

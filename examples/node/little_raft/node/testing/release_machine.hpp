@@ -62,11 +62,14 @@ class ReleaseMachine final : public WatchedMachine {
         if (Process::current->is_alive) laws_.check_state(instance_.view());
     }
 
+    void count_received_snapshot() {
+        if (!is_watched() || !has_started()) return;
+        ++world_.reached[is_old() ? "a snapshot sent to the old program"
+                                  : "a snapshot sent to a new program"];
+    }
+
     void on_loaded() override {
         if (!is_watched()) return;
-        if (has_started())
-            ++world_.reached[is_old() ? "a snapshot sent to the old program"
-                                      : "a snapshot sent to a new program"];
         if (world_.ledger.awaits_recovery()) laws_.on_recovered(instance_.view().version());
         WatchedMachine::on_loaded();
     }
@@ -115,6 +118,7 @@ class ReleaseMachine final : public WatchedMachine {
         service.read_state = [this](StreamReader& in) {
             const Loan loan(*this);
             own_.read_state(in);
+            count_received_snapshot();
             on_loaded();
         };
     }
@@ -124,6 +128,7 @@ class ReleaseMachine final : public WatchedMachine {
             const Loan loan(*this);
             own_.database->open(directory);
             is_open_ = true;
+            count_received_snapshot();
             on_opened();
         };
         calls.checkpoint = [this](const std::string& directory) {

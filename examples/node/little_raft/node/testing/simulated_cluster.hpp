@@ -143,8 +143,16 @@ class SimulatedCluster {
             check_drafts(*computer);
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
-                world.upgrade_laws->on_version(status.node_version);
+                note_version(*computer, status);
         }
+    }
+
+    void note_version(const Computer& computer, const NodeStatus& status) {
+        world.upgrade_laws->on_version(status.node_version);
+        if (computer.is_initial_member()) return;
+        if (computer.run()->deployment.release == Rollout::old_release)
+            ++world.reached["a joined replica with the old program"];
+        if (status.node_version > 1) ++world.reached["a joined replica at a raised version"];
     }
 
     void check_services(const Computer& computer, const NodeStatus& status) {

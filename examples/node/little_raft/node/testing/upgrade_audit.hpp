@@ -30,10 +30,11 @@ class UpgradeAudit {
             if (releases_holds) release(known);
         }
         try_novelty();
+        drop_oldest_rules();
     }
 
  private:
-    static constexpr Duration patience = 60s, time_to_announce = 4s;
+    static constexpr Duration patience = 60s, time_to_announce = 4s, time_to_save = 10s;
 
     /// As the refusals advise.
     void replace_refused_programs() {
@@ -79,12 +80,9 @@ class UpgradeAudit {
 
     void count_situations() {
         ++world_.reached["an audit"];
-        for (const Computer* member : members_) {
-            if (member->deployment.release != Rollout::old_release) continue;
-            if (!member->is_initial_member())
-                ++world_.reached["a joined replica with the old program"];
-            if (member->has_run_new_release) ++world_.reached["a rollback that was accepted"];
-        }
+        for (const Computer* member : members_)
+            if (member->deployment.release == Rollout::old_release && member->has_run_new_release)
+                ++world_.reached["a rollback that was accepted"];
     }
 
     std::uint64_t lowest(const std::function<std::uint64_t(const Deployment&)>& version_of) const {
@@ -142,6 +140,22 @@ class UpgradeAudit {
         const auto error = await_outcome(attempt, {NodeError::unknown, NodeError::not_done});
         world_.verdict.require(!error, "a command that all members can read is done",
                                [this] { return last_error_; });
+    }
+
+    /// A snapshot follows each migration, so a release without the oldest rules must now start.
+    void drop_oldest_rules() {
+        const Deployment latest{world_.setup.rollout->releases.size() - 1};
+        const std::uint64_t version_min = laws_.release_of(latest).version_min;
+        if (version_min == 1 || laws_.version_in_force() < version_min) return;
+        await_version(version_min);
+        cluster_.run_for(time_to_save);
+        for (const Computer* member : members_) laws_.on_oldest_rules_obsolete(member->id);
+        Computer& at = any_member();
+        world_.tell(fmt::format("    replica {} drops the oldest rules", at.id.value));
+        at.deployment = latest;
+        at.crash(world_.random.one_in(2), {});
+        cluster_.run_for(1s);
+        ++world_.reached["old rules that were dropped"];
     }
 
     /// Nothing: the call has succeeded. A connection may still be silent, so the call is repeated

@@ -45,10 +45,18 @@ class UpgradeLaws {
         best.has_new_types |= release_of(deployment).has_new_types;
     }
 
+    /// The member has had the time to save a snapshot after its first migration.
+    void on_oldest_rules_obsolete(ReplicaId id) {
+        if (members_.contains(id)) members_[id].may_need_oldest_rules = false;
+    }
+
     /// Calls of release-version that may have had an effect.
     std::uint64_t possible_releases = 0;
 
-    void on_novelty(std::uint64_t number) { novelties_.insert(number); }
+    void on_novelty(std::uint64_t number) {
+        novelties_.insert(number);
+        if (!novelties_need_version(number)) early_novelties_.insert(number);
+    }
 
     /// The cluster has recorded the old release. If that release has a version of its own, a member
     /// may go back to it while that version is in force.
@@ -83,6 +91,7 @@ class UpgradeLaws {
                              refusal_law, [&] { return refusal.text; });
         if (!novelties_.contains(number)) return;
         ++reached_["a new command that was applied"];
+        if (version >= Rollout::version_of_novelties) early_novelties_.erase(number);
         verdict_.require(
             !novelties_need_version(number) || version >= Rollout::version_of_novelties,
             "a command waits for the version that it needs",
@@ -127,10 +136,13 @@ class UpgradeLaws {
     ///
     /// It may be the first to know of a higher version. That version's entry is committed then, so
     /// it precedes all commands that are submitted later.
-    bool excuses_stop(const Deployment& deployment, const std::string& text) {
+    bool excuses_stop(ReplicaId id, const Deployment& deployment, const std::string& text) {
         const Release& release = release_of(deployment);
         if (deployment.release == Rollout::new_release) return false;
-        if (release.version_min > 1) return ++reached_["a stop for lack of old rules"], true;
+        if (release.version_min > 1) {
+            ++reached_["a stop for lack of old rules"];
+            return !members_.contains(id) || members_[id].may_need_oldest_rules;
+        }
         if (would_lose_data(release)) return ++reached_["a stop for lack of new types"], true;
         if (release.version == newest_version()) return false;
         ++reached_["a stop outside the version in force"];
@@ -171,6 +183,7 @@ class UpgradeLaws {
     struct Abilities {
         std::uint64_t known = 1, offered = 1;
         bool has_new_types = false;
+        bool may_need_oldest_rules = true;
     };
     struct Refusal {
         std::uint64_t version;  // The highest that the release has.
@@ -183,8 +196,8 @@ class UpgradeLaws {
     std::uint64_t newest_version() const { return release_of({}).version; }
 
     bool would_lose_data(const Release& release) const {
-        if (release.has_new_types || rollout_.names_versions) return false;
-        return std::any_of(novelties_.begin(), novelties_.end(),
+        if (release.has_new_types) return false;
+        return std::any_of(early_novelties_.begin(), early_novelties_.end(),
                            [this](std::uint64_t number) { return !ledger_.is_denied(number); });
     }
 
@@ -193,8 +206,9 @@ class UpgradeLaws {
     const Rollout& rollout_;
     Reached& reached_;
     std::uint64_t in_force_ = 1, guarded_from_ = UINT64_MAX;
-    std::map<ReplicaId, Abilities> members_;  // Only those who certainly are members.
-    std::set<std::uint64_t> novelties_;       // The numbers of such commands.
+    std::map<ReplicaId, Abilities> members_;   // Only those who certainly are members.
+    std::set<std::uint64_t> novelties_;        // The numbers of such commands.
+    std::set<std::uint64_t> early_novelties_;  // Those that may apply before their version.
     std::vector<Refusal> refusals_;
     std::optional<Refusal> refused_recovery_;
 };

@@ -25,8 +25,7 @@ class UpgradeRun {
         if (step.kind == Step::submit_novelties) return submit_novelties(at, step);
         if (step.kind == Step::release_version)
             return cluster_.clients.release_version(at, step.lasts);
-        cluster_.run_for(std::max<Duration>(steps_.faults_end() - world_.scheduler.now(), 0s));
-        UpgradeAudit(cluster_).run(random.one_in(2));
+        audit(step);
     }
 
  private:
@@ -47,6 +46,11 @@ class UpgradeRun {
             fmt::format("    replica {} gets {}{}", at.id.value, release.text(),
                         deployment.hold ? fmt::format(", held at {}", *deployment.hold) : ""));
         at.deployment = deployment;
+        // The new process must not serve a state that it cannot read, even before it has a leader.
+        for (const Duration later : {0ms, 2ms, 100ms})
+            world_.scheduler.after(step.lasts / 8 + later, [&clients = cluster_.clients, &at] {
+                clients.read_local(at, 1s);
+            });
         if (at.run() && step.seed % 3 == 0) return at.stop(step.lasts / 8);
         at.crash(step.seed % 3 == 1, step.lasts / 8);
     }
@@ -63,6 +67,18 @@ class UpgradeRun {
         cluster_.run_for(3s);
         cluster_.clients.submit(cluster_.find(0), world_.draw_command(), 1s);
         cluster_.run_for(100ms);
+    }
+
+    /// Without needs_version, only the recorded types keep the way back open under a hold. So a
+    /// second audit follows, in which no member runs the old release any more.
+    void audit(const Step& step) {
+        cluster_.run_for(std::max<Duration>(steps_.faults_end() - world_.scheduler.now(), 0s));
+        UpgradeAudit(cluster_).run(Random(step.seed).one_in(2));
+        if (rollout_.names_versions || rollout_.releases.back().version == 1 ||
+            world_.upgrade_laws->version_in_force() > 1)
+            return;
+        hold_all(step);
+        UpgradeAudit(cluster_).run(/*releases_holds=*/false);
     }
 
     /// The entry of the upgrade is never committed, so it must not lock the old release out. A
