@@ -67,7 +67,7 @@ def replace(c, i, *program):
 
 
 def trial(c):
-    """Each program loads a snapshot of the other program."""
+    """Replica 3 gets the second program. A replica of each program falls behind, and catches up."""
     c.leave_behind(3)
     c.start(3, *HELD)
     c.insist(3, "get end")

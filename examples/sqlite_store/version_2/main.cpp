@@ -1,7 +1,7 @@
 // The second version of ../main.cpp. It has two more commands:
 //
 //     copy KEY SOURCE   gives KEY the value of the key SOURCE, and prints its length
-//     writes KEY        prints how often KEY has been written since the upgrade
+//     writes KEY        prints how often KEY has been written since the upgrade or its last erase
 #include "../terminal.hpp"
 #include "store.hpp"
 

@@ -39,7 +39,8 @@ class StoreV2 : public Store {
         return value.size();
     }
 
-    /// Counted since the upgrade. A read has no context, so it asks the database for its version.
+    /// Counted since the upgrade, or since the key was last erased. A read has no context, so it
+    /// asks the database for its version.
     std::string writes(const std::string& key) const {
         if (db_->run("PRAGMA user_version") == "0") return "0";
         return db_->run("SELECT writes FROM entries WHERE key = ?", {key}).value_or("0");
