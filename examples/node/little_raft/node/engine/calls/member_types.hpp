@@ -54,8 +54,8 @@ class MemberTypes {
         std::string shape;
         std::uint64_t connects;   // After another connect, the sender may be another process.
         Time answer_due = never;  // After this replica has asked again.
-        bool is_in_doubt =
-            false;  // No answer has come, so the sender may be back on version 0.2.0.
+        // No answer has come, so the sender may be back on version 0.2.0.
+        bool is_in_doubt = false;
     };
     /// The shapes that differ from this program's.
     struct Others {
@@ -74,7 +74,9 @@ class MemberTypes {
         if (is_overdue) said->is_in_doubt = true;
         if (!told_.insert(id).second && !is_overdue) return;
         context_.send(id, ShapeNotice{service_.shape, true});
-        if (said) said->answer_due = Env::now() + 2 * context_.options.election_timeout;
+        // A connect to any member repeats the question, and must not postpone the answer.
+        if (said && (said->answer_due == never || is_overdue))
+            said->answer_due = Env::now() + 2 * context_.options.election_timeout;
     }
 
     void tell_guard() {
@@ -145,8 +147,7 @@ class MemberTypes {
         if (!were_held && !members.empty() && service_.on_timer)
             context_.log.warn(
                 "the program of replica {} has no on_timer, so no timer fires until that replica "
-                "is "
-                "upgraded or removed",
+                "is upgraded or removed",
                 members.front());
     }
 
