@@ -60,7 +60,7 @@ TEST_CASE("malformed_types_of_a_snapshot_count_as_unknown") {
     const Shape own = ShapeBuilder::shape_of<Single>(), sound = ShapeBuilder::shape_of<Pair>();
     Service service;
     service.shape = to_bytes(MachineShape{own, own});
-    service.decodes = [](std::string_view) { return true; };
+    service.command_usage = std::make_shared<TypeUsage>(ShapeBuilder::type_of<Single>());
     auto load = [&](const SnapshotTypes& types) {
         const std::string state = to_bytes(Pair{1, 2});
         TypeGuard(service).on_snapshot(to_bytes(types), {1}, false)([&](const auto& check) {

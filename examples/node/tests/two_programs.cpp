@@ -36,7 +36,7 @@ struct Long {
     std::multiset<int> marks = {};
     std::optional<Limits> limits = Limits{};
     std::variant<int, std::pair<bool, std::chrono::seconds>> choice = std::pair(true, 2s);
-    Opaque opaque = {};
+    std::optional<Opaque> opaque = {};
 };
 
 TEST_CASE("programs_new_member_is_lost_unless_at_its_default") {
@@ -48,7 +48,7 @@ TEST_CASE("programs_new_member_is_lost_unless_at_its_default") {
                             {.marks = {0}},
                             {.limits = Limits{0.5, {1, -1}}},
                             {.choice = std::pair(true, 3s)},
-                            {.opaque = {"x"}}};
+                            {.opaque = Opaque{}}};
     int member = 2;
     for (const Long& value : changed) {
         const std::string wanted = fmt::format("member {} of two_programs::Long", member++);
@@ -56,6 +56,16 @@ TEST_CASE("programs_new_member_is_lost_unless_at_its_default") {
         CHECK(loss_of<std::vector<Short>>(std::deque{Long{}, value}) == wanted);
         CHECK(node::from_bytes<Short>(node::to_bytes(value)).has_value());
     }
+}
+
+struct Priced {
+    int amount = 0;
+    Opaque currency = {"EUR"};
+};
+
+TEST_CASE("programs_own_encoding_is_never_at_its_default") {
+    for (const char* currency : {"", "EUR", "USD"})
+        CHECK(loss_of<Short>(Priced{1, {currency}}) == "member 2 of two_programs::Priced");
 }
 
 struct Job {
@@ -141,7 +151,7 @@ TEST_CASE("programs_usage_names_what_an_older_type_lacks") {
     using New = std::variant<Long, After, std::string>;
     const auto lacking_after = [](const New& value) {
         TypeUsage first(ShapeBuilder::type_of<New>()), heir = first;
-        first.add(node::to_bytes(value));
+        first.add(value, node::to_bytes(value));
         CHECK(!heir.merge(first.record()));
         TypeUsage older(ShapeBuilder::type_of<std::variant<Short, Before>>());
         return older.merge(heir.record()).value_or("");
@@ -153,15 +163,63 @@ TEST_CASE("programs_usage_names_what_an_older_type_lacks") {
     CHECK(lacking_after("text") == "alternative 3");
 }
 
+struct Leaf {
+    After kind = After::put;
+    int factor = 1;
+};
+struct Folder : std::map<int, Folder> {};
+struct Branch {
+    std::vector<Branch> below = {};
+    std::map<std::string, std::optional<Leaf>> named = {};
+    std::array<std::variant<int, PlainAfter>, 2> choices = {};
+    std::tuple<std::set<Before>, std::vector<bool>, std::chrono::seconds> rest = {};
+    std::optional<Priced> price = {};
+    Folder folder = {};
+};
+
+TEST_CASE("programs_usage_reads_the_bytes_only_for_a_new_use") {
+    const Branch values[] = {{},
+                             {.below = {{}}},
+                             {.named = {{"a", std::nullopt}}},
+                             {.named = {{"a", Leaf{}}, {"b", Leaf{After::erase}}}},
+                             {.below = {{.named = {{"a", Leaf{After::erase, 2}}}}}},
+                             {.named = {{"a", Leaf{After::clear7}}}},
+                             {.choices = {1, 1}},
+                             {.choices = {1, open_after}},
+                             {.choices = {closed_after, 1}},
+                             {.rest = {{Before::put}, {true}, 1s}},
+                             {.rest = {{Before::put, Before::erase}, {}, 0s}},
+                             {.price = Priced{}},
+                             {.folder = {{{1, Folder{}}}}}};
+    TypeUsage of_bytes(ShapeBuilder::type_of<Branch>()), of_values = of_bytes;
+    for (const Branch& value : values) {
+        const std::string bytes = node::to_bytes(value);
+        CHECK(of_values.has_new_use(value) == (&value != values));
+        of_bytes.add(bytes);
+        of_values.add(value, bytes);
+        CHECK(node::to_bytes(of_values.record()) == node::to_bytes(of_bytes.record()));
+        of_values.add(value, bytes);
+        of_bytes.add(bytes);
+        CHECK(!of_values.has_new_use(value));
+    }
+}
+
+TEST_CASE("programs_usage_leaves_out_a_member_that_an_old_command_lacks") {
+    TypeUsage usage(ShapeBuilder::type_of<Priced>());
+    usage.add(Priced{1}, node::to_bytes(Short{1}));
+    CHECK(!TypeUsage(ShapeBuilder::type_of<Short>()).merge(usage.record()));
+}
+
+template <class C>
 struct Switch {
-    using Command = std::variant<Before>;
+    using Command = C;
     void apply(const Command&) {}
 };
 
 /// Why a Switch would stop at this command, if these programs have run in its directory before.
-template <class... Writers>
+template <class Own, class... Writers>
 std::string stop_at(const auto& command) {
-    Switch machine;
+    Switch<Own> machine;
     node::Service service = node::service_of(machine);
     service.type_history.commands = {{ShapeBuilder::type_of<Writers>(), 1}...};
     node::detail::TypeGuard guard(service);
@@ -175,12 +233,29 @@ std::string stop_at(const auto& command) {
 }
 
 TEST_CASE("programs_rollback_over_two_releases") {
+    using First = std::variant<Before>;
     using Second = std::variant<Before, Short>;
     using Third = std::variant<After, Short>;
-    CHECK(stop_at<Second, Third>(Third(After::erase)).empty());
-    CHECK(stop_at<Second, Third>(Third(After::clear7)).ends_with("--accept-changed-types once"));
+    CHECK(stop_at<First, Second, Third>(Third(After::erase)).empty());
+    CHECK(stop_at<First, Second, Third>(Third(After::clear7))
+              .ends_with("--accept-changed-types once"));
     // That option would not help.
-    CHECK(stop_at<Second, Third>(Third(Short{})).ends_with("alternative 2 (two_programs::Short)"));
+    CHECK(stop_at<First, Second, Third>(Third(Short{}))
+              .ends_with("alternative 2 (two_programs::Short)"));
+}
+
+template <class Options>
+struct WithOptions {
+    int amount = 0;
+    Options options = {};
+};
+
+TEST_CASE("programs_new_member_of_a_new_member") {
+    using Second = WithOptions<Short>;
+    using Third = WithOptions<ScaledJob::Size>;
+    CHECK(stop_at<Short, Second, Third>(Second{1}).empty());
+    CHECK(stop_at<Short, Second, Third>(Third{1}).empty());
+    CHECK(stop_at<Short, Second, Third>(Third{1, {0, 5}}).find("member 2") != std::string::npos);
 }
 
 struct Add {
@@ -342,6 +417,32 @@ TEST_CASE("programs_member_goes_back_to_a_library_that_announces_nothing") {
     check_contains(refusal_of(leader.submit(Ban{1})), "replica 2 presumably cannot read");
 }
 
+TEST_CASE("programs_restarts_of_one_member_do_not_hide_the_return_of_another") {
+    Scratch scratch;
+    NodeOptions first = without_snapshots(sole_voter(scratch));
+    NodeOptions second = joining(scratch, 2), third = joining(scratch, 3);
+    first.cluster_version_max = 3;
+    Node<Old>(first).submit(Add{1}).get();
+    first.election_timeout = 500ms;  // A restart takes less time.
+    Node<New> leader(first);
+    for (NodeOptions* options : {&second, &third}) {
+        Node<New> member(*options);
+        leader.add({options->id, options->address, true}).get();
+        member.submit(ScaledAdd{1}).get();
+        options->test_hooks.is_new = false;
+    }
+    Node<Silent> rolled_back(second);
+    CHECK(eventually([&] {
+        Node<New>(third).submit(ScaledAdd{1}).get();
+        try {
+            leader.submit(Ban{1}, {.in_term = NodeLeadership{}}).get();
+        } catch (const NodeError& error) {
+            return std::string(error.what()).find("replica 2 presumably") != std::string::npos;
+        }
+        return false;
+    }));
+}
+
 TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
     Scratch scratch;
     const NodeOptions usual = without_snapshots(sole_voter(scratch));
@@ -473,6 +574,18 @@ TEST_CASE("programs_database_is_past_a_new_command") {
         CHECK(fault_of<OldStore>(accepting(quiet)).empty());
         CHECK(fault_of<OldStore>(quiet).empty());
     }
+}
+
+TEST_CASE("programs_database_saves_a_new_command_without_a_restart") {
+    Scratch scratch;
+    {
+        Node<OnDisk<New::Command>> node(sole_voter(scratch));
+        node.submit(ScaledAdd{1}).get();
+        node.submit(ScaledAdd{1, 2}).get();
+        fill_snapshot(node, ScaledAdd{1});
+    }
+    check_contains(fault_of<OnDisk<Old::Command>>(sole_voter(scratch)),
+                   "the database has applied commands with member 2");
 }
 
 struct Declared {

@@ -71,7 +71,8 @@ inline void run_programs(std::string_view input) {
 template <class T>
 Service service_with_database() {
     Service service = service_with_type<T>();
-    service.decodes = [](std::string_view) { return true; };
+    service.command_usage =
+        std::make_shared<internal::TypeUsage>(internal::parse_shape(service.shape).command_type());
     return service;
 }
 
@@ -81,7 +82,7 @@ inline Seeds snapshot_type_seeds() {
     for (const Service& service : {service_with_type<Value>(), service_with_database<Value>()})
         for (const std::string& value : msgpack_seeds()) {
             internal::TypeGuard writer(service);
-            writer.on_command(value, false);
+            writer.on_command(value, /*is_in_database=*/true);
             seeds.push_back(writer.describe_snapshot() + separator + value);
         }
     return seeds;

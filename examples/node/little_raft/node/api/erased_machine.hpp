@@ -5,7 +5,7 @@
 #include "../codec/codec.hpp"
 #include "../codec/digest.hpp"
 #include "../codec/iostreams.hpp"
-#include "../codec/shape.hpp"
+#include "../codec/type_usage.hpp"
 #include "declared_versions.hpp"
 #include "machine_concepts.hpp"
 #include "request.hpp"
@@ -91,9 +91,14 @@ namespace detail {
 
 template <class M>
 void add_apply(Service& service, M& machine) {
-    const auto apply = [&machine](std::string_view bytes, const NodeApplyContext& context = {}) {
+    if constexpr (IsOnDisk<M>)
+        service.command_usage =
+            std::make_shared<TypeUsage>(ShapeBuilder::type_of<typename M::Command>());
+    const auto apply = [&machine, usage = service.command_usage](
+                           std::string_view bytes, const NodeApplyContext& context = {}) {
         return detail::with_blank<typename M::Command>([&](auto& command) {
             detail::decode_or_throw(command, bytes, "a command");
+            if constexpr (IsOnDisk<M>) usage->add(command, bytes);
             return node::apply_to(machine, command, context);
         });
     };

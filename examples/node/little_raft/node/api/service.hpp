@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SERVICE_HPP
 
 #include <functional>
+#include <memory>
 
 #include "../codec/streams.hpp"
 #include "../codec/type_history.hpp"
@@ -43,6 +44,8 @@ struct Conditions {
     /// gets into the log.
     std::uint64_t needs_version = 0;
 };
+
+class TypeUsage;
 
 struct StateDigest {
     std::uint64_t value = 0;
@@ -87,8 +90,10 @@ struct Service {
     std::function<void(const NodeApplyContext&)> on_upgrade = {};
     /// Replicas compare their answers, or their states, only if these are equal. 0: unknown.
     std::uint64_t answer_type = 0, state_type = 0;
-    /// Of an on-disk machine: whether it can read a command. The commands must follow `shape`.
+    /// Of an on-disk machine: whether it can read a command.
     std::function<bool(std::string_view command)> decodes = {};
+    /// Of an on-disk machine. `apply` adds each command to it.
+    std::shared_ptr<detail::TypeUsage> command_usage = {};
     detail::TypeHistory type_history = {};  ///< The engine sets it.
 
     detail::ProgramVersions versions(std::uint64_t hold = 0) const {

@@ -10,9 +10,8 @@ namespace little_raft::node::detail {
 /// Of parts within parts. Safety: no input can exhaust the stack of code that follows a shape.
 inline constexpr int shape_depth_max = 4 * codec::depth_max;
 
-/// It computes from the bytes what Digest::add computes from the value. Nobody knows the default of
-/// a class with its own encoding, nor a default of version 0.2.0. There, zeros count as the
-/// default.
+/// It computes from the bytes what Digest::add computes from the value. Version 0.2.0 has recorded
+/// no defaults, so zeros count as its defaults.
 class DefaultCheck {
  public:
     /// Reads member `index` of the struct at `place`. In is a Reader or a StreamReader.
@@ -23,7 +22,7 @@ class DefaultCheck {
         Digest digest;
         check.add(in, type.shape.at(place).children.at(index), digest, 0);
         const std::vector<std::uint64_t>& defaults = type.details_of(place).defaults;
-        if (check.has_own_bytes_) return false;
+        if (check.has_unknown_part_) return false;
         return index < defaults.size() ? digest.value() == defaults[index] : check.is_zero_;
     }
 
@@ -36,7 +35,8 @@ class DefaultCheck {
         if (depth > shape_depth_max) return in.refuse();
         if (ShapeChange::is_counted(part)) return add_items(in, place, digest, depth + 1);
         if (part.kind == ShapePart::encoded_by_user) {
-            has_own_bytes_ |= in.bytes().find_first_not_of('\0') != std::string_view::npos;
+            in.bytes();
+            has_unknown_part_ = true;
         } else if (part.kind == ShapePart::string) {
             const std::string_view text = in.bytes();
             is_zero_ &= text.empty();
@@ -45,6 +45,7 @@ class DefaultCheck {
             in.nested([&](In& inner) {
                 for (const std::uint32_t member : part.children)
                     if (inner.has_more()) add(inner, member, digest, depth + 1);
+                has_unknown_part_ |= inner.has_more();
             });
         } else {
             const std::uint64_t number = in.number();
@@ -76,7 +77,9 @@ class DefaultCheck {
     }
 
     const DescribedType& type_;
-    bool is_zero_ = true, has_own_bytes_ = false;
+    bool is_zero_ = true;
+    // A class with its own encoding, or a member of a later program. Its default is unknown.
+    bool has_unknown_part_ = false;
 };
 
 }  // namespace little_raft::node::detail

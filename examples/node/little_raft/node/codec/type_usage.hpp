@@ -33,9 +33,52 @@ class TypeUsage {
 
     Record record() const { return {type_.shape, uses_}; }
 
+    void clear() { std::fill(uses_.begin(), uses_.end(), Use{}); }
+
+    /// This costs as much as decoding the bytes.
     void add(std::string_view bytes) {
         Reader in(bytes);
         walk(in, 0, 0);
+    }
+    /// The same for bytes that were decoded to `value`, but cheap unless the value has a new use.
+    /// Only the bytes show which members an older writer has left out.
+    template <class T>
+    void add(const T& value, std::string_view bytes) {
+        if (has_new_use(value)) add(bytes);
+    }
+
+    /// Whether the value holds a part that is unused so far. T is the type at `place`. This follows
+    /// codec::put case by case.
+    template <class T>
+    bool has_new_use([[maybe_unused]] const T& value,
+                     [[maybe_unused]] std::uint32_t place = 0) const {
+        [[maybe_unused]] const std::uint32_t* children = type_.shape[place].children.data();
+        if constexpr (!has_parts_to_use<T>()) {
+            return false;
+        } else if constexpr (std::is_enum_v<T>) {
+            const auto number = static_cast<std::uint64_t>(value);
+            const auto unused = type_.details[place].enumerators & ~uses_[place].enumerators;
+            return number < enumerator_limit && (unused >> number & 1) != 0;
+        } else if constexpr (codec::is_a<T, std::optional>) {
+            return value && has_new_use(*value, children[0]);
+        } else if constexpr (codec::is_a<T, std::variant>) {
+            auto in_held = [&](const auto& held) {
+                return has_new_use(held, children[value.index()]);
+            };
+            return value.index() >= uses_[place].children || std::visit(in_held, value);
+        } else if constexpr (has_items<T>) {
+            for (const typename T::value_type& item : value)
+                if (has_new_use(item, children[0])) return true;
+            return false;
+        } else if constexpr (codec::Tuple<T>) {
+            return std::apply(
+                [&](const auto&... item) { return (has_new_use(item, *children++) || ...); },
+                value);
+        } else {
+            return node::with_fields(value, [&](const auto&... member) {
+                return members_have_new_use(place, member...);
+            });
+        }
     }
 
     /// Adds what another program has recorded. Returns a used part that this type lacks, if any.
@@ -59,6 +102,41 @@ class TypeUsage {
     }
 
  private:
+    template <class T>
+    static constexpr bool has_items = codec::Container<T> ||
+                                      (codec::Tuple<T> && requires(const T& all) { all.size(); });
+
+    /// False for a type that holds no enum, variant or struct, so that its items get no visit.
+    /// `Levels` ends the search in a recursive type.
+    template <class T, int Levels = 4>
+    static constexpr bool has_parts_to_use() {
+        if constexpr (codec::EncodesItself<T> || WrittenAsIs<T>)
+            return false;
+        else if constexpr (Levels > 0 && (has_items<T> || codec::is_a<T, std::optional>))
+            return has_parts_to_use<std::remove_cv_t<typename T::value_type>, Levels - 1>();
+        else if constexpr (codec::is_a<T, std::pair>)
+            return has_parts_to_use<std::remove_cv_t<typename T::first_type>, Levels>() ||
+                   has_parts_to_use<typename T::second_type, Levels>();
+        else
+            return !std::is_arithmetic_v<T> && !std::is_empty_v<T> &&
+                   !codec::is_a<T, std::chrono::duration> &&
+                   !codec::is_a<T, std::chrono::time_point>;
+    }
+
+    bool members_have_new_use(std::uint32_t place, const auto&... members) const {
+        const std::uint64_t used = uses_[place].children;
+        const std::uint32_t* children = type_.shape[place].children.data();
+        std::size_t index = 0;
+        if (used == sizeof...(members)) return (has_new_use(members, children[index++]) || ...);
+        const std::vector<std::uint64_t>& defaults = type_.details[place].defaults;
+        const auto is_new = [&](const auto& member, std::size_t at) {
+            if (at < used) return has_new_use(member, children[at]);
+            Digest digest;
+            return digest.add(member).value() != defaults[at] || digest.is_partial;
+        };
+        return defaults.empty() || (is_new(members, index++) || ...);
+    }
+
     void use_children(std::uint32_t place, std::uint64_t count) {
         uses_[place].children = std::max(uses_[place].children, count);
     }

@@ -195,7 +195,7 @@ class CommandRunner {
         }
         const bool is_applied = service_.database && is_in_database(number);
         try {
-            if (types.watches_commands()) types.on_command(bytes, is_applied);
+            if (is_applied || types.watches_commands()) types.on_command(bytes, is_applied);
         } catch (const Unreadable& wrong) {
             throw_not_applied(id, wrong);
         }

@@ -36,7 +36,7 @@ class TypeGuard {
     /// The service outlives this.
     explicit TypeGuard(const Service& service)
         : service_(service), own_(parse_shape(service.shape)) {
-        if (service.decodes) usage_.emplace(own_.command_type());
+        if (usage_) usage_->clear();
         for (const auto& [type, last_index] : history_.commands)
             add_writer(earlier_, type, last_index);
         follows_newer_program_ = !earlier_.empty();
@@ -67,10 +67,9 @@ class TypeGuard {
         // Without the register, the other members may still run what has run here before.
         if (is_register_in_use_ && !earlier_.empty())
             std::erase_if(earlier_, [&](const Writer& one) { return one.last_index < index_; });
-        watches_commands_ =
-            usage_ || !earlier_.empty() || !registered_.empty() || !announced_.empty();
+        watches_commands_ = !earlier_.empty() || !registered_.empty() || !announced_.empty();
     }
-    /// False: on_command() need not be called for this entry.
+    /// False: on_command() is needed only for commands that the database has already.
     bool watches_commands() const { return watches_commands_; }
 
     /// Called before the command is applied or passed over. Throws Unreadable.
@@ -80,7 +79,7 @@ class TypeGuard {
         if (is_in_database && !is_accepted && service_.decodes && !service_.decodes(bytes))
             throw_unreadable("a command");
         if (!is_accepted) check_command(bytes);
-        if (usage_) usage_->add(bytes);
+        if (is_in_database && usage_) usage_->add(bytes);  // Otherwise Service::apply adds it.
     }
 
     // ----- Snapshots -----------------------------------------------------------------------------
@@ -186,7 +185,7 @@ class TypeGuard {
     const Service& service_;
     const TypeHistory& history_ = service_.type_history;
     MachineShape own_;
-    std::optional<TypeUsage> usage_;
+    std::shared_ptr<TypeUsage> usage_ = service_.command_usage;
     std::vector<Writer> earlier_, registered_, announced_;
     std::uint64_t index_ = 0;  // Of the entry that is being applied.
     bool follows_newer_program_ = false;
