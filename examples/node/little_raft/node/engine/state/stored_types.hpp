@@ -4,6 +4,7 @@
 #define LITTLE_RAFT_NODE_STORED_TYPES_HPP
 
 #include "../../api/options.hpp"
+#include "../../api/service.hpp"
 #include "../../codec/loss_check.hpp"
 #include "../../codec/type_history.hpp"
 #include "../../storage/storage.hpp"
