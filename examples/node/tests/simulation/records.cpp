@@ -218,6 +218,7 @@ TEST_CASE("upgrade_of_a_plain_machine") {
     finds(Mistake::random_migration, {unequal_migration, "the upgrade to version 2"});
     finds(Mistake::migration_by_hash_order, {unequal_migration, "member 4"});
     finds(Mistake::migration_throws, {"fails in or after the migration", "too many accounts"});
+    finds(Mistake::migration_throws_a_number, {"in or after the migration", "no std::exception"});
 }
 
 TEST_CASE("upgrade_with_changed_types") {
@@ -339,6 +340,9 @@ TEST_CASE("upgrade_with_own_bytes") {
     require_pass(check_node_upgrade<Tally<2>>(file.path));
     file.require_finding<Tally<2>>(Mistake::changed_effect, {changed_command, "after command 1,"});
     file.require_finding<Tally<2>>(Mistake::misreads_old_format, {changed_snapshot});
+    file.require_finding<Tally<2>>(Mistake::load_throws_a_number, {"no std::exception"});
+    const WithMistake scope(Mistake::load_throws_a_number);
+    require_report(record_node<Tally<1>>(draw_number, RecordFile().path), {"no std::exception"});
 }
 
 TEST_CASE("upgrade_with_timers_and_streams") {
@@ -391,6 +395,10 @@ TEST_CASE("check_node_finds_mistakes_of_new_versions") {
                                             {"a random number", upgrade});
     require_finding_of_check_node<Ledger<>>(draw_command, Mistake::migration_throws,
                                             {"on_node_upgrade throws", "too many accounts"});
+    require_finding_of_check_node<Ledger<>>(draw_command, Mistake::migration_throws_a_number,
+                                            {"on_node_upgrade throws", "no std::exception"});
+    require_finding_of_check_node<Ledger<>>(draw_command, Mistake::migration_reads_seconds,
+                                            {"Replicas would differ"});
     require_finding_of_check_node<Tally<2>>(draw_number, Mistake::unsaved_member,
                                             {"a member is missing from save()", upgrade});
     require_finding_of_check_node<Meter<2>>(draw_number, Mistake::migration_without_position,

@@ -1,6 +1,7 @@
 // Successive releases of some machines. A later release makes the mistake that `mistake` names.
 #pragma once
 
+#include <ctime>
 #include <deque>
 #include <fstream>
 #include <unordered_set>
@@ -27,11 +28,14 @@ enum class Mistake {
     random_migration,
     migration_by_hash_order,
     migration_throws,
+    migration_throws_a_number,
+    migration_reads_seconds,
     migration_without_position,
     new_rule_is_random,
     unsaved_member,
     changed_timer,
     refuses_old_format,
+    load_throws_a_number,
     misreads_old_format,
     loads_on_top,
     loses_old_position,
@@ -138,6 +142,8 @@ struct Ledger {
     void on_node_upgrade(const NodeApplyContext& context) {
         if (mistake == Mistake::migration_throws && balances.size() > 2)
             throw std::runtime_error("too many accounts");
+        if (mistake == Mistake::migration_throws_a_number) throw 1;
+        if (mistake == Mistake::migration_reads_seconds) income = std::time(nullptr);
         if (mistake == Mistake::random_migration) income = outside_number();
         if (mistake == Mistake::migration_by_hash_order && !balances.empty())
             income = balances.begin()->first;
@@ -311,6 +317,7 @@ struct Tally {
     }
     std::string save() const { return std::to_string(sum); }
     void load(std::string_view bytes) {
+        if (mistake == Mistake::load_throws_a_number) throw 1;
         sum = mistake == Mistake::misreads_old_format ? 0 : std::stoi(std::string(bytes));
     }
 

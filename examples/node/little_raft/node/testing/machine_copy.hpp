@@ -104,6 +104,11 @@ struct MachineCopy {
         } catch (const std::exception& thrown) {
             throw NamedFault(upgrade_throws, fmt::format("the upgrade to version {} throws: {}",
                                                          context.version, thrown.what()));
+        } catch (...) {
+            throw NamedFault(
+                upgrade_throws,
+                fmt::format("the upgrade to version {} throws what is no std::exception",
+                            context.version));
         }
     }
 };

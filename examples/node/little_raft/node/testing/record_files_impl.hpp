@@ -58,6 +58,9 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
         return {true, record_and_write(subject, file, settings)};
     } catch (const std::exception& thrown) {
         return {false, fmt::format("Cannot record {}: {}", whole_path(file), thrown.what())};
+    } catch (...) {
+        return {false, fmt::format("Cannot record {}: the machine throws what is no std::exception",
+                                   whole_path(file))};
     }
 }
 

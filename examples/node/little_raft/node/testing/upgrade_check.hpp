@@ -29,12 +29,17 @@ class UpgradeCheck {
         } catch (const ReplayFailure& failure) {
             return report(failure);
         } catch (const std::exception& thrown) {
-            return report({{"the machine throws outside apply", "check_node may tell more."},
-                           fmt::format("The exception says: {}\n", thrown.what())});
+            return report(
+                {other_exception, fmt::format("The exception says: {}\n", thrown.what())});
+        } catch (...) {
+            return report({other_exception, "It throws what is no std::exception.\n"});
         }
     }
 
  private:
+    static constexpr UpgradeFault other_exception{"the machine throws outside apply",
+                                                  "check_node may tell more."};
+
     testing::NodeCheck report(const ReplayFailure& failure) const {
         return {false,
                 fmt::format("This program cannot follow the release that recorded {}, because "
