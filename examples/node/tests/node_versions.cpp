@@ -65,6 +65,10 @@ class Programs {
     std::map<std::uint64_t, NodeOptions> options;
     /// If it is set, it replaces the machine's hook from the next start on.
     std::function<void(const NodeApplyContext&)> hook;
+    /// From the next start on, a database throws instead of storing this word.
+    std::string fails_at;
+    /// From the next start on, it is called with the directory of a database that was just opened.
+    std::function<void(const fs::path&)> after_open;
 
     void start(std::uint64_t id, Versions program) {
         stop(id);
@@ -86,6 +90,12 @@ class Programs {
     NodeStatus status(std::uint64_t id) const { return engines_.at(id)->status(); }
     bool reaches(std::uint64_t id, std::uint64_t version) const {
         return eventually([&] { return status(id).node_version == version; });
+    }
+    bool stops(std::uint64_t id) const {
+        return eventually([&] { return status(id).stopped; });
+    }
+    fs::path database_of(std::uint64_t id) const {
+        return fs::path(options.at(id).directory) / "state";
     }
     /// Waits until replica `id` names these members as holding the upgrade back.
     bool waits_for(std::uint64_t id, const std::map<std::uint64_t, std::string>& expected) const {
@@ -124,6 +134,12 @@ class Programs {
         service.version_min = program.min;
         service.version_max = program.max;
         if (hook) service.on_upgrade = hook;
+        on_disk->fails_at = fails_at;
+        if (after_open)
+            service.database->open = [on_disk, then = after_open](const fs::path& directory) {
+                on_disk->open(directory);
+                then(directory);
+            };
         if (is_on_disk_) return {service, on_disk};
         return {service, plain};
     }
@@ -258,7 +274,7 @@ static void get_past_a_failing_hook(bool is_on_disk) {
     CHECK(cluster.submit(1, "a") == "a1");
     cluster.hook = [](const NodeApplyContext&) { throw std::runtime_error("no such column"); };
     cluster.start(1, {1, 2});
-    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    REQUIRE(cluster.stops(1));
     CHECK(has(cluster.status(1).fault, "upgrade.2 failed (correct on_node_upgrade"));
     CHECK(has(cluster.status(1).fault, "--alone --skip upgrade.2): no such column"));
     CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
@@ -298,7 +314,7 @@ TEST_CASE("versions_old_program_stops_at_the_entry") {
     cluster.recover(replay, {1, 2});  // It locks no program out.
 
     cluster.start(1, {1, 1});
-    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    REQUIRE(cluster.stops(1));
     CHECK(has(cluster.status(1).fault, "the cluster is at version 2"));
     CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
     cluster.start(1, {1, 2});
@@ -337,7 +353,7 @@ TEST_CASE("versions_hook_of_a_database_must_store_the_position") {
     Programs cluster(1, /*is_on_disk=*/true);
     cluster.hook = [](const NodeApplyContext&) {};
     cluster.start(1, {1, 2});
-    REQUIRE(eventually([&] { return cluster.status(1).stopped; }));
+    REQUIRE(cluster.stops(1));
     CHECK(has(cluster.status(1).fault, "on_node_upgrade must store context.position()"));
 }
 
@@ -377,7 +393,7 @@ TEST_CASE("versions_replica_without_the_old_rules_joins_a_short_log") {
 TEST_CASE("versions_empty_database_of_another_minimum_is_made_anew") {
     Programs cluster(1, /*is_on_disk=*/true);
     cluster.options[2] = joining(cluster.scratch, 2);
-    const fs::path schema = fs::path(cluster.options[2].directory) / "state" / "schema";
+    const fs::path schema = cluster.database_of(2) / "schema";
     const auto keeps_schema = [&](Versions creator, Versions next) {
         cluster.start(2, creator);
         std::ofstream(schema) << creator.min;
@@ -387,6 +403,8 @@ TEST_CASE("versions_empty_database_of_another_minimum_is_made_anew") {
     CHECK(!keeps_schema({1, 1}, {2, 2}));
     CHECK(!keeps_schema({2, 2}, {1, 2}));
     CHECK(!keeps_schema({2, 2}, {1, 1}));
+    CHECK(keeps_schema({2, 2}, {2, 3}));
+    CHECK(keeps_schema({1, 1}, {1, 2}));
     CHECK(keeps_schema({1, 1}, {1, 1}));
 
     cluster.start(1, {1, 1});
@@ -394,6 +412,130 @@ TEST_CASE("versions_empty_database_of_another_minimum_is_made_anew") {
     CHECK(cluster.submit(2, "a") == "a1");
     cluster.start(2, {1, 1});
     CHECK(cluster.submit(2, "b") == "a1b1");
+}
+
+TEST_CASE("versions_empty_database_of_an_interrupted_start_is_made_anew") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    const fs::path schema = cluster.database_of(1) / "schema";
+    cluster.after_open = [&](const fs::path&) {
+        std::ofstream(schema) << "unknown";
+        throw std::runtime_error("interrupted");
+    };
+    CHECK_THROWS_WITH(cluster.start(1, {2, 2}), doctest::Contains("interrupted"));
+    cluster.after_open = nullptr;
+    std::atomic<bool> is_logged = false;
+    cluster.options[1].on_event = [&](const node::Event& event) {
+        if (has(event.text, "is replaced by an empty database")) is_logged = true;
+    };
+    SUBCASE("by an earlier program") { cluster.start(1, {1, 1}); }
+    SUBCASE("by the same program") { cluster.start(1, {2, 2}); }
+    cluster.stop(1);
+    CHECK(!fs::exists(schema));
+    CHECK(is_logged.load());
+}
+
+TEST_CASE("versions_database_without_a_position_outlasts_a_trial_and_a_failed_migration") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    const fs::path initial_data = cluster.database_of(1) / "initial";
+    fs::create_directories(cluster.database_of(1));
+    std::ofstream(initial_data) << "data";
+    cluster.start(1, {1, 1});
+    cluster.start(1, {1, 2, 1});
+    cluster.fails_at = "^2";
+    cluster.start(1, {1, 2});
+    REQUIRE(cluster.stops(1));
+    cluster.fails_at.clear();
+    cluster.start(1, {1, 2});
+    CHECK(cluster.submit(1, "a") == "^2a2");
+    CHECK(fs::exists(initial_data));
+}
+
+TEST_CASE("versions_migrations_of_the_first_entry_continue_in_another_program") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    cluster.start(1, {3, 3});
+    CHECK(cluster.submit(1, "a") == "a3");
+    const auto rebuild = [&](Versions first, const char* fails_at, Versions second) {
+        cluster.stop(1);
+        fs::remove_all(cluster.database_of(1));
+        cluster.fails_at = fails_at;
+        cluster.start(1, first);
+        REQUIRE(cluster.stops(1));
+        std::ofstream(cluster.database_of(1) / "schema") << first.min;
+        cluster.fails_at.clear();
+        cluster.start(1, second);
+        return cluster.submit(1, "b");
+    };
+    SUBCASE("the same minimum") { CHECK(rebuild({1, 3}, "^3", {1, 3}) == "^2^3a3b3"); }
+    SUBCASE("a higher minimum") { CHECK(rebuild({1, 3}, "^3", {2, 3}) == "^2^3a3b3"); }
+    SUBCASE("a lower minimum") { CHECK(rebuild({2, 3}, "a3", {1, 3}) == "^3a3b3"); }
+    SUBCASE("after all migrations") { CHECK(rebuild({1, 3}, "a3", {3, 3}) == "^2^3a3b3"); }
+    SUBCASE("without the second migration") { CHECK(rebuild({1, 3}, "^3", {3, 3}) == "a3b3"); }
+    SUBCASE("without the first migration") {
+        CHECK(rebuild({1, 3}, "^2", {2, 3}) == "^3a3b3");
+        CHECK(!fs::exists(cluster.database_of(1) / "schema"));
+    }
+}
+
+TEST_CASE("versions_snapshot_without_a_position_replaces_a_partly_migrated_database") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    const std::string directory = cluster.options[1].directory;
+    const fs::path partly_migrated = cluster.scratch.path + "/partly_migrated";
+    cluster.start(1, {3, 3});
+    REQUIRE(eventually([&] {
+        return !node::Origin::read_from<node::detail::PosixDisk>(directory)
+                    .value()
+                    .identity.empty();
+    }));
+    cluster.fails_at = "^3";
+    cluster.start(1, {1, 3});
+    REQUIRE(cluster.stops(1));
+    const Index last = cluster.status(1).raft.last_log_index;
+    cluster.stop(1);
+    fs::rename(cluster.database_of(1), partly_migrated);
+    cluster.options[1].snapshot_every = 1;
+    cluster.start(1, {3, 3});
+    REQUIRE(eventually([&] { return cluster.status(1).raft.snapshot.index >= last; }));
+    cluster.stop(1);
+    // Now it is a replica that has stored a leader's snapshot, and was killed before it loaded
+    // that.
+    fs::remove_all(cluster.database_of(1));
+    fs::rename(partly_migrated, cluster.database_of(1));
+    cluster.start(1, {1, 3});
+    CHECK(cluster.submit(1, "a") == "a3");
+}
+
+TEST_CASE("versions_migration_waits_for_the_directory") {
+    std::atomic<int> migrations = 0, early_migrations = 0;
+    Programs cluster(1);
+    const std::string directory = cluster.options[1].directory;
+    cluster.hook = [&](const NodeApplyContext& context) {
+        const auto origin = node::Origin::read_from<node::detail::PosixDisk>(directory);
+        ++(origin.value().node_version >= context.version ? migrations : early_migrations);
+    };
+    cluster.start(1, {1, 9});
+    CHECK(cluster.submit(1, "a") == "a9");
+    cluster.stop(1);
+    CHECK(migrations.load() == 8);
+    CHECK(early_migrations.load() == 0);
+}
+
+TEST_CASE("versions_snapshot_replaces_no_database_before_the_directory_has_its_version") {
+    Programs cluster(1, /*is_on_disk=*/true);
+    cluster.options[1].snapshot_every = NodeOptions().snapshot_every;
+    cluster.start(1, {1, 2});
+    REQUIRE(eventually([&] { return cluster.status(1).raft.snapshot.index > Index{}; }));
+    cluster.start(1, {2, 2});  // It sends its snapshot instead of the log.
+    cluster.options[2] = joining(cluster.scratch, 2);
+    cluster.start(2, {1, 2});
+    const fs::path schema = cluster.database_of(2) / "schema";
+    std::ofstream(schema) << 1;
+    // From now on, the file `replica` cannot be replaced.
+    fs::create_directories(fs::path(cluster.options[2].directory) / "replica.new" / "obstacle");
+    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    REQUIRE(cluster.stops(2));
+    CHECK(has(cluster.status(2).fault, "replica.new"));
+    cluster.stop(2);
+    CHECK(fs::exists(schema));
 }
 
 TEST_CASE("versions_are_shown_by_inspect") {

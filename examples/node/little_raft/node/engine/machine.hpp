@@ -246,8 +246,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     void begin_load(const typename Storage::OpenSnapshot& snapshot, std::string_view front) {
         digests_.on_snapshot();
-        jobs_.load(snapshot, front);
-        on_cluster_state();
+        jobs_.load(snapshot, front, [this] { on_cluster_state(); });
         proposer_.on_snapshot();
     }
 

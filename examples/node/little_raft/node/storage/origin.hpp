@@ -37,9 +37,11 @@ struct Origin {
     std::uint64_t cluster_version = detail::first_cluster_version;  ///< Needed to read the rest.
     /// If the disk went back in time: what it has lost. See RollbackGuard.
     std::optional<detail::Acknowledgement> forgotten = {};
-    /// The version of the user's machine that is in force. Until `identity` is known, it is the
-    /// version of the empty database, if there is a database.
+    /// The version of the user's machine that is in force, once `identity` is known.
     std::uint64_t node_version = detail::first_node_version;
+    /// The version of the user's database while that has no position: the node_version_min of the
+    /// program that has created it. 0: it is unknown.
+    std::uint64_t empty_database_version = detail::first_node_version;
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";

@@ -175,8 +175,7 @@ class DiskStorage {
     Snapshots& snapshots() { return snapshots_; }
     void save_received(std::shared_ptr<Draft> draft) { next_.received = std::move(draft); }
     void install(Draft& draft) {
-        if (has_failed_) throw DiskError(error());
-        origin_writer_.flush();  // See identity().
+        flush_origin();  // See identity().
         snapshots_.install(draft);
     }
     /// Null if there is none. It does not wait for the disk.
@@ -188,6 +187,12 @@ class DiskStorage {
 
     // ----- How it began --------------------------------------------------------------------------
     // Little, and seldom written; it does not wait for the library's next sync.
+
+    /// Any thread may call this. On return, all that was saved below is durable. Throws DiskError.
+    void flush_origin() {
+        if (has_failed_) throw DiskError(error());
+        origin_writer_.flush();
+    }
 
     /// Whole: nothing is left out.
     const Start& start() const { return start_; }
@@ -302,6 +307,12 @@ class DiskStorage {
     std::uint64_t durable_node_version() const { return origin_writer_.durable_node_version(); }
     void save_node_version(std::uint64_t version) {
         if (std::exchange(origin_.node_version, version) != version) save_origin();
+    }
+
+    /// See Origin::empty_database_version.
+    std::uint64_t empty_database_version() const { return origin_.empty_database_version; }
+    void save_empty_database_version(std::uint64_t version) {
+        if (std::exchange(origin_.empty_database_version, version) != version) save_origin();
     }
 
     // ----- Direct appends ------------------------------------------------------------------------

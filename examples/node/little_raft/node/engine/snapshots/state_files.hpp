@@ -40,6 +40,7 @@ class StateFiles {
         if (service_.on_timer) database_->track_timers();
         answers_.emplace(storage.directory(), state.runner().keys, log_);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
+        state.discard_database = [this] { discard_database(); };
     }
     ~StateFiles() {
         if (!scratch_) return;
@@ -105,15 +106,21 @@ class StateFiles {
         return front;
     }
 
-    /// For a leader's snapshot. The node's own part is loaded on return.
+    /// For a leader's snapshot. The node's own part is loaded on return. Give the storage the
+    /// snapshot's identity and versions before the result runs.
     Load begin_load(const OpenSnapshot& snapshot, std::string_view front) {
         const CheckpointFront checkpoint = load_own(front);
         const std::uint64_t begin = size_of_bytes(front.size());
         const auto check_types = prepare_type_check(snapshot, begin, /*is_stored_here=*/false);
         state_.runner().skip_up_to({});  // The database is about to be replaced.
+        if (database_ && checkpoint.position.number == 0 &&
+            state_.cluster.node_version != storage_.empty_database_version())
+            storage_.save_empty_database_version(unknown_version);
         if (database_)
             return {[=, this](const OnBytes& on_bytes) {
                         check_types(on_bytes);
+                        // Safety: no earlier program may open the new database.
+                        storage_.flush_origin();
                         database_->restore(snapshot, checkpoint, on_bytes);
                         remove_unused_checkpoints();
                     },
@@ -140,6 +147,8 @@ class StateFiles {
         prepare_type_check(snapshot, in.offset(), /*is_stored_here=*/true)(on_bytes);
         if (database_) {
             database_->open(snapshot, checkpoint, state_.runner().cluster(), on_bytes);
+            if (may_lack_migrations(snapshot, checkpoint))
+                database_->restore(snapshot, checkpoint, on_bytes);
             skip_up_to(database_->position(), checkpoint.position);
             snapshot->drop_from_cache();
         } else if (service_.read_state) {
@@ -152,16 +161,20 @@ class StateFiles {
  private:
     /// Programs that know no databases refuse a front that ends so.
     static constexpr std::string_view checkpoint_suffix = "little_raft checkpoint 1";
+    /// See Origin::empty_database_version.
+    static constexpr std::uint64_t unknown_version = 0;
 
     static CheckpointFront checkpoint_in(std::string_view front) {
         front.remove_suffix(checkpoint_suffix.size());
         return decoded<CheckpointFront>(front, "the snapshot");
     }
 
-    /// Until the identity is known, a database that was found may be that of another cluster.
+    /// Until the cluster's first entry is applied, a database that was found may be that of another
+    /// cluster, or of a version that this program lacks.
     bool may_be_foreign() const {
         return database_ && state_.runner().cluster().empty() &&
-               !state_.runner().is_database_of(to_hex(storage_.identity()));
+               (!state_.runner().is_database_of(to_hex(storage_.identity())) ||
+                storage_.empty_database_version() == unknown_version);
     }
     /// After a rollback, only the replay shows whether this program knows the database's commands.
     bool has_unchecked_commands() const {
@@ -246,14 +259,39 @@ class StateFiles {
 
     void open_database() {
         const bool existed = database_->exists();
+        const bool changes_version =
+            !scratch_ && storage_.empty_database_version() != service_.version_min;
+        // Safety: after a crash in the next steps, the database may have either version.
+        if (changes_version) record_database_version(unknown_version);
         database_->open(to_hex(storage_.identity()));
-        // An empty database is at the node_version_min of the program that has made it.
-        const bool has_versions =
-            std::max(service_.version_max, storage_.node_version()) > first_node_version;
-        if (existed && has_versions && database_->position().number == 0) database_->discard();
-        if (storage_.identity().empty() && !scratch_)
-            storage_.save_node_version(service_.version_min);
         skip_up_to(database_->position(), {});
+        if (!changes_version || database_->position().number > 0) return;
+        if (existed) discard_database();
+        record_database_version(service_.version_min);
+    }
+
+    void record_database_version(std::uint64_t version) {
+        storage_.save_empty_database_version(version);
+        storage_.flush_origin();
+    }
+
+    /// A founder's checkpoint has no position until the first command. Another program may have
+    /// stopped among the migrations that lead to the founder's version.
+    bool may_lack_migrations(const OpenSnapshot& snapshot,
+                             const CheckpointFront& checkpoint) const {
+        const Index entry{database_->position().number / numbers_per_entry};
+        return checkpoint.position.number == 0 && entry > Index{} &&
+               entry <= snapshot->head().last_included.index;
+    }
+
+    /// Precondition: the database holds no command.
+    void discard_database() {
+        log_.warn(
+            "the database in {}/state is replaced by an empty database: it holds no command, and "
+            "may be of another version than this program's node_version_min {}",
+            storage_.directory(), service_.version_min);
+        database_->discard();
+        skip_up_to({}, {});
     }
 
     /// What the snapshot holds may be of the cluster before a recovery. Nothing else may.

@@ -66,11 +66,14 @@ class StateJobs {
         return job;
     }
 
+    /// Loads the node's own part, and calls `on_own_part` before the thread loads the rest.
     /// Precondition: it is not busy.
-    void load(const typename Files::OpenSnapshot& snapshot, std::string_view front) {
+    void load(const typename Files::OpenSnapshot& snapshot, std::string_view front,
+              const auto& on_own_part) {
         load_ = files_.begin_load(snapshot, front);
         load_size_ = snapshot->size();
         is_busy_ = true;
+        on_own_part();
         begin_load();
     }
 

@@ -63,6 +63,11 @@ class CommandRunner {
     bool is_behind_database(Index index) const {
         return in_database_.number > index.value * numbers_per_entry;
     }
+    /// Whether the database's position lies within this entry, and before this offset.
+    bool database_ends_before(Index index, std::uint64_t offset) const {
+        return is_behind_database(index) &&
+               in_database_.number < index.value * numbers_per_entry + offset;
+    }
 
     /// Of the last entry with commands or a timer.
     WallTime time() const { return WallTime(time_); }
@@ -106,7 +111,7 @@ class CommandRunner {
     }
 
     /// Calls the hook for the version that was just set. `offset` is as for a command.
-    void run_upgrade(std::uint64_t offset = 1) {
+    void run_upgrade(std::uint64_t offset) {
         const NodeApplyContext context = context_of(offset);
         const CommandId id = CommandId::of_upgrade(version_);
         const bool is_skipped = before_command && !before_command(id);

@@ -6,6 +6,7 @@
 
 #include <set>
 
+#include "../../api/declared_versions.hpp"
 #include "../../api/erased_machine.hpp"
 #include "command_runner.hpp"
 #include "session_table.hpp"
@@ -47,6 +48,8 @@ class ReplicatedState {
     /// Gets the answers so far of the batch that is being applied, before their bytes are dropped.
     std::function<void(ClientId, std::uint64_t sequence, const Answers&)> on_early_answers =
         [](ClientId, std::uint64_t, const Answers&) {};
+    /// Replaces the user's database with an empty database.
+    std::function<void()> discard_database = [] {};
 
     const Service& service() const { return service_; }
     CommandRunner& runner() { return runner_; }
@@ -265,15 +268,26 @@ class ReplicatedState {
         runner_.set_cluster(to_hex(cluster.identity));
         if (beginning.version > first_node_version)
             cluster.version = std::max(cluster.version, version_of_programs);
+        // Another program may have stopped before a migration that this program has dropped.
+        if (runner_.is_database_of(runner_.cluster()) &&
+            runner_.database_ends_before(position_.index,
+                                         offset_of_hook(cluster.node_version, beginning.version)))
+            discard_database();
         if (beginning.version > cluster.node_version) upgrade(beginning.version, {});
+    }
+
+    /// The place of a migration within an entry that leads to `last_version`. Safety: databases
+    /// store it, so it must not depend on this program's node_version_min.
+    static std::uint64_t offset_of_hook(std::uint64_t version, std::uint64_t last_version) {
+        return node_versions_max - (last_version - version);
     }
 
     void upgrade(std::uint64_t version, std::chrono::microseconds time) {
         require_node_version(version, "the cluster");
         runner_.begin_entry(position_, time);
-        for (std::uint64_t offset = 1; cluster.node_version < version; ++offset) {
+        while (cluster.node_version < version) {
             runner_.set_version(++cluster.node_version);
-            runner_.run_upgrade(offset);
+            runner_.run_upgrade(offset_of_hook(cluster.node_version, version));
         }
         if (!cluster.skipped_timers.empty()) forget_removed_timers();
         cluster.shape_in_force.clear();
