@@ -73,6 +73,7 @@ struct OpenPair {
 
     explicit OpenPair(const std::function<void(node::Introduction&)>& change_hello = [](auto&) {}) {
         node::Introduction hello = one.introduction;
+        hello.takes_acknowledgements = true;
         change_hello(hello);
         listener.listen();
         two.listen();
@@ -177,7 +178,11 @@ TEST_CASE("acknowledgements_return_on_the_connection_of_the_entries") {
 }
 
 TEST_CASE("acknowledgements_reach_earlier_versions_in_the_usual_way") {
-    OpenPair pair([](node::Introduction& hello) { hello.abilities = 0; });
+    OpenPair pair([](node::Introduction& hello) {
+        hello.takes_acknowledgements = false;
+        hello.abilities = UINT64_MAX;  // All of these bits belong to the program.
+    });
+    CHECK(pair.listener.find({2})->said->abilities == 0);
     pair.respond(acknowledgement(1));
     CHECK((pair.on_accepted == std::vector<Index>{{1}}));
 }

@@ -45,8 +45,7 @@ struct TransportOptions {
     /// With `unencrypted`: if both sides of a connection have this, it goes on with TLS after the
     /// handshake, whose proofs cover that they have it.
     bool starts_tls = false;
-    /// Announced to the other replicas. The program defines all bits but the highest, such as for
-    /// kinds of notes.
+    /// Announced to the other replicas. The program defines the bits, such as for kinds of notes.
     std::uint64_t abilities = 0;
     /// From the start of a dial until both sides have proved who they are.
     Duration handshake_timeout = node::handshake_timeout;
@@ -82,11 +81,10 @@ struct Endpoint {
     Logger log{options.on_event};
     typename Network::Tls context = Network::make_tls(options);
     typename Network::Resolver lookup{executor};
-    Introduction introduction{
-        .process = Network::random_number(),
-        .version_max = options.cluster_version_max,
-        .starts_tls = options.starts_tls && !options.tls(),
-        .abilities = options.abilities | Introduction::takes_acknowledgements};
+    Introduction introduction{.process = Network::random_number(),
+                              .version_max = options.cluster_version_max,
+                              .starts_tls = options.starts_tls && !options.tls(),
+                              .abilities = options.abilities};
     TransportCounters counters = {};
 
     std::shared_ptr<Channel> make_channel(typename Network::Socket socket) {

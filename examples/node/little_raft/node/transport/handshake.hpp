@@ -51,10 +51,8 @@ struct Introduction {
     std::optional<detail::PlacementNotice> placement = {};
     /// Only from a program that declares versions, or holds the version back.
     std::optional<detail::ProgramNotice> program = {};
-
-    /// The transport's own bit of `abilities`: the dialer takes acknowledgements of entries on the
-    /// connections that it has dialled.
-    static constexpr std::uint64_t takes_acknowledgements = std::uint64_t{1} << 63;
+    /// It takes acknowledgements of entries on the connections that it has dialled.
+    bool takes_acknowledgements = false;
 
     detail::ProgramNotice program_or_default() const {
         return program.value_or(
@@ -80,8 +78,11 @@ struct Introduction {
             .number(version_max)
             .number(starts_tls);
         const bool writes_placement = placement || program;
-        if (abilities != 0 || you_acknowledged || writes_placement) Writer(out).number(abilities);
-        if (you_acknowledged || writes_placement) write(you_acknowledged, out);
+        const bool goes_on = you_acknowledged || takes_acknowledgements || writes_placement;
+        if (abilities != 0 || goes_on) Writer(out).number(abilities);
+        if (!goes_on) return out;
+        write(you_acknowledged, out);
+        Writer(out).number(takes_acknowledgements);
         if (writes_placement) write(placement.value_or(detail::PlacementNotice{}), out);
         if (program) write_program(out);
         return out;
@@ -111,6 +112,7 @@ struct Introduction {
         said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         said.abilities = reader.remaining() > 0 ? reader.number() : 0;
         if (reader.remaining() > 0) said.you_acknowledged = read_acknowledgement(reader);
+        said.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;
         if (reader.remaining() > 0) said.placement = read_placement(reader);
         if (reader.remaining() > 0) said.read_program(reader);
         bool sound = said.identity.empty() || said.identity.size() == identity_size;

@@ -355,8 +355,7 @@ class PeerConnections {
     /// False: the message must take the usual way.
     bool send_back(ReplicaId to, const Message& message) {
         const Session* session = listener_.find(to);
-        if (!session || !session->said) return false;
-        if ((session->said->abilities & Introduction::takes_acknowledgements) == 0) return false;
+        if (!session || !session->said || !session->said->takes_acknowledgements) return false;
         Channel& channel = *session->channel;
         if (channel.queued() >= Channel::part_max) return false;
         if (channel.queued() == 0) unflushed_sessions_.push_back(session->channel);
@@ -407,6 +406,7 @@ class PeerConnections {
     Introduction introduction_to(ReplicaId id) const {
         Introduction said = endpoint_.introduction;
         said.you_vote = known_roster_.votes(id);
+        said.takes_acknowledgements = true;
         const Session* session = listener_.find(id);
         if (session && session->said) said.answer = session->said->question;
         if (const auto reminder = reminders_.find(id); reminder != reminders_.end())
