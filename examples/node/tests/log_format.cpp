@@ -372,6 +372,10 @@ TEST_CASE("log_goes_on_when_its_hint_is_emptied") {
     log.append(3, 10);
     CHECK(fs::file_size(scratch.path + "/synced") > 0);
     CHECK(start_on(files_in(scratch.path)) == "43");
+    const std::uint64_t before = log.storage.figures().direct_appends;
+    log.append(1, segment_bytes_default);
+    log.append(40, 10);
+    CHECK((log.storage.figures().direct_appends > before || before == 0));
 }
 
 TEST_CASE("log_falls_back_on_its_thread") {

@@ -93,12 +93,14 @@ class AioWriter {
     /// This fails if a filter forbids the calls, or if the limit fs.aio-max-nr is used up.
     bool set_up(int file) {
         is_available_ =
-            ::syscall(SYS_io_setup, 1L, &context_) == 0 && !poll() && !ignores_flags(file);
+            ::syscall(SYS_io_setup, 1L, &context_) == 0 && !poll() && checks_flags(file);
         return is_available_;
     }
 
     /// Safety: gVisor takes a write with any flags, and reports its end without having synced it.
-    bool ignores_flags(int file) { return submit_write(file, 0, "", aio::Write::unknown_flag); }
+    bool checks_flags(int file) {
+        return !submit_write(file, 0, "", aio::Write::unknown_flag) && errno == EOPNOTSUPP;
+    }
 
     bool submit_write(int file, std::uint64_t offset, std::string_view bytes, std::uint64_t flags) {
         aio::Write request{.flags_and_key = flags << 32,

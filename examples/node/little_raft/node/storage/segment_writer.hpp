@@ -78,9 +78,18 @@ class SegmentWriter {
     bool submit_staged(typename Disk::DirectWriter& direct) {
         if (size() + staged_size_ > file_size_) return false;
         buffer_.pad_to(staged_size_);
-        if (direct.submit(*file_, size(), buffer_.view())) return true;
-        ++refusals_in_a_row_;
-        return false;
+        if (!direct.submit(*file_, size(), buffer_.view())) {
+            ++refusals_in_a_row_;
+            return false;
+        }
+        // While the disk works, this check delays nobody. The system keeps the directories of an
+        // open file in memory, so the check seldom needs a disk.
+        try {
+            file_->require_in_place();
+        } catch (const DiskError& error) {
+            missing_ = error;
+        }
+        return true;
     }
 
     /// `result` is what the direct writer has reported. False: write_staged() has to write the
@@ -95,8 +104,7 @@ class SegmentWriter {
             ++refusals_in_a_row_;
             return false;
         }
-        // Only local file systems take direct appends, and they keep an open file's path in memory.
-        file_->require_in_place();
+        if (missing_) throw *missing_;
         refusals_in_a_row_ = 0;
         accept_staged();
         return true;
@@ -127,6 +135,7 @@ class SegmentWriter {
     std::uint64_t file_size_;        // All blocks up to here have been written before.
     std::uint64_t staged_size_ = 0;  // With the padding.
     int refusals_in_a_row_ = 0;
+    std::optional<DiskError> missing_;  // Of the direct append that is under way.
 };
 
 }  // namespace little_raft::node::detail

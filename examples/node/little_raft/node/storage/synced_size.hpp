@@ -30,7 +30,9 @@ class SyncedSize {
         std::string bytes = record(marker, segment, size);
         bytes.resize(record_bytes_max);  // write_in_memory() cannot make the file longer.
         file_->write(bytes);
-        if (!page_) page_.emplace(*file_);
+        if (can_write_in_memory()) return;
+        // A failure of the page may pass, so each segment tries again.
+        if (std::exchange(mapped_in_, segment) != segment || !page_) page_.emplace(*file_);
     }
 
     /// As write(), for the loop, which must not wait for the disk. To wake a thread for each batch
@@ -60,6 +62,7 @@ class SyncedSize {
     std::string path_;
     std::optional<File> file_;
     std::optional<typename Disk::MappedPage> page_;
+    std::uint64_t mapped_in_ = 0;  // The segment of the last attempt to map the page.
 };
 
 }  // namespace little_raft::node::detail
