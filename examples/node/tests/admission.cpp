@@ -46,7 +46,12 @@ Admission after_rounds(std::initializer_list<std::uint64_t> amounts) {
 
 struct VirtualClock {
     static inline Time time = Time(1h);
-    static Time now() { return time; }
+    static inline int readings = 0;
+    static Time now() {
+        ++readings;
+        return time;
+    }
+    static Time coarse_now() { return time - time.time_since_epoch() % 10ms; }
 };
 
 /// It takes a millisecond if it is served.
@@ -159,4 +164,13 @@ TEST_CASE("watches_are_tried_in_slices_and_miss_no_change") {
     }
     CHECK(heard == "-a");
     CHECK(next == never);
+}
+
+TEST_CASE("a_slice_seldom_reads_the_clock_and_notices_one_costly_command") {
+    TimeSlice<VirtualClock> slice;
+    const int before = VirtualClock::readings;
+    for (int i = 0; i < 1000; ++i) REQUIRE_FALSE(slice.is_over_promptly());
+    CHECK(VirtualClock::readings - before < 100);
+    VirtualClock::time += 10ms;
+    CHECK(slice.is_over_promptly());
 }

@@ -365,3 +365,20 @@ TEST_CASE("commands_whose_answers_a_snapshot_lacks_are_applied_once") {
     CHECK(side.heard.ends_with("xabc;"));
     CHECK(side.state.ends_with("xabc"));
 }
+
+TEST_CASE("commands_many_answers_end_the_turn") {
+    Pipelined side;
+    std::string many;
+    Writer out(many);
+    for (std::uint64_t i = 0; i < node::detail::Tuning().answers_per_turn; ++i) out.bytes("");
+    Proposal full = side.batches[0];
+    full.command = node::detail::OrderedBatch{SharedBytes(std::move(many))};
+    side.apply(full);
+    SUBCASE("in the same turn") {
+        CHECK(side.machine.apply_transition(side.batches[1]) == RaftApplyStep::not_now);
+    }
+    SUBCASE("in the next turn") { side.machine.advance(); }
+    CHECK(side.machine.apply_transition(side.batches[1]) == RaftApplyStep::done);
+    CHECK(side.machine.apply_transition(side.batches[2]) == RaftApplyStep::done);
+    CHECK(side.state == "bc");
+}

@@ -1,6 +1,6 @@
 // Moves the leadership to the healthy voter with the highest --priority. The manual has the rules
-// in node_operations.md. This file reads no clock and does no I/O: the Driver tells it what happens,
-// sends its notice to the other replicas, and carries out its answers.
+// in node_operations.md. This file reads no clock and does no I/O: the Driver tells it what
+// happens, sends its notice to the other replicas, and carries out its answers.
 //
 // Safety does not depend on anything here, and no vote is ever refused because of a priority.
 #ifndef LITTLE_RAFT_NODE_LEADER_PLACEMENT_HPP

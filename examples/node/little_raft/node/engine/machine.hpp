@@ -62,6 +62,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     }
     /// Called before each poll.
     void advance() {
+        answered_in_turn_ = 0;
         attempt([this] {
             jobs_.advance(log_);
             digests_.advance();
@@ -187,10 +188,11 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         if (proposal.holds<VerifyState>()) return take_digest(proposal);
         if (proposal.holds<RaiseNodeVersion>() && !prepare_upgrade(proposal))
             return RaftApplyStep::not_now;
-        const Time began = Env::now();
+        if (maybe_end_turn()) return RaftApplyStep::not_now;
+        TimeSlice<Env> slice;
         std::uint64_t commands = 1;
         const auto should_pause = [&] {
-            if (Env::now() >= began + slice_time) return true;
+            if (slice.is_over_promptly()) return true;
             ++commands;
             return false;
         };
@@ -198,7 +200,8 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         attempt([&] { is_done = state_.apply(proposal, should_pause); });
         if (proposal.client == ClientId{}) on_cluster_state();
         if (!proposal.commands().empty()) {
-            const Duration took = Env::now() - began;
+            const Duration took = Env::now() - slice.began;
+            if (proposer_.is_own(proposal)) answered_in_turn_ += commands;
             proposer_.on_apply_step(commands, took);
             reads_.on_apply_step(took);
         }
@@ -268,6 +271,16 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         return std::min(now, *cluster_.skipped_timers.begin() - std::chrono::microseconds(1));
     }
 
+    /// Answers usually cause further commands. If the turn ends after many answers, those commands
+    /// travel and are synced while the remaining entries are applied.
+    bool maybe_end_turn() {
+        if (answered_in_turn_ < Env::tuning().answers_per_turn || state_.is_inside_entry())
+            return false;
+        answered_in_turn_ = 0;
+        this->loop().wake();
+        return true;
+    }
+
     RaftApplyStep take_digest(const Proposal& entry) {
         const Index index = state_.position().index;
         if (error_.empty() && !digests_.take(index)) {
@@ -327,6 +340,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     ReplicatedState state_;
     ClusterState& cluster_ = state_.cluster;
     ProposalQueue proposals_;
+    std::uint64_t answered_in_turn_ = 0;  // Commands of this replica.
     ReadQueue<Env> reads_;
     Watches<Env> watches_;
     std::uint64_t refused_watches_ = 0;

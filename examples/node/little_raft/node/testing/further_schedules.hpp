@@ -46,6 +46,7 @@ inline Setup draw_setup_for_load(Random& random) {
     setup.tuning.batch_bytes = draw_one_of<std::size_t>(random, {1, 600, 16 << 10});
     setup.tuning.in_flight_bytes_max = draw_one_of<std::size_t>(random, {512 << 10, 1 << 20});
     setup.tuning.kept_answer_bytes_max = setup.tuning.in_flight_bytes_max / 4;
+    setup.tuning.answers_per_turn = setup.tuning.batch_bytes / 200 + 1;  // About a full batch.
     return setup;
 }
 

@@ -212,6 +212,9 @@ struct SimulatedClock {
         Process::current->scheduler.spend(100ns);
         return Process::current->scheduler.now() + Process::current->clock_offset;
     }
+    static Time coarse_now() {
+        return Process::current->scheduler.now() + Process::current->clock_offset;
+    }
     static std::chrono::system_clock::time_point wall_time() {
         return wall_time_at(Process::current->scheduler.now() + Process::current->wall_offset);
     }

@@ -4,9 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 
-#include "little_raft.hpp"
+#include "host.hpp"
 
 namespace little_raft::node::detail {
 
@@ -19,13 +18,8 @@ inline constexpr std::chrono::seconds coarse_timeout_min{5};
 /// The precise clock is a noticeable part of a small command's cost. So a long timeout begins at
 /// the latest time that the coarse clock allows. No lease or other safety decision may use this.
 inline Time deadline_after(Duration timeout) {
-    timespec coarse{};
-    const bool is_coarse =
-        timeout >= coarse_timeout_min && ::clock_gettime(CLOCK_MONOTONIC_COARSE, &coarse) == 0;
-    const Time now = is_coarse
-                         ? Time(std::chrono::seconds(coarse.tv_sec) +
-                                std::chrono::nanoseconds(coarse.tv_nsec) + coarse_clock_lag_max)
-                         : Clock::now();
+    const Time now = timeout >= coarse_timeout_min ? SystemHost::coarse_now() + coarse_clock_lag_max
+                                                   : SystemHost::now();
     return now + std::min(timeout, never - now);
 }
 

@@ -13,12 +13,14 @@
 
 namespace little_raft::node::detail {
 
+/// - coarse_now: cheaper than now(), but it moves only every 1 to 10 ms.
 /// - async: runs a job beside the loop. A job may wait for the result of an earlier one.
 /// - Worker: runs jobs beside the loop, in order; see WorkerThread.
 /// - sleep_for: for jobs only.
 template <class H>
 concept Host = requires(std::size_t count, std::function<void()> job, typename H::Worker worker) {
     { H::now() } -> std::same_as<Time>;
+    { H::coarse_now() } -> std::same_as<Time>;
     { H::wall_time() } -> std::same_as<std::chrono::system_clock::time_point>;
     { H::random_bytes(count) } -> std::same_as<std::string>;
     { H::random_number() } -> std::same_as<std::uint64_t>;
@@ -36,6 +38,11 @@ struct SystemHost {
     using Watchdog = detail::Watchdog;
 
     static Time now() { return Clock::now(); }
+    static Time coarse_now() {
+        timespec time{};
+        ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
+        return Time(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
+    }
     static std::chrono::system_clock::time_point wall_time() {
         return std::chrono::system_clock::now();
     }

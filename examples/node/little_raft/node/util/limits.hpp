@@ -29,6 +29,8 @@ struct Tuning {
     std::size_t batch_bytes = std::size_t{252} << 10;
     /// Of one replica's batches. Enough for 2 Gbit/s at a round trip of 30 ms.
     std::size_t in_flight_max = 64, in_flight_bytes_max = std::size_t{8} << 20;
+    /// A turn ends with the batch by which it has answered so many of this replica's commands.
+    std::uint64_t answers_per_turn = 1000;
     /// See TransportOptions::queue_max.
     std::size_t queue_bytes_max = std::size_t{64} << 20;
     /// Snapshots are written and read in blocks of this size, and sent in chunks.

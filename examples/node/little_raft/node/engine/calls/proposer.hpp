@@ -39,6 +39,11 @@ class Proposer {
 
     bool is_idle() const { return flow_.waiting.empty() && in_flight_.empty(); }
 
+    /// Whether this process has proposed the batch.
+    bool is_own(const Proposal& batch) const {
+        return session_ != ClientId{} && batch.client == session_;
+    }
+
     /// See FlowControl.
     std::uint64_t refusals() const { return flow_.refusals(); }
     Duration expected_wait() const { return flow_.expected_wait(); }

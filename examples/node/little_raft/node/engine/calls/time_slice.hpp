@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_TIME_SLICE_HPP
 #define LITTLE_RAFT_NODE_TIME_SLICE_HPP
 
+#include <utility>
+
 #include "little_raft.hpp"
 
 namespace little_raft::node::detail {
@@ -23,8 +25,16 @@ class TimeSlice {
         return Host::now() >= began + length_;
     }
 
+    /// As is_over(), but it also notices a single costly function among cheap functions.
+    bool is_over_promptly() {
+        const Time tick = Host::coarse_now();
+        if (std::exchange(tick_, tick) == tick) return is_over();
+        return Host::now() >= began + length_;
+    }
+
  private:
     Duration length_;
+    Time tick_ = {};
     unsigned calls_ = 0, next_check_ = 1;
 };
 
