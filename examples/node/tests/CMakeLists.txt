@@ -10,8 +10,11 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/service.cpp$")
-add_executable(node_tests)
-little_raft_add_unit(node_tests node tests ${sources})
+# This file specializes a template of the node and checks the names of types, so it needs its own namespaces.
+add_executable(node_tests two_programs.cpp)
+set(unit_sources ${sources})
+list(FILTER unit_sources EXCLUDE REGEX "/two_programs.cpp$")
+little_raft_add_unit(node_tests node tests ${unit_sources})
 target_include_directories(node_tests SYSTEM PRIVATE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
 target_link_libraries(node_tests PRIVATE little_raft::node_compiled little_raft::testing little_raft_test_main)
 little_raft_find_cases(cases ${sources})
