@@ -137,7 +137,7 @@ class DatabaseCheck {
         const SnapshotFiles files = read_checkpoint(checkpoint);
         source.apply(trial.commands);
         require_same(trial, source, "checkpoint() changes the state",
-                     fmt::format("with and without a checkpoint after command {}", count));
+                     fmt::format("without and with a checkpoint after command {}", count));
         source.reopen();
         if (read_checkpoint(checkpoint) != files)
             throw Found{{checkpoint_changes, when + ", the later commands change a file"}};

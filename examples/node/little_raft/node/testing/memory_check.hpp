@@ -76,7 +76,7 @@ class MemoryCheck {
     std::optional<Finding> find_fault_of_snapshot(const CommandList& commands,
                                                   std::size_t count) const {
         const std::string when =
-            fmt::format("with and without a snapshot after command {}, ", count);
+            fmt::format("without and with a snapshot after command {}, ", count);
         MachineCopy original = apply_first(commands, count);
         MachineCopy loaded = reload(original), loaded_twice = reload(loaded);
         MachineCopy overwritten = load(original, apply_first(commands, count / 2));
