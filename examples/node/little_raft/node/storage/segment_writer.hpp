@@ -84,6 +84,7 @@ class SegmentWriter {
         }
         // While the disk works, this check delays nobody. The system keeps the directories of an
         // open file in memory, so the check seldom needs a disk.
+        missing_.reset();
         try {
             file_->require_in_place();
         } catch (const DiskError& error) {

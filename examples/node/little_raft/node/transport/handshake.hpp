@@ -78,11 +78,10 @@ struct Introduction {
             .number(version_max)
             .number(starts_tls);
         const bool writes_placement = placement || program;
-        const bool goes_on = you_acknowledged || takes_acknowledgements || writes_placement;
-        if (abilities != 0 || goes_on) Writer(out).number(abilities);
-        if (!goes_on) return out;
-        write(you_acknowledged, out);
-        Writer(out).number(takes_acknowledgements);
+        const bool writes_flag = takes_acknowledgements || writes_placement;
+        if (abilities != 0 || you_acknowledged || writes_flag) Writer(out).number(abilities);
+        if (you_acknowledged || writes_flag) write(you_acknowledged, out);
+        if (writes_flag) Writer(out).number(takes_acknowledgements);
         if (writes_placement) write(placement.value_or(detail::PlacementNotice{}), out);
         if (program) write_program(out);
         return out;
