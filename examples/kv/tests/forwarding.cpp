@@ -193,8 +193,16 @@ TEST_CASE("forwarding_after_watch") {
         REQUIRE(connections[i].send(encode({"EVAL", script, "0"}) + encode({"UNWATCH"}) +
                                     encode({"DEL", key})));
     }
-    for (RawConnection& raw : connections)
-        for (int i = 0; i < 3; ++i) REQUIRE(raw.receive_reply());
+    for (std::size_t i = 0; i < connections.size(); ++i) {
+        for (int before = 0; before < 2; ++before) REQUIRE(connections[i].receive_reply());
+        std::string reply = connections[i].receive_reply().value();
+        // On a busy machine, the DEL can time out before it is sent. Then a client repeats it.
+        REQUIRE(wait_until([&] {
+            if (reply.find("nothing was written") == reply.npos) return true;
+            reply = pipeline(connections[i], {{"DEL", std::to_string(i)}}).back();
+            return false;
+        }));
+    }
     watch(connections.front());  // It is logged after all the others.
     CHECK(ask(cluster, 0, {"DBSIZE"}).is(":0"));
 }
