@@ -76,16 +76,21 @@ TEST_CASE("node_destructor_hands_over") {
     std::optional<Node<Length>> nodes[3];
     for (std::uint64_t id : {1u, 2u, 3u}) {
         NodeOptions made = options(scratch, id, 3);
-        made.heartbeat = 400ms;
-        made.election_timeout = id == 1 ? 2s : 1h;
+        made.election_timeout = 1h;
+        made.test_hooks.is_new = true;
+        made.test_hooks.campaigns_at_once = id == 1;
         made.on_event = [&](const node::Event& event) {
             was_handed_over |= event.text.find("the leader hands over") != event.text.npos;
         };
         nodes[id - 1].emplace(io, made);
     }
+    // The destructor cannot wait, so a follower must have the whole log, with the node's own
+    // entries.
     REQUIRE(eventually([&] {
         io.poll();
-        return !nodes[1]->status().identity.empty() && !nodes[2]->status().identity.empty();
+        const NodeStatus leader = nodes[0]->status();
+        return leader.cluster_version == node::detail::latest_cluster_version &&
+               leader.raft.commit_index == leader.raft.last_log_index;
     }));
     nodes[0].reset();
     CHECK(eventually([&] {

@@ -148,7 +148,9 @@ TEST_CASE("services_leader_work_follows_the_leader") {
         return runs.size() >= begun &&
                static_cast<std::size_t>(count) == runs.size() - (begun - ended);
     };
-    NodeTestCluster<Length> nodes(cluster_of(2));
+    // Only the transfer changes the leader.
+    NodeTestCluster<Length> nodes(
+        cluster_of(2, [](std::size_t, NodeOptions& options) { options.election_timeout = 1min; }));
     for (Node<Length>* node : {&nodes[0], &nodes[1]})
         node->while_leading(
             [&, node](const std::stop_token& stop, const NodeLeadership& leadership) {
