@@ -153,7 +153,7 @@ def test_dead_machine(site):
     replacement = site.begin(recipe("Replace a volume"), N="1")
     wait_until(lambda: site.is_being_deleted("locks-1") and 1 not in site.kubelet.replicas, "the deletion is stuck")
     site.kubelet.held_unready.clear()
-    site.follow("Release a pod on a dead machine", N="1")
+    site.follow("Release a pod on a dead host", N="1")
     assert replacement.wait(TIMEOUT) == 0
     site.check(voters=3)
     assert site.ids()[1] != ids[1]
