@@ -227,30 +227,12 @@ RunResult require_lawful(const Schedule& schedule) {
 
 }  // namespace
 
-TEST_CASE("schedules") {
-    const NodeCheck check = check_node<Locks>(draw_lock_command, {.schedules = 200});
-    CHECK_MESSAGE(check.passed, check.text);
-}
-
-TEST_CASE("schedules_reach_rare_things") {
-    std::set<std::string> missing{"a database ahead of its log", "a divergence", "a load in a job",
-                                  "a timer"};
-    for (std::uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed)
-        for (const auto& [what, times] : run_schedule(locks(), draw_schedule(seed)).reached)
-            missing.erase(what);
-    CHECK(missing.empty());
-}
-
 TEST_CASE("disks_that_go_back_in_time") {
     std::size_t told = 0;
     for (std::uint64_t seed = 1; seed <= 30; ++seed)
         told += require_lawful(draw_rollback_schedule(seed))
                     .reached.count("a disk that went back in time");
     CHECK(told >= 10);
-}
-
-TEST_CASE("schedules_with_drawn_options") {
-    for (std::uint64_t seed = 1; seed <= 40; ++seed) require_lawful(draw_option_schedule(seed));
 }
 
 TEST_CASE("schedules_with_a_load") {
@@ -338,6 +320,8 @@ TEST_CASE("passes_correct_machines") {
     const NodeCheck check =
         check_node(draw_lock_command, {.schedules = 2, .rounds = 0}, Locks{{{1, 1}}});
     CHECK_MESSAGE(check.passed, check.text);
+    const NodeCheck by_default = check_node<Locks>(draw_lock_command);
+    CHECK_MESSAGE(by_default.passed, by_default.text);
 #ifdef LITTLE_RAFT_RAPIDCHECK
     CHECK(check_node<HasCache>(rc::gen::inRange(0, 50), {.schedules = 2}).passed);
     CHECK_FALSE(check_node<TakesAny>(rc::gen::inRange(0, 100)).passed);

@@ -1,6 +1,6 @@
 // Runs schedules of the node's simulation until one breaks a law.
 //
-//     node_soak [--options | --load | --upgrades] FIRST_SEED SCHEDULES [SECONDS]
+//     node_soak [--options | --load | --upgrades | --stragglers] FIRST_SEED SCHEDULES [SECONDS]
 //
 // It ends after so many schedules or seconds. The flags choose a kind from further_schedules.hpp
 // or upgrade_schedules.hpp.
@@ -20,12 +20,16 @@ using Draw = Schedule (*)(std::uint64_t seed);
 
 /// Takes the flag from the arguments, if there is one.
 static Draw take_kind(int& argc, char**& argv) {
-    const std::string_view flag = argc > 1 ? argv[1] : "";
-    if (flag != "--options" && flag != "--load" && flag != "--upgrades") return draw_schedule;
+    const std::map<std::string_view, Draw> kinds{
+        {"--options", draw_option_schedule},
+        {"--load", draw_loaded_schedule},
+        {"--upgrades", accounts::draw_upgrade_schedule},
+        {"--stragglers", accounts::draw_straggler_schedule}};
+    const auto kind = kinds.find(argc > 1 ? argv[1] : "");
+    if (kind == kinds.end()) return draw_schedule;
     --argc;
     ++argv;
-    if (flag == "--upgrades") return accounts::draw_upgrade_schedule;
-    return flag == "--load" ? draw_loaded_schedule : draw_option_schedule;
+    return kind->second;
 }
 
 /// The schedule that breaks a law, or else the first, with what both have reached.
@@ -47,9 +51,8 @@ int main(int argc, char** argv) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak [--options | --load | --upgrades] FIRST_SEED SCHEDULES "
-                     "[SECONDS], with "
-                     "numbers from 1 on\n";
+        std::cerr << "Usage: node_soak [--options | --load | --upgrades | --stragglers] FIRST_SEED "
+                     "SCHEDULES [SECONDS], with numbers from 1 on\n";
         return 2;
     }
     const Subject subject =

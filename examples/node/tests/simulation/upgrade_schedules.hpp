@@ -2,6 +2,7 @@
 #pragma once
 
 #include "accounts.hpp"
+#include "little_raft/node/testing/further_schedules.hpp"
 
 namespace accounts {
 
@@ -26,24 +27,29 @@ inline Rollout draw_rollout(Random& random, std::size_t initial_members) {
 
 /// The kinds of steps that are added to the usual kinds.
 inline std::vector<Step::Kind> draw_upgrade_kinds(Random& random) {
-    constexpr std::pair<Step::Kind, std::size_t> weights[] = {{Step::upgrade, 10},
-                                                              {Step::upgrade_all, 3},
-                                                              {Step::downgrade, 6},
-                                                              {Step::audit, 3},
-                                                              {Step::release_version, 2},
-                                                              {Step::submit_novelties, 6},
-                                                              {Step::add, 2},
-                                                              {Step::remove, 2},
-                                                              {Step::backup, 3},
-                                                              {Step::restore, 2},
-                                                              {Step::go_on_alone, 1},
-                                                              {Step::replay, 1},
-                                                              {Step::overrule_release, 2},
-                                                              {Step::interrupt_release, 2}};
+    constexpr std::pair<Step::Kind, std::size_t> weights[] = {
+        {Step::upgrade, 10},         {Step::upgrade_all, 3},
+        {Step::downgrade, 6},        {Step::audit, 3},
+        {Step::release_version, 2},  {Step::submit_novelties, 6},
+        {Step::mixed_calls, 8},      {Step::add, 2},
+        {Step::add_learner, 2},      {Step::remove, 2},
+        {Step::backup, 3},           {Step::restore, 2},
+        {Step::go_on_alone, 1},      {Step::replay, 1},
+        {Step::overrule_release, 2}, {Step::interrupt_release, 2}};
     std::vector<Step::Kind> kinds;
     for (const auto& [kind, weight] : weights)
         if (kind == Step::upgrade || !random.one_in(3)) kinds.insert(kinds.end(), weight, kind);
     return kinds;
+}
+
+/// The cluster gets learners and further voters, and may lose a founder, before anything else.
+inline void begin_with_changes_of_members(Random& random, std::vector<Step>& steps) {
+    for (std::size_t i = 0, count = 1 + random.index(3); i < count; ++i) {
+        steps[i].kind = draw_one_of(random, {Step::add, Step::add_learner, Step::add_learner});
+        if (i > 0 && random.one_in(3)) steps[i].kind = Step::remove;
+        steps[i].lasts = 4s;
+        steps[i + 1].wait = 500ms;
+    }
 }
 
 inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
@@ -66,6 +72,28 @@ inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
         if (step.kind == Step::switch_program && !has_old_library) step.kind = Step::upgrade;
         if (random.one_in(3)) step.kind = kinds[random.index(kinds.size())];
     }
+    if (random.one_in(2)) begin_with_changes_of_members(random, schedule.steps);
+    if (random.one_in(3)) draw_options(random, setup);
+    return schedule;
+}
+
+/// A StragglerRun, and then a few of the usual steps. A quarter of the schedules upgrade only the
+/// library.
+inline Schedule draw_straggler_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 6));
+    const bool has_rollout = !random.one_in(4);
+    Schedule schedule = (has_rollout ? draw_upgrade_schedule : draw_schedule)(random.next());
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    if (has_rollout) {
+        setup.rollout->first_releases.assign(setup.initial_members, Rollout::old_release);
+    } else {
+        setup.uses_auto_join = false;
+        setup.begins_with_old_program = true;
+        setup.old_cluster_version = 1 + random.below(3);
+    }
+    schedule.steps.resize(10);
+    schedule.steps.front().kind = Step::straggle;
     return schedule;
 }
 

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_CLIENTS_HPP
 #define LITTLE_RAFT_NODE_CLIENTS_HPP
 
-#include "computer.hpp"
+#include "refusal_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -38,12 +38,13 @@ class Clients {
 
     /// Does nothing unless the replica's release has the new types.
     void submit_novelty(
-        Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {}) {
+        Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {},
+        Conditions conditions = {}) {
         UpgradeLaws& laws = *world_.upgrade_laws;
         if (!takes_calls(at) || !laws.release_of(at.run()->deployment).has_new_types) return;
-        Conditions conditions;
         if (world_.setup.rollout->names_versions)
-            conditions.needs_version = Rollout::version_of_novelties;
+            conditions.needs_version =
+                std::max(conditions.needs_version, Rollout::version_of_novelties);
         laws.on_novelty(world_.ledger.submitted());
         submit_only(at, {0, mark_of(novelty)}, timeout, on_end, conditions);
     }
@@ -57,13 +58,18 @@ class Clients {
         submit.has_conditions =
             !conditions.key.empty() || conditions.in_term || conditions.needs_version > 1;
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
+        const RefusalLaws::Submission submission = refusal_laws_.on_submit(at, command);
         call(at, std::move(submit), timeout,
-             [=, this, number = command.number](const NodeError* error, std::string_view answer) {
-                 if (error)
-                     world_.ledger.on_error(number, *error);
-                 else
-                     world_.ledger.on_answer(number, WatchedMachine::position_in(answer));
-                 answers += !error;
+             [this, submission, on_end](const NodeError* error, std::string_view answer) {
+                 if (error) {
+                     world_.ledger.on_error(submission.number, *error);
+                     refusal_laws_.on_error(submission, *error);
+                 } else {
+                     world_.ledger.on_answer(submission.number,
+                                             WatchedMachine::position_in(answer));
+                     refusal_laws_.on_answer(submission);
+                     ++answers;
+                 }
                  on_end(error);
              });
     }
@@ -129,8 +135,14 @@ class Clients {
             at.volume.sync_root();
         }
         call(at, {Call::backup, backup.file}, timeout,
-             [this, backup](const NodeError* error, auto) {
-                 if (!error) last_backup = backup;
+             [this, backup, run = at.run()](const NodeError* error, auto) {
+                 if (error) return;
+                 last_backup = backup;
+                 // A database has no state while a job replaces it.
+                 world_.verdict.require(world_.setup.keeping == Keeping::database ||
+                                            run->machine.count() >= backup.commands,
+                                        "a backup has all answered commands",
+                                        [&] { return "not " + backup.file; });
              });
     }
 
@@ -194,6 +206,7 @@ class Clients {
 
     /// Called often.
     void check_open_calls() {
+        refusal_laws_.check_ended_terms();
         std::map<std::uint64_t, std::size_t> bytes;
         std::erase_if(open_, [](const auto& entry) { return !entry.second.process->is_alive; });
         for (const auto& [number, open] : open_) {
@@ -238,6 +251,17 @@ class Clients {
         });
     }
 
+    /// Called in the process of the call.
+    void require_not_early(const NodeError& error, Time deadline) {
+        const std::string_view text = error.what();
+        const bool is_timeout = text.ends_with("the time is over") ||
+                                text.ends_with("no leader is known") ||
+                                text.ends_with("has not held in time");
+        world_.verdict.require(!is_timeout || SimulatedClock::coarse_now() >= deadline,
+                               "no call times out before its deadline",
+                               [&] { return error.what(); });
+    }
+
     void call(Computer& at, Call call, Duration timeout,
               std::function<void(const NodeError*, std::string_view)> ended) {
         Run& run = *at.run();
@@ -247,10 +271,11 @@ class Clients {
                                          call.bytes.size()});
         largest_call_ = std::max(largest_call_, call.bytes.size());
         call.deadline = SimulatedClock::now() + timeout;
-        call.ended = [this, number = calls_, ended = std::move(ended)](const NodeError* error,
-                                                                       std::string_view answer) {
+        call.ended = [this, number = calls_, deadline = call.deadline, ended = std::move(ended)](
+                         const NodeError* error, std::string_view answer) {
             if (!Process::current->is_alive) return;
             open_.erase(number);
+            if (error) require_not_early(*error, deadline);
             ended(error, answer);
         };
         run.loop->ask(std::move(call));
@@ -258,6 +283,7 @@ class Clients {
 
     World& world_;
     Computers& computers_;
+    RefusalLaws refusal_laws_{world_};
     std::uint64_t calls_ = 0;
     std::size_t largest_call_ = 0;  // In bytes. Each limit may be exceeded by one command.
     std::map<std::uint64_t, OpenCall> open_;

@@ -6,27 +6,50 @@
 
 namespace little_raft::node::detail::simulation {
 
-/// Steps as in draw_schedule(), with values for the options that are fixed there. No value depends
-/// on another value.
-inline Schedule draw_option_schedule(std::uint64_t seed) {
-    Random random(mix(seed, 3));
-    Schedule schedule = draw_schedule(random.next());
-    schedule.seed = seed;
-    Setup& setup = schedule.setup;
+/// A new field of Tuning stops the compilation here. draw_setup() draws six fields, and the
+/// simulated disk sets the last two. Schedules with loads choose kept_answer_bytes_max.
+inline void draw_tuning(Random& random, Tuning& tuning) {
+    [[maybe_unused]] auto& [segment_bytes, sessions_max, batch_bytes, in_flight_max,
+                            in_flight_bytes_max, answers_per_turn, queue_bytes_max, block_bytes,
+                            chunk_bytes, cached_snapshot_bytes, keys_max, key_age_min,
+                            kept_answer_bytes_max, first_window, log_block_bytes,
+                            spare_segments_max] = tuning;
+    in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
+    answers_per_turn = draw_one_of<std::uint64_t>(random, {1, 5, 1'000});
+    queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});
+    cached_snapshot_bytes = draw_one_of<std::uint64_t>(random, {0, 1'000, 64 << 20});
+    key_age_min = draw_one_of(random, {0ms, 300ms, 3000ms});
+    first_window = draw_one_of<std::size_t>(random, {1, 16, 1'000});
+}
+
+/// Values for the options that draw_schedule() leaves fixed or rare. No value depends on another
+/// value, and each fits all kinds of steps.
+inline void draw_options(Random& random, Setup& setup) {
     setup.heartbeat = draw_one_of<Duration>(random, {20ms, 50ms, 120ms});
     setup.election_timeout = draw_one_of<Duration>(random, {300ms, 500ms, 1s});
     setup.lease_drift = draw_one_of<Duration>(random, {1ms, 10ms, 200ms});
     setup.log_bytes_max = draw_one_of<std::uint64_t>(random, {1, 2'000, 100'000, 64 << 20});
     setup.index_gap = draw_one_of<std::optional<std::uint64_t>>(random, {{}, 100'000, 1 << 30});
     setup.cluster.assign(draw_one_of<std::size_t>(random, {1, 4, 255}), 'c');
-    Tuning& tuning = setup.tuning;
-    tuning.in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
-    tuning.queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});
-    tuning.cached_snapshot_bytes = draw_one_of<std::uint64_t>(random, {0, 1'000, 64 << 20});
-    tuning.key_age_min = draw_one_of(random, {0ms, 300ms, 3000ms});
+    if (random.one_in(4)) setup.priorities = draw_priorities(random.next());
     setup.bandwidths.disk = draw_one_of<std::uint64_t>(random, {0, 0, 0, 5'000'000});
     setup.bandwidths.link = draw_one_of<std::uint64_t>(random, {0, 0, 5'000'000});
-    setup.old_cluster_version = draw_one_of<std::uint64_t>(random, {1, 3, 3});
+    draw_tuning(random, setup.tuning);
+}
+
+/// Steps as in draw_schedule() or draw_rollback_schedule(), with drawn options.
+inline Schedule draw_option_schedule(std::uint64_t seed) {
+    Random random(mix(seed, 3));
+    const bool has_rollback = random.one_in(8);
+    Schedule schedule = (has_rollback ? draw_rollback_schedule : draw_schedule)(random.next());
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    draw_options(random, setup);
+    setup.old_cluster_version = 1 + random.below(3);
+    if (!has_rollback && random.one_in(8)) {
+        setup.uses_auto_join = setup.uses_init = true;
+        setup.begins_with_old_program = false;
+    }
     return schedule;
 }
 

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_LAST_CALLS_HPP
 #define LITTLE_RAFT_NODE_LAST_CALLS_HPP
 
-#include "simulated_cluster.hpp"
+#include "mixed_calls.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -26,6 +26,8 @@ class LastCalls {
                             {{}, leader.run()->machine.leadership()});
         });
         retry_kept_keys();
+        for (int count = 0; count < 3; ++count) submit_with_any_options(world_.random.next());
+        require_small_logs();
         verify("verify finds equal states", &NodeVerification::same, members_.size());
         if (members_.size() > 1 && chosen_.run()) diverge();
         for (Computer* other : cluster_.active())
@@ -71,6 +73,33 @@ class LastCalls {
             require_success(Ledger::first_answer_law, [&](const auto& on_end) {
                 clients_.submit(chosen_, world_.draw_command(), timeout, on_end, {key});
             });
+    }
+
+    /// RefusalLaws and the Ledger judge the outcome.
+    void submit_with_any_options(std::uint64_t seed) {
+        require_success("a command with any options gets an outcome", [&](const auto& on_end) {
+            if (!chosen_.run()) return on_end(false);
+            MixedCall(cluster_, chosen_, seed).submit(timeout, [on_end](const NodeError* error) {
+                on_end(!error || error->is_answer_gone() ||
+                       RefusalLaws::reason_of(*error) != RefusalLaws::Reason::other);
+            });
+        });
+    }
+
+    /// The log may also take as much as the last snapshot, unless that is a checkpoint.
+    bool has_small_log(const Computer& member) const {
+        std::uint64_t bytes_max = world_.setup.log_bytes_max;
+        const auto snapshot = member.volume.find(std::string(Computer::directory) + "/snapshot");
+        if (snapshot && world_.setup.keeping != Keeping::database)
+            bytes_max = std::max<std::uint64_t>(bytes_max, snapshot->visible.size());
+        return member.status().raft.log_bytes_since_snapshot <= bytes_max;
+    }
+    void require_small_logs() {
+        for (const Computer* member : members_)
+            world_.verdict.require(
+                cluster_.run_until([&] { return has_small_log(*member); }, attempts_time),
+                "log_bytes_max causes a snapshot",
+                [&] { return fmt::format("not on replica {}", member->id.value); });
     }
 
     void verify(const char* law, std::vector<ReplicaId> NodeVerification::*list,

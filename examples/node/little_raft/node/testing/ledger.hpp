@@ -21,7 +21,7 @@ using CommandNumbers = std::vector<std::uint64_t>;
 /// The first broken law.
 class Verdict {
  public:
-    void require(bool holds, const char* law, const std::function<std::string()>& detail) {
+    void require(bool holds, const char* law, const auto& detail) {
         if (holds || has_failed()) return;
         law_ = law;
         detail_ = detail();
@@ -54,6 +54,22 @@ class Ledger {
     /// Whether its call has ended as not_done or refused.
     bool is_denied(std::uint64_t number) const {
         return commands_.at(testing::as_size(number)).is_denied;
+    }
+    const Conditions& conditions_of(std::uint64_t number) const {
+        return commands_.at(testing::as_size(number)).conditions;
+    }
+    /// Whether the command's key was applied before its submission and among the first `count`
+    /// commands, and must still be known.
+    bool is_retry(std::uint64_t number, std::size_t count) const {
+        const Command& command = commands_.at(testing::as_size(number));
+        const auto found = keys_.find(command.conditions.key);
+        if (found == keys_.end()) return false;
+        const Key& key = found->second;
+        return *key.positions.rbegin() < std::min(count, command.applied_before) &&
+               keyed_ - key.keyed_before <= setup_.tuning.keys_max;
+    }
+    bool may_lack_room_for_keys() const {
+        return keyed_ >= setup_.tuning.keys_max && setup_.tuning.key_age_min > 0ms;
     }
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
@@ -137,10 +153,10 @@ class Ledger {
     void on_answer(std::uint64_t number, std::size_t position) {
         const Command& command = commands_[number];
         const auto first = keys_.find(command.conditions.key);
-        const bool is_retry =
+        const bool has_first_answer =
             !command.position && first != keys_.end() && first->second.positions.contains(position);
         verdict_.require(
-            command.position == position || is_retry, "a call gets its own answer", [&] {
+            command.position == position || has_first_answer, "a call gets its own answer", [&] {
                 return fmt::format("command {} got the answer of position {}", number, position);
             });
         std::uint64_t& next = next_answered_[command.process];

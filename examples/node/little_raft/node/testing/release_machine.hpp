@@ -17,6 +17,10 @@ inline Novelty novelty_of(const ObservedCommand& command) {
     return Novelty::none;
 }
 
+inline Novelty draw_novelty(Random& random) {
+    return random.one_in(2) ? Novelty::new_alternative : Novelty::new_member;
+}
+
 class ReleaseMachine final : public WatchedMachine {
  public:
     /// The release outlives this.

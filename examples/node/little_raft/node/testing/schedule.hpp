@@ -23,6 +23,7 @@ struct Step {
         read,
         read_local,
         watch,
+        mixed_calls,
         verify,
         backup,
         transfer,
@@ -78,6 +79,8 @@ struct Step {
         interrupt_release,
         submit_novelties,
         audit,
+        // Only as the first step.
+        straggle,
     } kind;
     Duration wait;       ///< Since the step before.
     std::size_t who;     ///< Counts round the computers from 1. 0: the leader.
@@ -101,6 +104,7 @@ inline constexpr StepKind step_kinds[] = {
     {"read", 8},
     {"read locally", 4},
     {"watch", 4},
+    {"calls with mixed options", 25},
     {"verify", 5},
     {"backup", 3},
     {"transfer", 4},
@@ -149,8 +153,9 @@ inline constexpr StepKind step_kinds[] = {
     {"hold all, release, and within the upgrade roll back", 0},
     {"submit new commands", 0},
     {"end all faults, and audit the upgrade, also", 0},
+    {"upgrade all but one member", 0},
 };
-static_assert(std::size(step_kinds) == Step::audit + 1);
+static_assert(std::size(step_kinds) == Step::straggle + 1);
 
 /// How the machines keep their state.
 enum class Keeping { bytes, streams_on_loop, streams_off_loop, database };

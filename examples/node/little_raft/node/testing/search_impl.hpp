@@ -12,6 +12,7 @@
 #include "memory_check.hpp"
 #include "search.hpp"
 #include "shrink.hpp"
+#include "straggler.hpp"
 #include "template_run.hpp"
 #include "upgrade_run.hpp"
 #include "versioned_subject.hpp"
@@ -31,6 +32,8 @@ inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
         if (world.verdict.has_failed()) break;
         if (by_template)
             by_template->take(step);
+        else if (step.kind == Step::straggle)
+            StragglerRun(cluster, step).run();
         else if (schedule.setup.rollout)
             UpgradeRun(cluster, steps).take(step);
         else

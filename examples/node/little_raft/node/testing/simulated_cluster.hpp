@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 
-#include "clients.hpp"
+#include "member_version_laws.hpp"
 #include "rollback_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -34,6 +34,12 @@ class SimulatedCluster {
         Computer& computer = computers.emplace_back(world, next_id(), std::move(members));
         if (world.upgrade_laws) choose_release(computer);
         return computer;
+    }
+    /// While the founders may have the earlier library, so may this computer.
+    void add_joining_computer() {
+        Computer& computer = add_computer();
+        computer.runs_old_program = world.setup.begins_with_old_program && world.random.one_in(2);
+        initialize(computer);
     }
     void initialize(Computer& computer) {
         if (!world.setup.uses_init) return;
@@ -140,6 +146,7 @@ class SimulatedCluster {
             check_wiped(*computer, status);
             rollback_laws_.check(*computer, status);
             check_cluster_version(*computer, status);
+            member_version_laws_.check(*computer, status);
             check_drafts(*computer);
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
@@ -214,6 +221,7 @@ class SimulatedCluster {
 
     std::map<ReplicaId, std::string> lost_identities_;  // Of wiped initial members.
     RollbackLaws rollback_laws_{world.verdict};
+    MemberVersionLaws member_version_laws_{world, computers};
     Time next_check_ = {};
 };
 

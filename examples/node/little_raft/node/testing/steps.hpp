@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_STEPS_HPP
 #define LITTLE_RAFT_NODE_STEPS_HPP
 
+#include "mixed_calls.hpp"
 #include "recoveries.hpp"
 #include "rollbacks.hpp"
 
@@ -44,6 +45,7 @@ class Steps {
         if (step.kind == Step::read_local) return read_locally(step, at);
         if (step.kind == Step::watch)
             return clients_.watch(at, world_.ledger.applied() + step.count - 1, step.lasts);
+        if (step.kind == Step::mixed_calls) return make_mixed_calls(cluster_, step, at);
         if (step.kind == Step::verify) return clients_.verify(at, step.lasts);
         if (step.kind == Step::read) return clients_.read(at, step.lasts);
         if (step.kind == Step::backup) return clients_.backup(at, step.lasts);
@@ -53,7 +55,7 @@ class Steps {
             return clients_.administer(at, Call::remove, {other}, step.lasts);
         const bool is_new = cluster_.computers.size() < computers_max && !random.one_in(4);
         const ReplicaId id = is_new ? cluster_.next_id() : other;
-        if (is_new) cluster_.initialize(cluster_.add_computer());
+        if (is_new) cluster_.add_joining_computer();
         clients_.administer(at, Call::add,
                             {id, Computer::address_of(id), step.kind == Step::add_learner},
                             step.lasts);

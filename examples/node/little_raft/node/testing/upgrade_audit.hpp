@@ -4,12 +4,9 @@
 #define LITTLE_RAFT_NODE_UPGRADE_AUDIT_HPP
 
 #include "finale.hpp"
+#include "outcomes.hpp"
 
 namespace little_raft::node::detail::simulation {
-
-inline Novelty draw_novelty(Random& random) {
-    return random.one_in(2) ? Novelty::new_alternative : Novelty::new_member;
-}
 
 class UpgradeAudit {
  public:
@@ -107,14 +104,8 @@ class UpgradeAudit {
     Computer& any_member() { return *members_[world_.random.index(members_.size())]; }
 
     void release(std::uint64_t version) {
-        world_.tell("    release the version");
-        const std::optional<NodeError::Kind> error = await_outcome(
-            [this](const auto& on_end) { clients_.release_version(any_member(), 10s, on_end); },
-            {NodeError::unknown, NodeError::not_done});
-        world_.verdict.require(!error, "release-version overrides the holds",
-                               [this] { return last_error_; });
+        require_release(cluster_, members_);
         await_version(version);
-        ++world_.reached["a released version"];
     }
 
     void try_novelty() {
@@ -123,23 +114,12 @@ class UpgradeAudit {
         const bool is_readable =
             lowest([this](const Deployment& d) { return laws_.release_of(d).has_new_types; }) > 0;
         const bool is_in_force = laws_.version_in_force() >= Rollout::version_of_novelties;
-        auto attempt = [&](const auto& on_end) {
-            clients_.submit_novelty(at, draw_novelty(world_.random), 10s, on_end);
-        };
         const bool must_wait =
             !is_in_force && laws_.novelties_need_version(world_.ledger.submitted());
-        if (!is_readable || must_wait) {
-            const auto error = await_outcome(attempt, {NodeError::unknown});
-            world_.verdict.require(error == NodeError::not_done, UpgradeLaws::unreadable_law,
-                                   [this] { return last_error_; });
-            ++world_.reached["a new command that was not done"];
-            return;
-        }
+        if (!is_readable || must_wait) return require_novelty_not_done(cluster_, at);
         // The cluster may have recorded the old release between two audits.
         if (!is_in_force && laws_.release_of({}).version > 1) return;
-        const auto error = await_outcome(attempt, {NodeError::unknown, NodeError::not_done});
-        world_.verdict.require(!error, "a command that all members can read is done",
-                               [this] { return last_error_; });
+        require_novelty_done(cluster_, at);
     }
 
     /// A snapshot follows each migration, so a release without the oldest rules must now start.
@@ -158,32 +138,12 @@ class UpgradeAudit {
         ++world_.reached["old rules that were dropped"];
     }
 
-    /// Nothing: the call has succeeded. A connection may still be silent, so the call is repeated
-    /// for a while after the passing errors.
-    std::optional<NodeError::Kind> await_outcome(
-        const std::function<void(const Clients::OnError&)>& attempt,
-        const std::set<NodeError::Kind>& passing) {
-        const Time end = world_.scheduler.now() + patience;
-        const auto error = std::make_shared<std::optional<NodeError>>();
-        do {
-            error->emplace(NodeError::unknown, "the call has not ended");
-            attempt([error](const NodeError* ended) {
-                *error = ended ? std::optional(*ended) : std::nullopt;
-            });
-            cluster_.run_for(200ms);
-            if (!cluster_.run_until([this] { return !clients_.has_open_calls(); }, patience)) break;
-        } while (*error && passing.contains((*error)->kind) && world_.scheduler.now() < end);
-        last_error_ = *error ? (*error)->what() : "the call has succeeded";
-        return *error ? std::optional((*error)->kind) : std::nullopt;
-    }
-
     SimulatedCluster& cluster_;
     World& world_ = cluster_.world;
     Clients& clients_ = cluster_.clients;
     UpgradeLaws& laws_ = *world_.upgrade_laws;
     std::vector<Computer*> members_;
     bool has_replaced_ = false;
-    std::string last_error_;
 };
 
 }  // namespace little_raft::node::detail::simulation

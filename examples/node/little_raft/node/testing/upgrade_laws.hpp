@@ -37,12 +37,9 @@ class UpgradeLaws {
     void watch_member(ReplicaId id) { members_[id] = {}; }
     void forget_member(ReplicaId id) { members_.erase(id); }
     void on_start(ReplicaId id, const Deployment& deployment) {
-        const auto found = members_.find(id);
-        if (found == members_.end()) return;
-        Abilities& best = found->second;
-        best.known = std::max(best.known, release_of(deployment).version);
-        best.offered = std::max(best.offered, version_offered_by(deployment));
-        best.has_new_types |= release_of(deployment).has_new_types;
+        add_abilities(ever_[id], deployment);
+        if (const auto found = members_.find(id); found != members_.end())
+            add_abilities(found->second, deployment);
     }
 
     /// The member has had the time to save a snapshot after its first migration.
@@ -72,15 +69,11 @@ class UpgradeLaws {
         if (version <= in_force_) return;
         in_force_ = version;
         ++reached_["a raised version"];
-        for (const auto& [id, best] : members_) {
-            auto detail = [version, id = id] {
-                return fmt::format("version {} is in force in spite of replica {}", version,
-                                   id.value);
-            };
-            verdict_.require(version <= best.known, "the version waits for all members", detail);
-            verdict_.require(version <= best.offered || possible_releases > 0,
-                             "a hold keeps the version back", detail);
-        }
+        for (const auto& [id, best] : members_) require_able(id, best, version);
+    }
+    /// This replica was a member when the version came into force.
+    void on_raised_with(ReplicaId id, std::uint64_t version) {
+        require_able(id, ever_[id], version);
     }
 
     /// A replica applies this committed command.
@@ -195,6 +188,21 @@ class UpgradeLaws {
 
     std::uint64_t newest_version() const { return release_of({}).version; }
 
+    void add_abilities(Abilities& best, const Deployment& deployment) const {
+        best.known = std::max(best.known, release_of(deployment).version);
+        best.offered = std::max(best.offered, version_offered_by(deployment));
+        best.has_new_types |= release_of(deployment).has_new_types;
+    }
+
+    void require_able(ReplicaId id, const Abilities& best, std::uint64_t version) {
+        auto detail = [&] {
+            return fmt::format("version {} is in force in spite of replica {}", version, id.value);
+        };
+        verdict_.require(version <= best.known, "the version waits for all members", detail);
+        verdict_.require(version <= best.offered || possible_releases > 0,
+                         "a hold keeps the version back", detail);
+    }
+
     bool would_lose_data(const Release& release) const {
         if (release.has_new_types) return false;
         return std::any_of(early_novelties_.begin(), early_novelties_.end(),
@@ -207,6 +215,7 @@ class UpgradeLaws {
     Reached& reached_;
     std::uint64_t in_force_ = 1, guarded_from_ = UINT64_MAX;
     std::map<ReplicaId, Abilities> members_;   // Only those who certainly are members.
+    std::map<ReplicaId, Abilities> ever_;      // Of all replicas, since their first start.
     std::set<std::uint64_t> novelties_;        // The numbers of such commands.
     std::set<std::uint64_t> early_novelties_;  // Those that may apply before their version.
     std::vector<Refusal> refusals_;

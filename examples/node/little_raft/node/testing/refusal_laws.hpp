@@ -1,0 +1,127 @@
+// The laws about refused commands: each refusal needs a reason in the command's own options. The
+// Ledger has the opposite laws, about commands that must not be applied.
+#ifndef LITTLE_RAFT_NODE_REFUSAL_LAWS_HPP
+#define LITTLE_RAFT_NODE_REFUSAL_LAWS_HPP
+
+#include "computer.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+class RefusalLaws {
+ public:
+    /// `other` stands for errors that any command may get, such as a timeout.
+    enum class Reason { other, term, keys, version, types, cluster_version };
+
+    /// A command, and what was true when it was submitted.
+    struct Submission {
+        std::uint64_t number;
+        Run* run;
+        bool has_novelty;
+        std::size_t applied_here;
+        bool has_version = true;      ///< The replica had the version that the command needs.
+        bool has_begun_term = false;  ///< The leader of its `in_term` had begun its work.
+    };
+
+    explicit RefusalLaws(World& world) : world_(world) {}
+
+    static Reason reason_of(const NodeError& error) {
+        const std::string_view text = error.what();
+        auto says = [text](std::string_view words) { return text.find(words) != text.npos; };
+        if (says("the term of that leader is over")) return Reason::term;
+        if (says("too many idempotency keys")) return Reason::keys;
+        if (says("the command needs version")) return Reason::version;
+        if (says("the command holds")) return Reason::types;
+        return says("this needs cluster version") ? Reason::cluster_version : Reason::other;
+    }
+
+    /// Precondition: a replica runs, and the ledger has the command.
+    Submission on_submit(const Computer& at, const ObservedCommand& command) const {
+        const Conditions& conditions = ledger_.conditions_of(command.number);
+        Submission submission{command.number, at.run(),
+                              world_.upgrade_laws && novelty_of(command) != Novelty::none,
+                              at.run()->machine.count()};
+        if (conditions.needs_version > first_node_version)
+            submission.has_version = at.status().node_version >= conditions.needs_version;
+        if (conditions.in_term) {
+            const std::vector<NodeLeadership>& begun = ledger_.leaderships();
+            submission.has_begun_term =
+                std::find(begun.begin(), begun.end(), *conditions.in_term) != begun.end();
+        }
+        return submission;
+    }
+
+    void on_answer(const Submission& submission) {
+        const auto& [key, in_term, needs_version] = ledger_.conditions_of(submission.number);
+        if (key.empty() || !in_term) return;
+        if (needs_version > first_node_version) ++world_.reached["an answer with all options"];
+        if (submission.has_begun_term && *in_term != ledger_.leaderships().back())
+            ++world_.reached["an answered retry whose term is over"];
+    }
+
+    /// Called in the process of the command's replica.
+    void on_error(const Submission& submission, const NodeError& error) {
+        const Reason reason = reason_of(error);
+        if (reason == Reason::other) return;
+        auto detail = [&] {
+            return fmt::format("command {}: {}", submission.number, error.what());
+        };
+        const auto kind = reason == Reason::term ? NodeError::refused : NodeError::not_done;
+        world_.verdict.require(error.kind == kind && is_justified(submission, reason), law, detail);
+        world_.verdict.require(!must_get_first_answer(submission, reason), Ledger::first_answer_law,
+                               detail);
+        if (reason == Reason::term && submission.has_begun_term)
+            ended_terms_.emplace_back(submission.run->process, submission);
+        ++world_.reached[situations[static_cast<int>(reason)]];
+    }
+
+    /// Called between events, when each replica has published the term of its last refusal.
+    void check_ended_terms() {
+        for (const auto& [process, submission] : std::exchange(ended_terms_, {})) {
+            if (!process->is_alive) continue;
+            const NodeStatus status = submission.run->loop->status();
+            const std::uint64_t number = submission.number;
+            world_.verdict.require(
+                ledger_.conditions_of(number).in_term !=
+                    NodeLeadership{status.raft.term, status.identity},
+                law,
+                [number] { return fmt::format("the term of command {} is not over", number); });
+        }
+    }
+
+ private:
+    static constexpr const char* law = "a refusal has a reason in the command's options";
+    /// In the order of Reason.
+    static constexpr const char* situations[] = {"",
+                                                 "a refusal for a term",
+                                                 "a refusal for too many keys",
+                                                 "a refusal for a version",
+                                                 "a refusal for new types",
+                                                 "a refusal for the cluster version"};
+
+    bool is_justified(const Submission& submission, Reason reason) const {
+        const auto& [key, in_term, needs_version] = ledger_.conditions_of(submission.number);
+        if (reason == Reason::term) return in_term.has_value();
+        if (reason == Reason::keys) return !key.empty() && ledger_.may_lack_room_for_keys();
+        if (reason == Reason::version) return !submission.has_version;
+        if (reason == Reason::types) return submission.has_novelty;
+        return world_.setup.uses_time || !key.empty() || in_term ||
+               needs_version > first_node_version;
+    }
+
+    /// The log decides about terms and keys. The replica itself may decide about the rest, by the
+    /// keys that it has applied. A database may be ahead of those keys.
+    bool must_get_first_answer(const Submission& submission, Reason reason) const {
+        if (reason == Reason::term || reason == Reason::keys)
+            return ledger_.is_retry(submission.number, ledger_.applied());
+        return reason != Reason::cluster_version && world_.setup.keeping != Keeping::database &&
+               ledger_.is_retry(submission.number, submission.applied_here);
+    }
+
+    World& world_;
+    const Ledger& ledger_ = world_.ledger;
+    std::vector<std::pair<std::shared_ptr<Process>, Submission>> ended_terms_;
+};
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_REFUSAL_LAWS_HPP

@@ -1,0 +1,122 @@
+// The node's simulation in bulk. Each test has a share of the schedules, so that several run at
+// once.
+#include "little_raft/node/testing/further_schedules.hpp"
+#include "locks.hpp"
+#include "schedule_runs.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace schedule_runs;
+
+constexpr std::size_t share = 250;
+
+Subject locks() {
+    return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
+}
+
+void run_usual_share(std::uint64_t number) {
+    run_schedules(locks(), from_seed(1 + (number - 1) * share, draw_schedule), share,
+                  {"a database ahead of its log", "a divergence", "a load in a job", "a timer",
+                   "a refusal for a term", "a refusal for too many keys",
+                   "a refusal for the cluster version", "an answered retry whose term is over"});
+}
+
+void run_share_with_options(std::uint64_t number) {
+    run_schedules(locks(), from_seed(1 + (number - 1) * share, draw_option_schedule), share);
+}
+
+using Values = std::map<std::string, std::int64_t>;
+
+/// A new field of NodeOptions stops the compilation here. Let draw_options() draw it, or put it
+/// into a group that is not drawn.
+Values drawn_values(const Setup& setup) {
+    [[maybe_unused]] const auto [
+        // The steps of a schedule decide these.
+        id, directory, members, join, address,
+        // The simulated network has no interfaces and no TLS.
+        bind, cluster, secret, tls_ca, tls_certificate, tls_key,
+        // Each call draws its own timeout.
+        timeout, change_timeout,
+        // Drawn, as `cluster` is.
+        heartbeat, election_timeout, snapshot_every, waiting_bytes_max,
+        // The simulation listens to the events.
+        on_event,
+        // Steps run `restore`, `alone`, `inspect` and `replay`. `init` is drawn. Tests with
+        // processes cover the rest.
+        restore, alone, moves, program, init, inspect, replay, skip, accept_changed_types,
+        // Drawn.
+        cluster_version_max, lease_drift,
+        // The simulation has no ports for operators, and no TLS.
+        admin_socket, http, on_http, also_secret,
+        // Drawn.
+        auto_join, log_bytes_max, index_gap,
+        // Only NodeTestCluster sets this.
+        test_hooks,
+        // Drawn. Schedules with upgrades draw `hold_version` for each process.
+        priority, hold_version] = NodeOptions();
+    Values values;
+    auto add = [&](const char* name, auto value) {
+        values[name] = static_cast<std::int64_t>(value);
+    };
+    add("members", setup.initial_members);
+    add("cluster", setup.cluster.size());
+    add("heartbeat", setup.heartbeat.count());
+    add("election_timeout", setup.election_timeout.count());
+    add("snapshot_every", setup.snapshot_every);
+    add("waiting_bytes_max", setup.waiting_bytes_max);
+    add("cluster_version_max", setup.old_cluster_version);
+    add("leases", setup.uses_leases);
+    add("lease_drift", setup.lease_drift.count());
+    add("auto_join", setup.uses_auto_join);
+    add("log_bytes_max", setup.log_bytes_max);
+    add("index_gap", setup.index_gap.value_or(0));
+    add("priority", !setup.priorities.empty());
+    add("keeping", setup.keeping);
+    if (setup.uses_auto_join) return values;  // That decides the next two.
+    add("init", setup.uses_init);
+    add("earlier program", setup.begins_with_old_program);
+    return values;
+}
+
+}  // namespace
+
+TEST_CASE("schedules_1") { run_usual_share(1); }
+
+TEST_CASE("schedules_2") { run_usual_share(2); }
+
+TEST_CASE("schedules_3") { run_usual_share(3); }
+
+TEST_CASE("schedules_4") { run_usual_share(4); }
+
+TEST_CASE("schedules_with_drawn_options_1") { run_share_with_options(1); }
+
+TEST_CASE("schedules_with_drawn_options_2") { run_share_with_options(2); }
+
+TEST_CASE("each_pair_of_options_meets_in_all_values") {
+    using Choice = std::pair<std::string, std::int64_t>;
+    std::set<Choice> choices;
+    std::set<std::pair<Choice, Choice>> pairs;
+    for (std::uint64_t seed = 1; seed <= 2 * share; ++seed) {
+        const Values values = drawn_values(draw_option_schedule(seed).setup);
+        choices.insert(values.begin(), values.end());
+        for (const auto& a : values)
+            for (const auto& b : values) pairs.emplace(a, b);
+    }
+    for (const Choice& a : choices)
+        for (const Choice& b : choices) {
+            const bool is_decided =
+                a == Choice("auto_join", 1) && (b.first == "init" || b.first == "earlier program");
+            if (a.first < b.first && !is_decided)
+                CHECK_MESSAGE(pairs.contains({a, b}), a.first, " ", a.second, " never meets ",
+                              b.first, " ", b.second);
+        }
+}
+
+// The seeds are those for which node_soak runs this kind.
+TEST_CASE("schedules_with_a_disk_that_goes_back_in_time") {
+    auto next = [seed = std::uint64_t{1}]() mutable {
+        return draw_rollback_schedule(std::exchange(seed, seed + 4));
+    };
+    run_schedules(locks(), next, 150, {"a disk that went back in time"});
+}
