@@ -8,7 +8,7 @@ import shutil
 import socket
 import subprocess
 
-from cluster import BROKEN_DISK, SERVICE
+from cluster import BROKEN_DISK, NEVER, SERVICE, status_of
 from harness import PORT, TIMEOUT, wait_until
 from processes import ends, filled, last_segment, main, offline
 
@@ -24,6 +24,7 @@ def contents(i):
 
 
 def lone_replica(c, words):
+    c.be_patient()
     c.start(1, c.members([1])).insist("length")
     for word in words:
         c[1].insist("append " + word)
@@ -41,10 +42,12 @@ def test_wiped_sole_member(c):
     for i in 1, 2:
         c[i].kill()
     shutil.rmtree("data1")
-    usual, c.election_timeout = c.election_timeout, "600000"
+    usual, c.election_timeout = c.election_timeout, NEVER
+    c.timeout = "300"
     c.start(1, c.members([1]))
     wait_until(lambda: "no leader is known" in c[1].ask("length"), "it has its mark")
     c.election_timeout = usual
+    c.be_patient()
     c.start(3, [])
     c[1].says("this replica takes no part")
     assert "second" in c.start(2, []).insist("list")
@@ -92,9 +95,12 @@ def test_inspect(c):
 
 def test_missing_snapshot(c):
     lone_replica(c, "x" * 40)
+    wait_until(lambda: os.path.exists("data1/snapshot"), "there is a snapshot")
     c[1].stop()
     shutil.copy("data1/snapshot", "older")
     lone_replica(c, "x" * 120)
+    wait_until(lambda: status_of(1)["snapshot_index"] > 120, "there is a later snapshot")
+    c[1].insist("append x")  # Its sync comes after the log is cut.
     c[1].stop()
     shutil.copy("older", "data1/snapshot")
     ends(c.start(1, []), 1, "data1/snapshot is older than the log")
@@ -187,7 +193,8 @@ def test_replay_of_a_foreign_snapshot(c):
 
 
 def test_deleted_directory(c):
-    lone_replica(c, ["first"])
+    lone_replica(c, [])
+    c.await_log_format(1)
     shutil.rmtree("data1")
     assert c[1].ask("append second").startswith("error")
     ends(c[1], 1, "was deleted")

@@ -9,21 +9,9 @@ import socket
 import stat
 import subprocess
 
-from cluster import SERVICE
+from cluster import SERVICE, admin, status_of
 from harness import TIMEOUT, Process, beside, wait_until
 from processes import main, offline
-
-
-def admin(directory, *words, status=0, **options):
-    """With a status of None, any is fine."""
-    ran = subprocess.run([SERVICE, "--dir", directory, "--admin", *map(str, words)], capture_output=True, text=True,
-                         timeout=TIMEOUT, **options)
-    assert status in (None, ran.returncode), f"{words} ended with {ran.returncode}:\n{ran.stdout}{ran.stderr}"
-    return ran
-
-
-def status_of(i):
-    return json.loads(admin(f"data{i}", "status", "--json", status=None).stdout)
 
 
 def wait_until_ready(directory):
@@ -37,22 +25,41 @@ def insist(i, *words):
     return ran
 
 
+def await_waiting(choose_replica, words, status, reason):
+    """Repeats a command that times out, until it has said why it waits. A stalled replica has no time to say that."""
+    def has_said_why():
+        ran = admin(f"data{choose_replica()}", *words, status=None)
+        assert ran.returncode in (3, 4), ran
+        return ran.returncode == status and f"waiting: {reason}" in ran.stderr and ran
+
+    return wait_until(has_said_why, f"{words} waits because {reason}")
+
+
 def test_admin_commands(c):
+    def roles():
+        return {member["id"]: member["role"] for member in status_of(2)["members"]}
+
+    def table_after_transfer():
+        """A leader refuses a transfer to a stalled replica, and an election can follow a transfer."""
+        if admin("data1", "transfer", 2, status=None).returncode != 0:
+            return None
+        table = insist(2, "status").stdout
+        return re.search(rf"^2 +{c.address(2)} +leader +this replica +\d+$", table, re.MULTILINE) and table
+
+    c.be_patient()
     c.election_timeout = "1000"
     c.start_all()
     c[1].insist("append word")
-    insist(1, "transfer", 2)
-    table = insist(2, "status").stdout
+    table = wait_until(table_after_transfer, "replica 2 shows that it leads")
     assert table.startswith("replica 2 of cluster 'node': ready\n")
-    assert re.search(rf"^2 +{c.address(2)} +leader +this replica +\d+$", table, re.MULTILINE), table
 
     c.start(4, ["--join", "--address", c.address(4)])
     wait_until(lambda: "waits to be added" in admin("data4", "status", status=3).stdout, "it says why it is not ready")
     assert insist(3, "add", 4, c.address(4), "learner").stdout == "ok\n"
-    assert status_of(c.leader())["members"][3]["role"] == "learner"
+    wait_until(lambda: roles().get(4) == "learner", "the status shows the learner")
     assert json.loads(insist(3, "add", 4, c.address(4), "--json").stdout) == {"outcome": "done", "detail": ""}
     insist(4, "remove", 1)
-    assert [member["id"] for member in status_of(c.leader())["members"]] == [2, 3, 4]
+    wait_until(lambda: list(roles()) == [2, 3, 4], "the status shows the removal")
     assert "no member has that id" in admin("data2", "transfer", 9, status=1).stderr
     assert json.loads(admin("data2", "add", 5, "nowhere", "--json", status=1).stdout)["outcome"] == "refused"
 
@@ -65,14 +72,12 @@ def test_admin_commands(c):
 def test_admin_says_why_it_waits(c):
     c.election_timeout = "1000"
     c.start_all()
-    wait_until_ready(f"data{(leader := c.leader())}")
-    ran = admin(f"data{leader}", "add", 4, c.address(4), status=4)
-    assert f"waiting: replica 4 is not connected at {c.address(4)}" in ran.stderr and "outcome unknown" in ran.stderr
-    assert ran.stdout == ""
+    ran = await_waiting(c.leader, ["add", 4, c.address(4)], 4, f"replica 4 is not connected at {c.address(4)}")
+    assert "outcome unknown" in ran.stderr and ran.stdout == ""
     c[2].kill()
     c[3].kill()
     wait_until(lambda: status_of(1)["leader"] is None, "no leader is known")
-    assert "waiting: no leader is known" in admin("data1", "remove", 4, status=3).stderr
+    await_waiting(lambda: 1, ["remove", 4], 3, "no leader is known")
 
 
 def test_admin_verify(c):
@@ -85,11 +90,12 @@ def test_admin_verify(c):
     c[1].insist("append process-id")
     differs = "the same on replica 1, and differs on replica 2"
     wait_until(lambda: differs in (ran := admin("data1", "verify", status=None)).stderr and ran.returncode == 1, "it fails")
+    wait_until(lambda: status_of(1)["diverged_from"] == [2], "the status shows it")
     assert "this replica has diverged from replica 2" in admin("data1", "status", status=None).stdout
-    assert status_of(1)["diverged_from"] == [2]
 
 
 def test_admin_shows_a_backup(c):
+    c.be_patient()
     c.broken_disks = True
     c.start(1, c.members([1])).insist("append word")
     wait_until_ready("data1")
@@ -117,7 +123,7 @@ def test_admin_socket_file(c):
     assert path.stat().st_mode == stat.S_IFSOCK | 0o600
     wait_until_ready(directory)
     assert c.start(2, c.members([2]), directory).exit_status() == 1
-    admin(directory, "status")  # The second process has left the socket alone.
+    wait_until_ready(directory)  # The second process has left the socket alone.
 
     c[1].kill()
     assert json.loads(admin(directory, "remove", 1, "--json", status=3).stdout)["outcome"] == "not_done"
@@ -133,6 +139,7 @@ def test_admin_socket_file(c):
 
 
 def test_admin_mistakes(c):
+    c.be_patient()
     c.start(1, c.members([1])).insist("length")
     for words in [], ["add", 2], ["remove", 0], ["remove", "x"], ["backup", ""], ["status", "now"], ["stop"]:
         assert "--admin takes" in admin("data1", *words, status=2).stderr

@@ -1,10 +1,12 @@
 """Replicas of service.cpp as processes, on addresses of loopback that belong to this test."""
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import queue
 import re
+import shutil
 import socket
 import subprocess
 import threading
@@ -13,6 +15,20 @@ import time
 from harness import PORT, TIMEOUT, Process, beside, reserve_network, wait_until
 
 SERVICE, BROKEN_DISK = os.environ["NODE_SERVICE"], os.environ["BROKEN_DISK"]
+NEVER = "600000"  # An election timeout that no test reaches.
+
+
+def admin(directory, *words, status=0, **options):
+    """With a status of None, any is fine."""
+    ran = subprocess.run([SERVICE, "--dir", directory, "--admin", *map(str, words)], capture_output=True, text=True,
+                         timeout=TIMEOUT, **options)
+    assert status in (None, ran.returncode), f"{words} ended with {ran.returncode}:\n{ran.stdout}{ran.stderr}"
+    return ran
+
+
+def status_of(i):
+    """While the loop is stalled, this is an earlier status, as are the metrics. So wait for a change."""
+    return json.loads(admin(f"data{i}", "status", "--json", status=None).stdout)
 
 
 class Replica:
@@ -48,7 +64,8 @@ class Replica:
         return box.get(timeout=2 * TIMEOUT)
 
     def insist(self, line):
-        """For what may be repeated."""
+        """For what may be repeated. An append gets a long timeout, because a repetition could add its word twice."""
+        line = re.sub("^append ", "append-patiently ", line)
         return wait_until(lambda: [a for a in [self.ask(line)] if not a.startswith("error")], f"'{line}' works")[0]
 
     def status(self, name):
@@ -87,9 +104,13 @@ class Cluster(dict):
         self.all, self.broken_disks, self.proxied = [], False, False
         self.cut, self.overheard = set(), bytearray()
         self.forgotten_before = 0  # Older connections stay open, and nothing passes on them.
-        self.election_timeout = "300"
+        self.election_timeout, self.timeout, self.change_timeout = "300", "1500", "3000"
         self.trust = ["--secret-file", "secret"]
         pathlib.Path("secret").write_text("the secret of this test\n")
+
+    def be_patient(self):
+        """For a test in which no call is meant to time out. It applies to replicas that start later."""
+        self.timeout = self.change_timeout = "20000"
 
     def address(self, number):
         return f"{self.network}.{number}:{PORT}"
@@ -99,8 +120,8 @@ class Cluster(dict):
 
     def start(self, i, how=None, directory=None):
         directory = os.path.abspath(directory or f"data{i}")
-        arguments = ["--id", str(i), "--dir", directory, *self.trust, "--timeout", "1500", "--change-timeout", "3000",
-                     "--snapshot-every", "30", "--election-timeout", self.election_timeout,
+        arguments = ["--id", str(i), "--dir", directory, *self.trust, "--snapshot-every", "30", "--timeout", self.timeout,
+                     "--change-timeout", self.change_timeout, "--election-timeout", self.election_timeout,
                      *(self.members() if how is None else how)]
         if self.proxied:
             arguments += ["--bind", f"{self.network}.{100 + i}"]
@@ -116,6 +137,44 @@ class Cluster(dict):
             self.start(i, how)
         for i in 1, 2, 3:
             self[i].insist("length")
+
+    def start_with_one_candidate(self):
+        """Only replica 1 starts an election, however slow the machine is. Returns that replica."""
+        self.election_timeout = NEVER
+        for i in 2, 3:
+            self.start(i)
+        self.election_timeout = "1000"
+        leader = self.start(1)
+        self.election_timeout = NEVER
+        return leader
+
+    def discard(self):
+        """Ends all processes, and removes their data."""
+        for replica in self.all:
+            replica.process.kill()
+            replica.exit_status()
+        self.clear()
+        for directory in filter(pathlib.Path.is_dir, list(pathlib.Path().iterdir())):
+            shutil.rmtree(directory)
+
+    def await_log_format(self, i):
+        """Soon after the first start, the cluster version rises and the log gets other files. Appends words until then."""
+        def has_second_format():
+            self[i].insist("append early")
+            return pathlib.Path(f"data{i}/raft.index").read_bytes().startswith(b"little_raft log 2")
+
+        wait_until(has_second_format, "the log has its second format")
+
+    def await_acknowledgement(self, leader, follower):
+        """Until the leader knows that the follower has stored what it has applied. A follower may apply an entry first."""
+        applied = int(self[follower].status("applied"))
+
+        def is_acknowledged():
+            status = status_of(leader)
+            lag = next(member["lag"] for member in status["members"] if member["id"] == follower)
+            return lag is not None and status["log_index"] - lag >= applied
+
+        wait_until(is_acknowledged, f"replica {follower} has acknowledged entry {applied}")
 
     def stop_all(self):
         for replica in self.values():

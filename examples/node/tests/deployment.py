@@ -10,11 +10,11 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from admin_socket import insist, status_of, wait_until_ready
-from cluster import SERVICE, Replica
+from admin_socket import insist, wait_until_ready
+from cluster import SERVICE, Replica, status_of
 from harness import PORT, TIMEOUT, beside, wait_until
 from history import Workload
-from processes import ends, main, offline
+from processes import ends, main, offline, with_lasting_leader
 from rotation import change_authority, issue, make_authority, put_in_force, secret_rounds
 
 GUIDE = (pathlib.Path(__file__).resolve().parents[2] / "guide/node_deployment.md").read_text()
@@ -80,6 +80,8 @@ def test_systemd_unit(c):
     for i in 1, 2:  # Without a majority, nobody is replaced.
         c[i].stop()
         os.rename(f"data{i}", f"unmounted{i}")
+    wait_until(lambda: status_of(3)["leader"] is None, "replica 3 has noticed")
+    for i in 1, 2:
         start(c, i, on(i, unit))
     c[1].says(f"{c.address(3)}: it says: no leader is known")
     assert c[1].ask("append never").startswith("error no")
@@ -123,13 +125,12 @@ def test_auto_join_replaces_a_member_with_another_name(c):
     assert all_vote(c)[1] != "1" and c[1].insist("list") == "word"
 
 
+@with_lasting_leader
 def test_auto_join_through_a_follower(c):
     def arguments(i, address, seed):
         return ["--dir", f"data{i}", *c.trust, "--address", c.address(address), "--auto-join", c.address(seed)]
 
-    c.start_all()
-    leader = c.leader()
-    follower = leader % 3 + 1
+    leader, follower = 1, 2
     start(c, 4, arguments(4, 4, follower))
     ids = all_vote(c)
     mistaken = start(c, 5, [*arguments(5, follower, leader), "--bind", f"{c.network}.5"])

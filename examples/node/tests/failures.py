@@ -35,6 +35,8 @@ def test_hung_disk(c):
 
 def test_leader_without_descriptors(c):
     c.start_all()
+    for i in c:
+        c.await_log_format(i)
     sick = c.leader()
     with limited(c[sick], resource.RLIMIT_NOFILE, 3):
         for _ in range(40):
@@ -61,7 +63,7 @@ def test_log_reader_stalls(c):
     os.set_blocking(writer, True)
     with Process([SERVICE, "--id=1", "--dir=data1", f"--bootstrap=1={c.address(1)}"], stderr=writer) as process:
         try:
-            process.write_line("tag append word")
+            process.write_line("tag append-patiently word")
             assert process.stdout.readline() == b"tag 1\n"
             process.write_line("tag exit")
             assert process.wait(TIMEOUT) == 0
@@ -87,7 +89,7 @@ def test_removal_beside_a_dead_member(c):
     leader = c.leader()
     live, dead = (i for i in c if i != leader)
     c[dead].kill()
-    c[leader].says("follower_silent")
+    c[live].insist("append word")  # The dead member lacks this entry, so no leader can take it for a voter that keeps up.
     wait_until(lambda: f"replica {dead} does not respond" in c[live].ask(f"remove {live}"), "the answer names it")
     c[live].insist("append word")
 

@@ -63,6 +63,10 @@ class Workload:
         self.running = False
         for client in self.clients:
             client.join()
+        for replica in self.cluster.values():  # A command that has timed out cannot take effect after a later command.
+            word, began = f"word-{next(self.numbers)}", time.monotonic_ns()
+            answer = replica.insist(f"append {word}")
+            self.history.append(Operation(word, began, time.monotonic_ns(), answer))
         for replica in self.cluster.values():
             self.final = replica.insist("list").split()
             check(self.history, self.final)

@@ -10,7 +10,8 @@ import resource
 import socket
 import time
 
-from admin_socket import admin, insist, status_of, wait_until_ready
+from admin_socket import insist, wait_until_ready
+from cluster import admin, status_of
 from harness import PORT, TIMEOUT, beside, wait_until
 from processes import ends, main
 from rotation import DAY, FILES, issue, make_authority, put_in_force
@@ -42,18 +43,28 @@ def metrics(c, i):
     return {name: float(value) for name, value in lines}
 
 
+def metrics_once(c, holds, what):
+    """The first scrape of replica 1 for which `holds` is true."""
+    return wait_until(lambda: [m for m in [metrics(c, 1)] if holds(m)], what)[0]
+
+
+def metrics_at_rest(c):
+    applied = int(c[1].status("applied"))
+    return metrics_once(c, lambda m: m["applied_index"] == m["log_index"] >= applied and m["ready"], "the metrics are current")
+
+
 def connect(c, i):
     return socket.create_connection((f"{c.network}.{i}", HTTP_PORT), TIMEOUT)
 
 
 def test_http_metrics(c):
+    c.be_patient()
     c.broken_disks, c.election_timeout = True, "2000"
     start(c, 1, c.members([1])).insist("length")
-    wait_until_ready("data1")
-    before = metrics(c, 1)
+    before = metrics_at_rest(c)
     for _ in range(5):
         assert c[1].ask("append private-word").isdigit()
-    after = metrics(c, 1)
+    after = metrics_at_rest(c)
     assert after["commands_total"] == 5 and after["leader"] == after["ready"] == 1
     entries = after["applied_index"] - before["applied_index"]
     assert entries >= 5
@@ -67,7 +78,7 @@ def test_http_metrics(c):
     os.remove("control1/hang")
     writer.join()
     c[1].insist("length")
-    slow = metrics(c, 1)
+    slow = metrics_at_rest(c)
     for name in "sync", "commit":
         assert slow[f"{name}_seconds_sum"] - after[f"{name}_seconds_sum"] > 0.5
         assert slow[f'{name}_seconds_bucket{{le="0.5"}}'] < slow[f"{name}_seconds_count"]
@@ -107,10 +118,11 @@ def test_overloaded_replica_becomes_ready(c):
 def user_metrics(c, how, is_up):
     """Sets the hook of replica 1, and returns a scrape after its effect. A loaded machine can make any hook late."""
     assert c[1].ask("metrics " + how) == "ok"
-    return wait_until(lambda: [m for m in [metrics(c, 1)] if m["user_metrics_up"] == is_up], "the hook is called")[0]
+    return metrics_once(c, lambda m: m["user_metrics_up"] == is_up, "the hook is called")
 
 
 def test_user_metrics(c):
+    c.be_patient()
     start(c, 1, c.members([1])).insist("length")
     assert "user_metrics_up" not in metrics(c, 1)
     assert user_metrics(c, "throws", is_up=0)["term"] >= 1
@@ -124,6 +136,7 @@ def test_user_metrics(c):
 
 
 def test_user_metrics_hang(c):
+    c.be_patient()
     start(c, 1, c.members([1])).insist("length")
     hold = pathlib.Path("hold")
     hold.touch()
@@ -146,11 +159,11 @@ def test_user_metrics_hang(c):
 def test_http_probes(c):
     start(c, 1).says("the status page is at")
     assert get(c, 1, "/live") == (200, "ok\n")
-    assert get(c, 1, "/ready") == (503, "this replica waits for all members of a new cluster\n")
+    assert get(c, 1, "/ready")[0] == 503
+    wait_until(lambda: get(c, 1, "/ready") == (503, "this replica waits for all members of a new cluster\n"), "it says why")
     for i in 2, 3:
         start(c, i)
-    c[1].insist("length")
-    insist(1, "transfer", 1)
+    c[1].insist("transfer 1")
     wait_until(lambda: get(c, 1, "/ready") == (200, "ok\n"), "it is ready")
     c[3].kill()
     wait_until(lambda: json.loads(get(c, 1, "/status")[1])["members"][2]["state"] == "not connected", "it shows the dead")
@@ -161,9 +174,10 @@ def test_http_probes(c):
 
 def test_http_after_a_fault(c):
     start(c, 1, c.members([1])).insist("length")
-    c[1].ask("append too-large")
+    c[1].ask("append-patiently too-large")
     c[1].says("bad_alloc")
-    assert get(c, 1, "/live")[0] == get(c, 1, "/ready")[0] == 503
+    wait_until(lambda: get(c, 1, "/live")[0] == 503, "it is not live")
+    assert get(c, 1, "/ready")[0] == 503
     status = get(c, 1, "/status")[1]
     assert "this replica has stopped (the log says why)" in status and "bad_alloc" not in status
 
@@ -203,14 +217,16 @@ def test_http_bad_requests(c):
 
 def test_http_slow_clients(c):
     """They hold their connections while a command and a probe go through, so neither has waited for their timeout."""
-    start(c, 1, c.members([1])).insist("length")
+    c.be_patient()
+    start(c, 1, c.members([1]))
+    c.await_log_format(1)
     descriptors = len(os.listdir(f"/proc/{c[1].process.pid}/fd"))
     with contextlib.ExitStack() as clients:
         for _ in range(300):
             last = clients.enter_context(connect(c, 1))
             last.sendall(b"GET /live HTTP/1.1\r\nHost: ")
         assert get(c, 1, "/live")[0] == 200
-        assert c[1].ask("append word") == "1"
+        assert c[1].ask("append word").isdigit()
         assert len(os.listdir(f"/proc/{c[1].process.pid}/fd")) < descriptors + 70
         last.sendall(b"x\r\n\r\n")
         assert last.makefile("rb").read().startswith(b"HTTP/1.1 200")

@@ -6,8 +6,7 @@ import re
 import shutil
 import sys
 
-from admin_socket import status_of
-from cluster import SERVICE, Replica
+from cluster import SERVICE, Replica, status_of
 from harness import Process, wait_until
 from history import Workload
 from processes import main

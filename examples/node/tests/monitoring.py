@@ -6,8 +6,9 @@ import pathlib
 import re
 import subprocess
 
-from admin_socket import admin, insist
+from admin_socket import insist
 from browser import Browser
+from cluster import admin
 from harness import TIMEOUT, wait_until
 from history import Workload
 from http_port import HTTP_PORT, flood, get, metrics, start, start_all, user_metrics
@@ -85,7 +86,7 @@ def test_alert_rules_name_real_metrics(c):
 def test_status_page(c):
     c.election_timeout = "2000"
     start_all(c, ["--cluster", MARKUP])
-    insist(1, "transfer", 1)
+    c[1].insist("transfer 1")
     insist(1, "status")
     page = f"http://{c.network}.1:{HTTP_PORT}/"
     with contextlib.closing(Browser(f"{c.network}.1")) as browser:
@@ -117,7 +118,7 @@ def test_status_page(c):
 
         assert not browser.evaluate("document.querySelector('#divergence').offsetHeight")
         c[1].insist("append process-id")
-        admin("data1", "verify", status=1)
+        wait_until(lambda: admin("data1", "verify", status=None).returncode == 1, "verify fails")
         shows("#divergence", "This replica and replica 2 have diverged.")
         assert metrics(c, 1)["diverged_members"] == 2
 

@@ -29,6 +29,26 @@ def filled(c):
     return load
 
 
+def with_lasting_leader(test):
+    """Gives the test a cluster whose leader is replica 1, with the word "first". The test needs that leader to stay.
+    A leader steps down after a stall of an election timeout. That voids a failed attempt, and the test begins again."""
+    def repeated(c):
+        for _ in range(4):
+            leader = c.start_with_one_candidate()
+            try:
+                leader.insist("append first")
+                for i in 2, 3:
+                    c[i].insist("length")
+                return test(c)
+            except AssertionError:
+                if "stepped_down" not in leader.log:
+                    raise
+            c.discard()
+        raise AssertionError("the leader has stepped down in each attempt")
+
+    return repeated
+
+
 def offline(i, *arguments):
     return subprocess.check_output([SERVICE, "--id", str(i), "--dir", f"data{i}", *arguments], text=True, timeout=TIMEOUT)
 
@@ -185,7 +205,8 @@ def test_members(c):
             c[by].insist(f"remove {i}")
             c.pop(i).stop()
             load.goes_on()
-        assert "outcome unknown" in c[3].ask(f"add 5 {c.address(5)}")
+        answer = wait_until(lambda: [a for a in [c[3].ask(f"add 5 {c.address(5)}")] if "not done" not in a], "a leader is asked")
+        assert "outcome unknown" in answer[0]
         c[3].insist(f"add 5 {c.address(5)} learner")
         for line, why in ((f"add 1 {c.address(1)}", "a member's before"), (f"add 6 {c.address(3)}", "has that address"),
                           ("add 6 nowhere", "host:port"), ("remove 9", "no member has"), ("transfer 5", "is a learner")):
@@ -247,22 +268,27 @@ def test_all_wiped(c):
     assert c[1].insist("length") == "0" and c[1].status("identity") != identity
 
 
+@with_lasting_leader
 def test_older_copy(c):
-    c.election_timeout = "2000"  # Only a leader that has stayed can notice.
-    load = filled(c)
-    leader = c.leader()
-    i = leader % 3 + 1
-    c[i].kill()
-    shutil.copytree(f"data{i}", "older", ignore=shutil.ignore_patterns("admin.sock"))
-    c.start(i)
-    with load:
-        pass
-    c[i].kill()
-    c.start(i, directory="older")
-    c[leader].says(f"replica {i} no longer has what it had acknowledged")
+    """Only a leader that has stayed can notice."""
+    def append_words():
+        for _ in range(40):
+            c[2].insist("append word")
+
+    append_words()
+    wait_until(lambda: os.path.exists("data2/snapshot"), "there is a snapshot")
+    c[2].kill()
+    shutil.copytree("data2", "older", ignore=shutil.ignore_patterns("admin.sock"))
+    c.start(2)
+    append_words()
+    c.await_acknowledgement(leader=1, follower=2)
+    c[2].kill()
+    c.start(2, directory="older")
+    c[1].says("replica 2 no longer has what it had acknowledged")
 
 
 def test_backup(c):
+    c.be_patient()
     load = filled(c)
     c[c.leader() % 3 + 1].insist("backup kept")
     assert "outside the replica's directory" in c[1].ask("backup data1/snapshot")
@@ -331,7 +357,7 @@ def test_events_without_a_reader(c):
     for count, how in enumerate([{"stderr": writer}, {"preexec_fn": lambda: os.close(2)}], 1):
         with Process([SERVICE, "--id=1", "--dir=data1", *c.members([1])], **how) as process:
             try:
-                process.stdin.write(b"tag append word\n")
+                process.stdin.write(b"tag append-patiently word\n")
                 assert process.stdout.readline() == b"tag %d\n" % count
                 assert os.readlink(f"/proc/{process.pid}/fd/2").startswith(("pipe:", "/dev/null"))
             finally:

@@ -6,7 +6,7 @@ import shutil
 from accidents import inspect
 from cluster import Replica
 from harness import wait_until
-from processes import ends, main, offline
+from processes import ends, main, offline, with_lasting_leader
 
 TOLD = "this replica takes no part: its disk went back in time"
 
@@ -20,33 +20,22 @@ def restore_directory(i):
     shutil.copytree("image", f"data{i}")
 
 
-def lead_for_good(c):
-    """Replica 1 leads, and no other replica starts an election however slow the machine is."""
-    c.election_timeout = "600000"
-    for i in 2, 3:
-        c.start(i)
-    c.election_timeout = "1000"
-    c.start(1).insist("append first")
-    c.election_timeout = "600000"
-    for i in 2, 3:
-        c[i].insist("length")
-
-
 def roll_back(c, start):
     """Replica 2 loses an entry that it has acknowledged. Returns all words."""
+    c.await_acknowledgement(leader=1, follower=2)
     c[2].kill()
     copy_directory(2)
     start().insist("append second")
     words = c[2].insist("list")
-    c[2].insist("append third")  # The leader has its acknowledgement of the second word by now.
+    c.await_acknowledgement(leader=1, follower=2)
     c[2].kill()
     restore_directory(2)
     start().says(TOLD)
     return words
 
 
+@with_lasting_leader
 def test_rolled_back_replica_does_not_vote(c):
-    lead_for_good(c)
     words = roll_back(c, lambda: c.start(2))
     assert "has lost its disk" in c[2].ask("append never")
     c[3].says("replica 2 takes no part")
@@ -68,8 +57,8 @@ def test_rolled_back_replica_does_not_vote(c):
     assert c.start(1).insist("list").startswith(words)
 
 
+@with_lasting_leader
 def test_rolled_back_replica_is_replaced(c):
-    lead_for_good(c)
     words = roll_back(c, lambda: c.start(2))
     for command in "remove 2", f"--id 4 --join --address {c.address(2)}", f"add 4 {c.address(2)}":
         c[2].says(command)
@@ -83,6 +72,7 @@ def test_rolled_back_replica_is_replaced(c):
     assert c[4].insist("list").startswith(words)
 
 
+@with_lasting_leader
 def test_rolled_back_replica_joins_by_itself(c):
     def start():
         c[2] = Replica(["--dir", "data2", *c.trust, "--address", c.address(2), "--auto-join", c.address(1),
@@ -90,7 +80,6 @@ def test_rolled_back_replica_joins_by_itself(c):
         c.all.append(c[2])
         return c[2]
 
-    lead_for_good(c)
     words = roll_back(c, start)
     c[2].says("It then joins with a new id")
     c[2].stop()
@@ -101,8 +90,8 @@ def test_rolled_back_replica_joins_by_itself(c):
     assert c[2].insist("list").startswith(words)
 
 
+@with_lasting_leader
 def test_rolled_back_replica_goes_on_alone(c):
-    lead_for_good(c)
     roll_back(c, lambda: c.start(2))
     for i in c:
         c[i].kill()

@@ -40,10 +40,16 @@ def issue(name, by, since=-DAY, until=400 * DAY, usage="serverAuth,clientAuth"):
     return pathlib.Path(name)
 
 
-def put_in_force(directory):
+def put_in_force(directory, link="live"):
     """By a new link, as Kubernetes does."""
     os.symlink(directory, "next")
-    os.replace("next", "live")
+    os.replace("next", link)
+
+
+def rewrite(path, text):
+    """No replica sees the file while it is empty."""
+    pathlib.Path("rewritten").write_text(text)
+    os.replace("rewritten", path)
 
 
 def all_say(c, text, change):
@@ -55,13 +61,13 @@ def all_say(c, text, change):
 def change_authority(c, old, new, after_step=lambda: None):
     """The three steps of the guide. `old` is the directory in force, and `new` one of another authority."""
     both = (old / "ca").read_text() + (new / "ca").read_text()
-    all_say(c, "was read again", lambda: (old / "ca").write_text(both))
+    all_say(c, "was read again", lambda: rewrite(old / "ca", both))
     after_step()
     only_new = (new / "ca").read_text()
     (new / "ca").write_text(both)
     all_say(c, "was read again", lambda: put_in_force(new))
     after_step()
-    all_say(c, "was read again", lambda: (new / "ca").write_text(only_new))
+    all_say(c, "was read again", lambda: rewrite(new / "ca", only_new))
     after_step()
 
 
@@ -146,11 +152,13 @@ def test_bad_certificates(c):
         c.trust = [word.replace("live", directory) for word in FILES]
         return c.start(i, c.members(range(1, len(faults) + 2)))
 
+    c.election_timeout = "1500"  # The timeout of a handshake grows with it, and 90 handshakes run at once.
     for i in range(1, len(faults) + 1):
-        shutil.copytree(good, f"files{i}")
-        start(i, f"files{i}")
+        put_in_force(good, f"live{i}")
+        start(i, f"live{i}")
     for i, (name, source, _) in enumerate(faults, 1):
         c[i].says("is valid until")
+        shutil.copytree(good, f"files{i}")
         os.remove(f"files{i}/{name}")
         if not source:
             os.mkfifo(f"files{i}/{name}")
@@ -159,6 +167,7 @@ def test_bad_certificates(c):
                 shutil.copy(source / part, f"files{i}")
         else:
             shutil.copy(source, f"files{i}/{name}")
+        put_in_force(f"files{i}", f"live{i}")
     for i, (_, _, why) in enumerate(faults, 1):
         c[i].says("the earlier certificate stays in force")
         assert why in c[i].log, c[i].log

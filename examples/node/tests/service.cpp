@@ -3,6 +3,8 @@
 //
 //     TAG append WORD   the length of the list then; apply fails for too-large and crash,
 //                       and differs between replicas for process-id
+//     TAG append-patiently WORD
+//                       the same, with a timeout that outlasts the stalls of a busy machine
 //     TAG block         waits for the node on its loop
 //     TAG flags         the values of this program's own options
 //     TAG flood WHAT    offers ten times the capacity in commands or in reads, or nothing
@@ -27,6 +29,7 @@
 namespace {
 
 constexpr std::chrono::milliseconds slow_call_takes{10};
+constexpr std::chrono::seconds patience{20};
 
 struct Words {
     using Command = std::string;
@@ -104,10 +107,12 @@ void carry_out(little_raft::Node<Words>& node, const std::string& tag, const std
     };
     if (line.starts_with("append ")) {
         node.submit(line.substr(7), answer);
+    } else if (line.starts_with("append-patiently ")) {
+        node.submit(line.substr(line.find(' ') + 1), answer, patience);
     } else if (line == "length" || line == "list") {
         node.read(line == "list" ? &Words::list : &Words::length, answer);
     } else if (line == "block") {
-        node.read([&node](const Words&) { return node.submit("never").get(); }, answer);
+        node.read([&node](const Words&) { return node.submit("never").get(); }, answer, patience);
     } else if (line == "throw") {
         node.read_local(&Words::length, [answer](std::future<std::string> result) {
             answer(std::move(result));

@@ -54,7 +54,7 @@ def test_confined(c):
 
     with Process([SERVICE, "--id=1", "--dir=data1", *c.members([1])], preexec_fn=confine) as process:
         try:
-            process.write_line("tag append word")
+            process.write_line("tag append-patiently word")
             assert process.read_line() == "tag 1"
         finally:
             process.kill()
@@ -76,6 +76,7 @@ def test_silent_peers(c):
 
 
 def test_backup_targets(c):
+    c.be_patient()
     replica = c.start(1, c.members([1]))
     replica.insist("append word")
     precious = pathlib.Path("precious")
