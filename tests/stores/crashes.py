@@ -27,14 +27,16 @@ FULL, WITHIN_CHECKPOINT = {
 }[os.path.basename(PROGRAM)]
 
 
-def stops_within(process, directory, pattern):
-    """Whether it could be stopped while it has such a file."""
+def stops_within(c, i, pattern):
+    """Whether the replica could be stopped while it has such a file, before it has caught up and taken a few snapshots."""
+    process, directory, enough = c.processes[i], f"data{i}", c.answered[i] + 80
+
     def has_file():
         paths = [f"{folder}/{name}" for folder, folders, files in os.walk(directory) for name in folders + files]
         return bool(fnmatch.filter(paths, f"{directory}/{pattern}"))
 
-    end = time.monotonic() + 2
-    while time.monotonic() < end:
+    end = time.monotonic() + TIMEOUT
+    while c.answered[i] < enough and time.monotonic() < end:
         if has_file():
             process.send_signal(signal.SIGSTOP)
             if has_file():
@@ -63,12 +65,12 @@ def test_kills():
         def is_caught(i=random.choice(IDS)):
             c.leave_behind(i)
             c.start(i)
-            caught = stops_within(c.processes[i], f"data{i}", pattern)
+            caught = stops_within(c, i, pattern)
             c.kill(i)
             c.start(i)
             c.insist(i, "get end")
             return caught
-        wait_until(is_caught, f"a replica is killed while it has {pattern}")
+        assert any(is_caught() for _ in range(30)), f"no replica was killed while it had {pattern}"
     for _ in range(8):
         time.sleep(random.uniform(0, 0.7))
         victims = random.sample(IDS, random.choice([1, 1, 2, 3]))

@@ -41,6 +41,7 @@ def expect_version(c, version):
     c.await_writes(10)
     for i in IDS:
         c.insist(i, "get end")  # A read waits until the replica has caught up.
+        wait_until(lambda: status(i)["node_version"] >= version, "the status is current")
         found = status(i)
         assert (found["node_version"], found["diverged_from"]) == (version, []), found
 
@@ -121,6 +122,7 @@ def expect_refusal(*arguments):
 
 
 def refused_rollback(c):
+    c.insist(3, "transfer 3")  # To lead, it must have stored all that it has applied.
     c.leave_behind(3)
     expect_refusal("--id=3", "--dir=data3")
     c.start(3, SECOND)

@@ -1,4 +1,5 @@
 """Three replicas of an example store as processes, under a steady load of writes."""
+import collections
 import contextlib
 import itertools
 import random
@@ -18,7 +19,7 @@ class Cluster:
         network = reserve_network()
         self.members = [f"{i}={network}.{i}:{PORT}" for i in IDS]
         self.processes, self.locks = {}, {i: threading.Lock() for i in IDS}
-        self.answers, self.answered = {}, 0
+        self.answers, self.answered = {}, collections.Counter(dict.fromkeys(IDS, 0))
         for i in IDS:
             self.start(i)
         for number in range(16):  # So that checkpoints and transfers take a while.
@@ -49,7 +50,7 @@ class Cluster:
         for number in itertools.takewhile(lambda _: self.writes, itertools.count()):
             word = f"{i}.{number},"
             answer = self.answers[word] = self.ask(i, f"append words {word}")
-            self.answered += answer.isdigit()
+            self.answered[i] += answer.isdigit()
             time.sleep(0.01 if answer.isdigit() else 0.05)
 
     def leave_behind(self, i):
@@ -60,14 +61,15 @@ class Cluster:
         self.await_writes(60)
 
     def await_writes(self, count):
-        enough = self.answered + count
-        wait_until(lambda: self.answered >= enough, "the writes go on")
+        enough = self.answered.total() + count
+        wait_until(lambda: self.answered.total() >= enough, "the writes go on")
 
     def check(self):
         self.writes = False
         for client in self.clients:
             client.join()
-        self.insist(1, "put end end")
+        for i in IDS:  # A command that has timed out cannot take effect after a later command of its replica.
+            self.insist(i, "put end end")
         values = [self.insist(i, "get words") for i in IDS]
         assert len(set(values)) == 1, "the replicas differ"
         words = [word + "," for word in values[0].split(",")[:-1]]
@@ -78,6 +80,6 @@ class Cluster:
         for word, answer in self.answers.items():
             assert not answer.isdigit() or ends.get(word) == int(answer), f"{word} had the answer {answer}"
             assert "not done" not in answer or word not in ends, f"{word} was applied after '{answer}'"
-        assert self.answered > 100
+        assert self.answered.total() > 100
         for number in range(16):
             assert len({self.insist(i, f"get ballast{number}") for i in IDS} - {""}) == 1

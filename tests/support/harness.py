@@ -60,7 +60,9 @@ class Process(subprocess.Popen[bytes]):
 
     def write_line(self, line: str) -> None:
         assert self.stdin
-        os.write(self.stdin.fileno(), line.encode() + b"\n")
+        rest = line.encode() + b"\n"
+        while rest:  # A signal can cut a long write short.
+            rest = rest[os.write(self.stdin.fileno(), rest):]
 
     def read_line(self) -> str:
         assert self.stdout and select.select([self.stdout], [], [], 2 * TIMEOUT)[0], "nothing is printed"
