@@ -22,6 +22,7 @@ from service import expect, files_of, finish, log_format, soon, started
 RELEASED, PRESENT = map(os.path.abspath, sys.argv[1:])
 REPLICAS = (1, 2, 3)
 NETWORK = reserve_network()
+UNKNOWN = 4  # An exit status of --admin.
 HELD = ("--cluster-version-max", 2)
 APPENDS = [("APPEND",), ("EVAL", "return redis.call('append', KEYS[1], ARGV[1])", "1")]
 
@@ -46,9 +47,17 @@ def admin(replica, *words):
     return ended.returncode, json.loads(ended.stdout)
 
 
-def ask_leader(*words):
-    """Only the leader takes such a command. The other replicas answer "not done"."""
-    soon(f"--admin {words}", lambda: any(admin(replica, *words)[0] == 0 for replica in REPLICAS))
+def ask_leader(*words, if_repeated=None):
+    """Only the leader takes such a command. The other replicas answer "not done".
+    A change can take effect although its outcome was unknown. Its repetition is then refused with the text `if_repeated`."""
+    statuses = set()
+
+    def is_done(replica):
+        status, said = admin(replica, *words)
+        statuses.add(status)
+        return status == 0 or (UNKNOWN in statuses and if_repeated is not None and if_repeated in said["detail"])
+
+    soon(f"--admin {words}", lambda: any(map(is_done, REPLICAS)))
 
 
 def cluster_versions():
@@ -120,7 +129,8 @@ class Cluster:
         self.is_loaded = False
         for client in self.clients:
             client.join()
-        expect("the last write", insist(endpoint(1), "SET", "end", "end"), "+OK")
+        for replica in REPLICAS:  # These follow the writes that have timed out.
+            expect("a last write", insist(endpoint(replica), "SET", "end", "end"), "+OK")
         value = insist(endpoint(1), "GET", "words")
         expect("replicas that differ", [each for each in REPLICAS if insist(endpoint(each), "GET", "words") != value], [])
         words = [word + "," for word in value.split(",")[:-1]]
@@ -186,11 +196,11 @@ def refusal_at_start(cluster):
 
 def refusal_at_handshake(cluster):
     cluster.start(5, RELEASED, "--join", "--address", address(5))
-    ask_leader("add", 5, address(5), "learner")
+    ask_leader("add", 5, address(5), "learner", if_repeated="it is a member already")
     logs = [pathlib.Path(f"data{replica}.log") for replica in REPLICAS]
     soon("a member says why", lambda: any("its version is too old for this cluster" in log.read_text() for log in logs))
     soon("the newcomer's log index", lambda: admin(5, "status")[1].get("log_index"), 0)
-    ask_leader("remove", 5)
+    ask_leader("remove", 5, if_repeated="no member has that id")
     kill(cluster.running.pop(5))
 
 
