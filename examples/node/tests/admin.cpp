@@ -12,25 +12,31 @@ using namespace node_tests;
 TEST_CASE("admin_transfer_that_has_begun_is_not_refused") {
     std::atomic<bool> pauses = false;
     std::promise<void> resume;
-    NodeTestCluster<Length> nodes(cluster_of(3, [&](std::size_t, NodeOptions& made) {
+    NodeTestCluster<Length> nodes(cluster_of(3, [&](std::size_t index, NodeOptions& made) {
         made.timeout = 4s;
+        if (index != 1) return;
         made.on_event = [&](const node::Event& event) {
             if (event.text.find("the leader hands over") != event.text.npos &&
                 pauses.exchange(false))
                 resume.get_future().wait();
         };
     }));
-    REQUIRE(eventually([&] { return !error_of(nodes[0].transfer({1})); }));
-    for (std::size_t index = 0; index < 3; ++index) nodes[index].submit("x", 60s).get();
-    pauses = true;
-    const auto error = error_of(nodes[0].transfer({2}));
+    std::optional<NodeError::Kind> error;
+    // On a busy machine, replica 2 may lead already, or answer too late for the transfer to begin.
+    const bool has_begun = eventually([&] {
+        make_leader(nodes, 0);
+        for (std::size_t index = 0; index < 3; ++index) nodes[index].submit("x", 60s).get();
+        pauses = true;
+        error = error_of(nodes[0].transfer({2}));
+        return !pauses.exchange(false);
+    });
     resume.set_value();
-    CHECK(!pauses);
+    CHECK(has_begun);
     CHECK(error == NodeError::unknown);
 }
 
 TEST_CASE("admin_slow_addition_blocks_nothing") {
-    NodeTestCluster<Length> nodes(cluster_of(3));
+    NodeTestCluster<Length> nodes(cluster_of(3, tolerate_stalls));
     Node<Length>& one = nodes[0];
     one.submit("x").get();
     auto absent = one.add({{7}, own_address(7)});

@@ -34,7 +34,8 @@ struct Slow {
 
 /// Counts the errors in the logs, if it is given a counter.
 NodeTestCluster<Biased> three_with(int third_bias, std::atomic<int>* errors = nullptr) {
-    const auto configure = [errors](std::size_t, NodeOptions& made) {
+    const auto configure = [errors](std::size_t index, NodeOptions& made) {
+        tolerate_stalls(index, made);
         made.snapshot_every = 0;
         made.on_event = [errors](const node::Event& event) {
             if (errors) *errors += event.level >= node::Event::error;
@@ -54,7 +55,8 @@ TEST_CASE("divergence_of_answers_is_reported") {
         std::atomic<int> errors = 0;
         auto nodes = three_with(7, &errors);
         make_leader(nodes, leader);
-        nodes[0].submit(Biased::quiet).get();
+        // The record of each member precedes its command, so no entry follows the last command.
+        for (std::size_t index = 0; index < 3; ++index) nodes[index].submit(Biased::quiet).get();
         nodes[2].submit(command).wait();
         const Index last =
             nodes[2]

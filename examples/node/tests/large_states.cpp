@@ -10,13 +10,12 @@ using namespace node_tests;
 /// Lets a test hold a machine within its save or load.
 struct Gate {
     void pass() {
-        ++entered;
-        thread = std::this_thread::get_id();
+        if (!is_closed) return;
+        ++held;
         while (is_closed) std::this_thread::sleep_for(1ms);
     }
     std::atomic<bool> is_closed = false;
-    std::atomic<int> entered = 0;
-    std::atomic<std::thread::id> thread;
+    std::atomic<int> held = 0;
 };
 
 struct Streamed {
@@ -37,10 +36,16 @@ struct Streamed {
 
 struct Encoded {
     struct Part {
-        std::string encode() const { return gate.pass(), "part"; }
-        static std::optional<Part> decode(std::string_view) { return gate.pass(), Part(); }
+        std::string encode() const {
+            encoded_in = std::this_thread::get_id();
+            return "part";
+        }
+        static std::optional<Part> decode(std::string_view) {
+            decoded_in = std::this_thread::get_id();
+            return Part();
+        }
     };
-    static inline Gate gate;
+    static inline std::atomic<std::thread::id> encoded_in, decoded_in;
 
     using Command = int;
     void apply(Command) {}
@@ -86,7 +91,8 @@ TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
     });
     Node<Streamed>& leader = nodes[0];
     leader.submit(std::string(3 << 20, 'a')).get();
-    write_until_the_log_is_cut(leader, "b");
+    write_first_snapshot(leader, nodes.options(0).snapshot_every,
+                         [&] { leader.submit("b").get(); });
 
     followers.is_closed = true;
     auto added = begin_to_add_learner(nodes);
@@ -103,10 +109,8 @@ TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
     CHECK(follower.read(&Streamed::text).get() == leader.read(&Streamed::text).get());
 
     // While the leader saves, the other one's commands are committed and answered.
-    REQUIRE(eventually([&] { return leader.status().snapshot_work.empty(); }));
-    const int saves = leaders.entered;
     leaders.is_closed = true;
-    while (leaders.entered == saves) follower.submit("d").get();
+    while (leaders.held == 0) follower.submit("d").get();
     const std::size_t size = follower.submit("e").get();
     CHECK(has_work(leader.status(), NodeSnapshotWork::saving));
     leaders.is_closed = false;
@@ -119,9 +123,9 @@ TEST_CASE("large_state_own_encoding_stays_on_the_loop") {
     };
     NodeTestCluster<Encoded> nodes(cluster_of(1, learner_saves_nothing));
     write_until_the_log_is_cut(nodes[0], 1);
-    CHECK(Encoded::gate.thread.load() == loop_of(nodes[0]));
+    CHECK(Encoded::encoded_in.load() == loop_of(nodes[0]));
     const std::thread::id loop = loop_of(nodes[nodes.add_learner()]);
-    CHECK(Encoded::gate.thread.load() == loop);
+    CHECK(Encoded::decoded_in.load() == loop);
 }
 
 TEST_CASE("large_state_waits_for_the_log_to_grow") {
@@ -183,7 +187,7 @@ TEST_CASE("large_state_damage_after_the_transfer_stops_the_follower") {
     followers.is_closed = true;
     begin_to_add_learner(nodes);
     const std::string file = nodes.options(1).directory + "/snapshot";
-    CHECK(eventually([&] { return followers.entered > 0 && std::filesystem::exists(file); }));
+    CHECK(eventually([&] { return followers.held > 0 && std::filesystem::exists(file); }));
     std::fstream(file).seekp(2 << 20).put('x');
     followers.is_closed = false;
     REQUIRE(error_of(nodes[1].read(&Streamed::text)) == NodeError::not_done);

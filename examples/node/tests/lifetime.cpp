@@ -76,6 +76,7 @@ TEST_CASE("node_destructor_hands_over") {
     std::optional<Node<Length>> nodes[3];
     for (std::uint64_t id : {1u, 2u, 3u}) {
         NodeOptions made = options(scratch, id, 3);
+        made.heartbeat = 5s;  // A follower that is silent for a few heartbeats is no successor.
         made.election_timeout = 1h;
         made.test_hooks.is_new = true;
         made.test_hooks.campaigns_at_once = id == 1;
@@ -218,7 +219,7 @@ TEST_CASE("node_keeps_no_answers_over_a_stop") {
         std::string apply(const Command& text) { return text; }
     };
     Scratch scratch;
-    NodeTestCluster<Echo> nodes(cluster_of(3));
+    NodeTestCluster<Echo> nodes(cluster_of(3, tolerate_stalls));
     SUBCASE("a follower stops") { make_leader(nodes, 0); }
     SUBCASE("the leader stops") { make_leader(nodes, 2); }
     nodes[2].submit(std::string(100'000, 'x')).get();

@@ -61,7 +61,9 @@ struct Slow {
 }  // namespace
 
 TEST_CASE("node_threads") {
-    NodeTestCluster<Length> nodes(cluster_of(2));
+    // A node refuses a call that would miss its deadline at the present speed, which may be low.
+    NodeTestCluster<Length> nodes(
+        cluster_of(2, [](std::size_t, NodeOptions& made) { made.timeout = 5min; }));
     std::vector<std::future<std::size_t>> answers[4];
     std::vector<std::thread> threads(4);
     for (std::size_t t = 0; t < 4; ++t)

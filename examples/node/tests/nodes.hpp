@@ -1,4 +1,11 @@
 // What the tests of whole Nodes in one process share.
+//
+// These tests use real time, and any thread may stall for seconds on a busy machine. So a test must
+// allow for the following, or make it impossible:
+// - Among several voters, an election may happen at any time, and a transfer may fail.
+// - A node writes entries of its own: at each election, and a record for each member.
+// - A sole voter goes on while the test's thread stalls, and commands go on while a save stalls.
+// - status() is from the last turn of the loop, so it may lack a call that has just ended.
 #pragma once
 
 #include <thread>
@@ -31,6 +38,13 @@ inline NodeTestClusterSettings cluster_of(
 }
 
 inline void no_snapshots(std::size_t, NodeOptions& options) { options.snapshot_every = 0; }
+
+/// With ten times the default timing, a stall causes no election and spoils no transfer. The
+/// heartbeat counts too, because a leader waits only a few heartbeats for its successor.
+inline void tolerate_stalls(std::size_t, NodeOptions& options) {
+    options.heartbeat = 500ms;
+    options.election_timeout = 5s;
+}
 
 /// Starts a learner without waiting for it. Returns the future of its addition.
 template <class M>
@@ -83,6 +97,15 @@ inline bool eventually(const std::function<bool()>& holds) {
     for (const Time end = Clock::now() + 60s; !holds(); std::this_thread::sleep_for(2ms))
         if (Clock::now() > end) return false;
     return true;
+}
+
+/// Calls `write` until a sole voter's first snapshot is due, and waits until the log is cut. It
+/// writes nothing during the save, so the next snapshot is still `snapshot_every` entries away.
+template <class M>
+void write_first_snapshot(Node<M>& node, std::uint64_t snapshot_every,
+                          const std::function<void()>& write) {
+    while (node.status().raft.last_log_index.value < snapshot_every) write();
+    REQUIRE(eventually([&] { return node.status().raft.first_log_index.value > 1; }));
 }
 
 /// The first replica nearly always leads a new cluster. A transfer may fail on a busy machine.

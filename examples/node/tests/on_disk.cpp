@@ -19,8 +19,11 @@ struct Written {
     Written() {
         first.snapshot_every = 20;
         Node<Journal> node(first);
-        for (char word = 'A'; node.status().raft.first_log_index.value <= 1; word ^= 1)
-            node.submit({word}).get();
+        char letter = 'A';
+        write_first_snapshot(node, first.snapshot_every, [&] {
+            node.submit({letter}).get();
+            letter ^= 1;
+        });
         for (const char* word : {"x", "y", "z"}) words = node.submit(word).get();
         first.snapshot_every = 0;
     }

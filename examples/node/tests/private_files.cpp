@@ -48,7 +48,7 @@ struct Exposed {
     Exposed() {
         fs::create_directory(directory);
         Node<Careless> node(first);
-        while (node.status().raft.first_log_index.value <= 1) node.submit(1).get();
+        write_first_snapshot(node, first.snapshot_every, [&] { node.submit(1).get(); });
         first.snapshot_every = 0;
     }
     ~Exposed() { umask(old_mask); }

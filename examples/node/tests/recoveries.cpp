@@ -17,6 +17,7 @@ struct BackedUp {
         node.backup(backup).get();
         last = {node.status().raft.term, node.status().raft.last_log_index};
         start.directory = scratch.path + "/restored";
+        start.snapshot_every = 0;  // So the restored snapshot stays the last snapshot.
     }
 
     std::string restore(std::optional<std::uint64_t> gap = {}) const {

@@ -243,9 +243,11 @@ TEST_CASE("test_cluster_begins_with_a_backup") {
 }
 
 TEST_CASE("test_cluster_kills_without_a_handover") {
-    // No election but those of handovers, also on a busy machine.
-    NodeTestCluster<Length> nodes(
-        {.configure = [](std::size_t, NodeOptions& options) { options.election_timeout = 10s; }});
+    NodeTestCluster<Length> nodes(cluster_of(3, [](std::size_t, NodeOptions& options) {
+        // A stall causes no election, and the leader waits 3 s for its successor.
+        options.heartbeat = 1s;
+        options.election_timeout = 10s;
+    }));
     const std::size_t stopped = nodes.leader();
     auto finished = nodes[stopped].submit("abc");
     nodes.stop(stopped);
@@ -289,9 +291,11 @@ TEST_CASE("test_cluster_refuses_misuse") {
 TEST_CASE("test_cluster_runs_a_database_and_removes_its_files") {
     fs::path directory;
     {
-        NodeTestCluster<Journal> nodes(cluster_of(3), [fails_at = "!"](std::size_t index) mutable {
+        auto make = [fails_at = "!"](std::size_t index) mutable {
             return Journal{.fails_at = index == 2 ? std::exchange(fails_at, "") : ""};
-        });
+        };
+        // A snapshot could carry replica 3 past the failing command.
+        NodeTestCluster<Journal> nodes(cluster_of(3, no_snapshots), make);
         directory = fs::path(nodes.options(0).directory).parent_path();
         nodes[0].submit("!").get();
         REQUIRE(eventually([&] { return !nodes.is_running(2); }));
