@@ -10,8 +10,8 @@
 // - a file `no_direct` refuses direct appends, as many containers do;
 // - a file `no_flags` ignores the flags of a direct append, and so does not sync it, as gVisor
 // does;
-// - the file `names` tells how to take back what was created, renamed or removed in the replica's
-//   directory since that was synced. The files `gone.*` are links to what was removed;
+// - the files `names.*` tell how to take back what was created, renamed or removed in a directory
+//   since its last sync. The files and directories `gone.*` are what was removed;
 // - the files `undo.*` tell how to take back what was written to a file since its last sync.
 //   Each is a list of records, struct UndoRecord and the old bytes; broken_disk.hpp takes it back.
 // KV_BROKEN_DISK_LAST_SYNC=N kills the process when it asks for its Nth sync.
@@ -72,7 +72,9 @@ std::string path_of(int fd) {
 std::string journal_of(int fd) {
     const std::string disk = setting("KV_BROKEN_DISK") + "/";
     std::string file = path_of(fd);
-    if (!file.starts_with(disk) || file.ends_with("-shm") || file.ends_with("/synced")) return {};
+    if (disk == "/" || !file.starts_with(disk) || file.ends_with("-shm") ||
+        file.ends_with("/synced"))
+        return {};
     std::string name = kv_tests::journal_name(fd, "", AT_EMPTY_PATH);
     return name.empty() ? name : in_control(name);
 }
@@ -118,32 +120,93 @@ void add_line(const char* list, std::string line, int flags = 0) {
 
 // ----- Names -------------------------------------------------------------------------------------
 
-/// The name of a file of the storage that is in the replica's directory; empty for any other path.
-std::string stored_name(const std::filesystem::path& path) {
+/// A name in a directory. `journal` is empty unless a loss of power may take its changes back.
+struct Name {
+    std::string name, journal;
+};
+
+/// That is so within the replica's directory, for that directory, and for those around it. SQLite's
+/// files are left out, because it complains of a second link.
+Name find_name(const char* given) {
+    namespace fs = std::filesystem;
+    const fs::path path = fs::path(given).has_filename() ? given : fs::path(given).parent_path();
     const std::string name = path.filename();
-    const bool is_of_log = name.starts_with("raft.") && !name.starts_with("raft.db");
-    if (!is_of_log && !name.starts_with("spare.") && !name.starts_with("snapshot") &&
-        !name.starts_with("replica"))
-        return {};
+    if (setting("KV_BROKEN_DISK").empty() || name.starts_with("raft.db")) return {};
     std::error_code absent;
-    return equivalent(path.parent_path(), setting("KV_BROKEN_DISK"), absent) ? name : "";
+    const fs::path parent = fs::canonical(fs::absolute(path, absent).parent_path(), absent);
+    if (absent) return {};
+    const std::string whole = parent / name / "";
+    const std::string disk = fs::weakly_canonical(setting("KV_BROKEN_DISK"), absent) / "";
+    if (!whole.starts_with(disk) && !disk.starts_with(whole)) return {};
+    return {name, kv_tests::journal_name(AT_FDCWD, parent.c_str(), 0, S_IFDIR)};
+}
+
+/// 0 if there is no such file.
+mode_t type_of(const char* path) {
+    struct stat status;
+    return lstat(path, &status) == 0 ? status.st_mode & S_IFMT : 0;
+}
+
+std::string new_link_name() {
+    static int links = 0;
+    return "gone." + std::to_string(getpid()) + "." + std::to_string(++links);
+}
+
+std::string to_record(const Name& name, const std::string& meaning) {
+    return name.name + "/" + meaning + "/";
 }
 
 /// Before a name comes to mean another file, or none. Returns the record that takes this back.
-std::string remember_name(const char* path) {
-    static int links = 0;
-    const std::string name = stored_name(path);
-    const std::string kept = "gone." + std::to_string(getpid()) + "." + std::to_string(++links);
-    if (access(path, F_OK) != 0) return name + " " + kv_tests::no_file + " ";
-    return link(path, in_control(kept).c_str()) == 0 ? name + " " + kept + " " : "";
+std::string remember_name(const Name& name, const char* path) {
+    if (name.journal.empty()) return {};
+    if (type_of(path) == 0) return to_record(name, kv_tests::no_file);
+    const std::string kept = new_link_name();
+    const bool is_kept = type_of(path) == S_IFREG &&
+                         linkat(AT_FDCWD, path, AT_FDCWD, in_control(kept).c_str(), 0) == 0;
+    return is_kept ? to_record(name, kept) : "";
 }
 
-/// Runs `change`, which gives one or two paths another meaning at once.
-int change_names(const char* path, const char* other, const auto& change) {
-    if (stored_name(path).empty() || (other && stored_name(other).empty())) return change();
+void add_change(const Name& name, const std::string& records) {
+    if (!name.journal.empty() && !records.empty()) add_line(name.journal.c_str(), records, O_CREAT);
+}
+
+/// Runs `create`, which fails or changes no name if the path exists.
+int create_name(const char* path, const auto& create) {
+    const Name name = type_of(path) == 0 ? find_name(path) : Name{};
+    if (name.journal.empty()) return create();
     std::lock_guard lock(mutex);
-    add_line("names", remember_name(path) + (other ? remember_name(other) : ""), O_CREAT);
-    return change();
+    add_change(name, to_record(name, kv_tests::no_file));
+    return create();
+}
+
+/// A directory cannot have a second link, so it is moved aside instead.
+int remove_name(const char* path, int flags) {
+    static auto* const real = next<int(int, const char*, int)>("unlinkat");
+    const bool is_of_type = type_of(path) == (flags & AT_REMOVEDIR ? S_IFDIR : S_IFREG);
+    const Name name = is_of_type ? find_name(path) : Name{};
+    if (name.journal.empty()) return real(AT_FDCWD, path, flags);
+    std::lock_guard lock(mutex);
+    if (!(flags & AT_REMOVEDIR)) {
+        add_change(name, remember_name(name, path));
+    } else if (std::error_code unreadable; std::filesystem::is_empty(path, unreadable)) {
+        const std::string kept = new_link_name();
+        add_change(name, to_record(name, kept));
+        if (renameat(AT_FDCWD, path, AT_FDCWD, in_control(kept).c_str()) == 0) return 0;
+    }
+    return real(AT_FDCWD, path, flags);
+}
+
+/// A rename from one directory to another is durable at once.
+int rename_name(const char* from, const char* to) {
+    const Name old_name = find_name(from), new_name = find_name(to);
+    if (old_name.journal.empty() || old_name.journal != new_name.journal)
+        return renameat(AT_FDCWD, from, AT_FDCWD, to);
+    std::lock_guard lock(mutex);
+    if (type_of(from) == S_IFREG)
+        add_change(old_name, remember_name(old_name, from) + remember_name(new_name, to));
+    if (type_of(from) == S_IFDIR)
+        add_change(old_name, to_record(old_name, kv_tests::moved_to + new_name.name));
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
 
 int open_file(const char* path, int flags, va_list more) {
@@ -151,21 +214,19 @@ int open_file(const char* path, int flags, va_list more) {
     const bool has_mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE;
     const mode_t mode = has_mode ? va_arg(more, mode_t) : 0;
     auto do_open = [&] { return real(path, flags, mode); };
-    const bool creates = (flags & O_CREAT) && access(path, F_OK) != 0;
-    return creates ? change_names(path, nullptr, do_open) : do_open();
+    return flags & O_CREAT ? create_name(path, do_open) : do_open();
 }
 
 void on_directory_synced(int fd) {
-    std::error_code absent;
-    if (std::filesystem::equivalent(path_of(fd), setting("KV_BROKEN_DISK"), absent))
-        kv_tests::forget_names(in_control(""));
+    kv_tests::forget_names(in_control(""), kv_tests::journal_name(fd, "", AT_EMPTY_PATH, S_IFDIR));
 }
 
 // ----- Syncs and writes --------------------------------------------------------------------------
 
 void count_sync() {
     static std::atomic<int> syncs = 0;
-    if (std::to_string(++syncs) == setting("KV_BROKEN_DISK_LAST_SYNC")) std::raise(SIGKILL);
+    const std::string last = setting("KV_BROKEN_DISK_LAST_SYNC");
+    if (!last.empty() && std::to_string(++syncs) == last) std::raise(SIGKILL);
 }
 
 void wait_while_hung() {
@@ -316,12 +377,19 @@ long syscall(long number, ...) noexcept {
     return result;
 }
 
-int rename(const char* from, const char* to) noexcept {
-    return change_names(from, to, [&] { return renameat(AT_FDCWD, from, AT_FDCWD, to); });
+int mkdir(const char* path, mode_t mode) noexcept {
+    return create_name(path, [&] { return mkdirat(AT_FDCWD, path, mode); });
 }
-int unlink(const char* path) noexcept {
-    return change_names(path, nullptr, [&] { return unlinkat(AT_FDCWD, path, 0); });
+int link(const char* from, const char* to) noexcept {
+    return create_name(to, [&] { return linkat(AT_FDCWD, from, AT_FDCWD, to, 0); });
 }
+int rename(const char* from, const char* to) noexcept { return rename_name(from, to); }
+int unlinkat(int directory, const char* path, int flags) noexcept {
+    if (directory == AT_FDCWD || path[0] == '/') return remove_name(path, flags);
+    return remove_name(("/proc/self/fd/" + std::to_string(directory) + "/" + path).c_str(), flags);
+}
+int unlink(const char* path) noexcept { return remove_name(path, 0); }
+int rmdir(const char* path) noexcept { return remove_name(path, AT_REMOVEDIR); }
 int remove(const char* path) noexcept {
     return unlink(path) == 0 ? 0 : errno == EISDIR ? rmdir(path) : -1;
 }
