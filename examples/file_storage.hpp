@@ -20,6 +20,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -42,6 +43,7 @@ class Directory {
         std::filesystem::create_directories(path_);
         directory_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (directory_ < 0 || ::flock(directory_, LOCK_EX | LOCK_NB) != 0) fail("cannot lock ");
+        sync_parents();
     }
     Directory(const Directory&) = delete;
     ~Directory() {
@@ -88,6 +90,21 @@ class Directory {
     }
 
  private:
+    /// A new directory survives a power loss only if the directories around it are synced. This
+    /// program has made none that it may not read, and none on another file system.
+    void sync_parents() {
+        struct stat own = {}, around = {};
+        works_ = ::fstat(directory_, &own) == 0;
+        for (auto path = std::filesystem::canonical(path_); works_ && path.has_relative_path();) {
+            path = path.parent_path();
+            const int parent = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+            if (parent < 0) continue;
+            if (::fstat(parent, &around) == 0 && around.st_dev == own.st_dev)
+                works_ = ::fsync(parent) == 0;
+            ::close(parent);
+        }
+    }
+
     /// Files stay open: one that is opened anew may not report an earlier error.
     int open(const std::string& name) {
         auto [file, is_new] = files_.try_emplace(name, -1);

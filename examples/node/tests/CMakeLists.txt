@@ -79,6 +79,9 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
 endif()
 
 add_subdirectory(simulation)
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # Its disk replaces functions that sanitizers replace, too.
+    add_subdirectory(power)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     add_subdirectory(fuzz)
 endif()
