@@ -4,7 +4,8 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     target_compile_options(little_raft_node_testing PRIVATE "$<$<CONFIG:Quick>:-O1>")
 endif()
 
-set(check_sources checks.cpp databases.cpp idle.cpp overload.cpp priorities.cpp records.cpp schedules.cpp upgrades.cpp)
+set(check_sources checks.cpp databases.cpp idle.cpp overload.cpp priorities.cpp records.cpp schedules.cpp terms.cpp
+                  upgrades.cpp)
 add_executable(node_checks ${check_sources})
 target_link_libraries(node_checks PRIVATE little_raft::node_testing little_raft_test_main little_raft_test_paths)
 # The linker keeps the first copy of an inline function. That must be the simulation's optimized copy.

@@ -257,7 +257,7 @@ class Clients {
         const bool is_timeout = text.ends_with("the time is over") ||
                                 text.ends_with("no leader is known") ||
                                 text.ends_with("has not held in time");
-        world_.verdict.require(!is_timeout || SimulatedClock::coarse_now() >= deadline,
+        world_.verdict.require(!is_timeout || SimulatedClock::now() >= deadline,
                                "no call times out before its deadline",
                                [&] { return error.what(); });
     }

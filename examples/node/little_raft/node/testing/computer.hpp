@@ -7,6 +7,7 @@
 
 #include "../engine/loop.hpp"
 #include "../engine/offline.hpp"
+#include "durability_laws.hpp"
 #include "observed_machine.hpp"
 #include "release_machine.hpp"
 #include "simulated_network.hpp"
@@ -44,6 +45,8 @@ class Computer {
     Computer(World& world, ReplicaId its_id, std::vector<Member> members)
         : id(its_id), world_(world), members_(std::move(members)) {
         if (world.setup.clocks_differ) wall_offset_ = draw_duration(world.random, 4s) - 2s;
+        if (const double gain_max = world.setup.clock_gain_max(); gain_max > 0)
+            clock_gain_ = gain_max * draw_one_of(world.random, {0.0, 0.0, 0.3, 1.0, 1.0, 1.0});
         volume.bytes_per_second = world.setup.bandwidths.disk;
         volume.least_latency = world.setup.disk_latency;
     }
@@ -212,6 +215,13 @@ class Computer {
         if (!run_ && world_.scheduler.now() >= down_until_) start();
     }
 
+    /// Called between events. A failure of the disk may interrupt the work on a file.
+    void check_durability() const {
+        if (run() && volume.errors_injected == errors_at_start_ &&
+            volume.shortages == shortages_at_start_)
+            durability_laws_.check_between_jobs();
+    }
+
     void reap() {
         if (!run_ || run()) return;
         const std::shared_ptr<Process> process = run_->process;
@@ -248,6 +258,8 @@ class Computer {
                                                  world_.random.next());
         process->tuning = world_.setup.tuning;
         process->wall_offset = wall_offset_;
+        process->clock_gain = clock_gain_;
+        process->has_coarse_ticks = world_.setup.has_imperfect_clocks;
         return process;
     }
 
@@ -271,6 +283,7 @@ class Computer {
 
     World& world_;
     std::vector<Member> members_;
+    DurabilityLaws durability_laws_{world_.verdict, volume, directory, id};
     std::unique_ptr<Run> run_;
     std::shared_ptr<Process> offline_;
     Deployment last_deployment_;
@@ -279,6 +292,7 @@ class Computer {
     std::uint64_t errors_at_start_ = 0, shortages_at_start_ = 0;
     Time down_until_ = {};
     Duration wall_offset_ = {};
+    double clock_gain_ = 0;
     bool is_retired_ = false, is_excused_ = false;
 };
 

@@ -108,10 +108,11 @@ inline Schedule draw_loaded_schedule(std::uint64_t seed) {
     schedule.loads = {commands, reads, watches};
     for (std::uint64_t count = 1 + random.below(4); count > 0; --count) {
         const Step::Kind kind = draw_one_of(
-            random, {Step::transfer, Step::stop, Step::kill, Step::power_loss, Step::pause,
-                     Step::isolate, Step::break_connection, Step::slow_network, Step::hung_disk,
-                     Step::slow_disk, Step::long_save, Step::long_save, Step::long_save,
-                     Step::long_save, Step::burst, Step::burst_of_large_answers});
+            random,
+            {Step::transfer, Step::stop, Step::kill, Step::power_loss, Step::pause, Step::isolate,
+             Step::break_connection, Step::slow_network, Step::hung_disk, Step::slow_disk,
+             Step::long_save, Step::long_save, Step::long_save, Step::long_save, Step::burst,
+             Step::burst_of_large_answers, Step::lead_again, Step::lead_again});
         schedule.steps.push_back({kind, draw_one_of<Duration>(random, {200ms, 2s, 6s}),
                                   random.index(4), draw_one_of<Duration>(random, {300ms, 1s, 3s}),
                                   1 + random.index(30), random.next()});

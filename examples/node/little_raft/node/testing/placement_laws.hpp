@@ -30,6 +30,10 @@ class PlacementLaws {
         return world_.setup.priority_of(computer.id);
     }
     Time now() const { return world_.scheduler.now(); }
+    /// How long the fastest clock takes to measure this time.
+    Duration at_least(Duration time) const {
+        return share_of(time, 1 / (1 + world_.setup.clock_gain_max()));
+    }
 
     /// Of the latest term. Null: none.
     Computer* find_leader() const {
@@ -107,7 +111,8 @@ class PlacementLaws {
         restart(preferred, 3s);
         await_preferred_leader(longest_wait, "the preferred voter comes to lead");
         world_.verdict.require(
-            !has_transfer_to(preferred, killed, killed + 3s + LeaderPlacement::steady_time),
+            !has_transfer_to(preferred, killed,
+                             killed + 3s + at_least(LeaderPlacement::steady_time)),
             "a voter is healthy for some seconds before it gets a transfer",
             [&] { return fmt::format("replica {} was not", preferred.id.value); });
     }
@@ -120,7 +125,7 @@ class PlacementLaws {
         cluster_.run_for(8s);
         restart(cluster_.computers[last.from_computer.value - 1], 500ms);
         cluster_.run_for(10s);
-        world_.verdict.require(!has_transfer_to(preferred, last.at, last.at + 60s),
+        world_.verdict.require(!has_transfer_to(preferred, last.at, last.at + at_least(60s)),
                                "a replica that flaps gets one transfer a minute",
                                [&] { return fmt::format("replica {} got two", last.to.value); });
     }

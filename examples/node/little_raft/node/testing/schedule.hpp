@@ -49,6 +49,9 @@ struct Step {
         silence_connection,
         break_connection,
         slow_network,
+        // Leaders; see LeaderSteps.
+        outlast_lease,
+        lead_again,
         // Disks.
         full_disk,
         failing_disk,
@@ -128,6 +131,8 @@ inline constexpr StepKind step_kinds[] = {
     {"silence a connection", 2},
     {"break a connection", 5},
     {"slow network", 4},
+    {"read at an isolated leader when its lease ends, also", 6},
+    {"depose the leader and let it lead again, also", 6},
     {"full disk", 2},
     {"failing disk", 4},
     {"hung disk", 3},
@@ -191,6 +196,14 @@ struct Setup {
     std::uint64_t old_cluster_version = first_cluster_version;
     /// The replicas run these releases instead of the subject. See UpgradeRun.
     std::optional<Rollout> rollout = {};
+    /// The coarse clocks lag. With leases, the steady clocks also drift as far as is allowed.
+    bool has_imperfect_clocks = false;
+
+    /// See Process::clock_gain. No clock is slow, so no call misses its deadline because of that.
+    double clock_gain_max() const {
+        if (!has_imperfect_clocks || !uses_leases) return 0;
+        return std::chrono::duration<double>(lease_drift) / election_timeout;
+    }
 };
 
 struct Schedule {
@@ -242,6 +255,8 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     // A full queue drops a batch, whose successor then arrives first.
     if (seed % 3 == 0) schedule.setup.tuning.queue_bytes_max = 500;
     schedule.setup.timers_store_position = seed % 5 != 4;
+    schedule.setup.has_imperfect_clocks = true;
+    if (random.one_in(2)) schedule.setup.lease_drift = 200ms;
     if (seed % 7 == 6) schedule.setup.priorities = draw_priorities(seed);
     if (seed % 11 == 10) {
         schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
@@ -250,8 +265,8 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     std::vector<Step::Kind> kinds;
     const std::uint64_t used_of_eight = 1 + random.below(5);
     for (std::size_t kind = 0; kind <= Step::restore; ++kind) {
-        const bool breaks_leases = kind == Step::clock_jump && schedule.setup.uses_leases;
-        if (kind == Step::submit || (random.below(8) < used_of_eight && !breaks_leases))
+        const bool tests_leases = kind == Step::outlast_lease && schedule.setup.uses_leases;
+        if (kind == Step::submit || tests_leases || random.below(8) < used_of_eight)
             kinds.insert(kinds.end(), step_kinds[kind].weight, static_cast<Step::Kind>(kind));
     }
     auto draw_time = [&](std::initializer_list<Duration> scales) {
@@ -294,6 +309,8 @@ inline std::string describe_options(const Setup& setup) {
     };
     add("heartbeat in ms", setup.heartbeat / 1ms, usual.heartbeat / 1ms);
     add("election timeout in ms", setup.election_timeout / 1ms, usual.election_timeout / 1ms);
+    if (setup.uses_leases)
+        add("lease drift in ms", setup.lease_drift / 1ms, usual.lease_drift / 1ms);
     add("log_bytes_max", setup.log_bytes_max, usual.log_bytes_max);
     add("disk bytes per second", setup.bandwidths.disk, usual.bandwidths.disk);
     add("link bytes per second", setup.bandwidths.link, usual.bandwidths.link);

@@ -28,6 +28,10 @@ inline Duration draw_duration(Random& random, Duration below) {
     return Duration(random.below(static_cast<std::uint64_t>(below.count())));
 }
 
+inline Duration share_of(Duration time, double share) {
+    return Duration(static_cast<Duration::rep>(static_cast<double>(time.count()) * share));
+}
+
 /// Precondition: the bandwidth is above 0.
 inline Duration transfer_time(std::uint64_t bytes, std::uint64_t bytes_per_second) {
     return std::chrono::nanoseconds(bytes * 1'000'000'000 / bytes_per_second);
@@ -49,6 +53,15 @@ struct Process : std::enable_shared_from_this<Process> {
           computer(on_computer),
           random(seed) {}
 
+    /// What its steady clock shows at this time of the world.
+    Time clock_at(Time time) const {
+        return time + share_of(time.time_since_epoch(), clock_gain) + clock_offset;
+    }
+    /// How long the world takes until its steady clock has advanced by so much.
+    Duration time_until_clock_advances(Duration by) const {
+        return by - share_of(by, clock_gain / (1 + clock_gain));
+    }
+
     /// The one whose code runs. The environment has no other way to know.
     static inline thread_local Process* current = nullptr;
 
@@ -59,6 +72,8 @@ struct Process : std::enable_shared_from_this<Process> {
     Random random;
     Tuning tuning;
     Duration clock_offset = draw_duration(random, 1000h);
+    double clock_gain = 0;          ///< With 0.02, its steady clock runs 2% too fast.
+    bool has_coarse_ticks = false;  ///< Otherwise its coarse clock is exact.
     Duration wall_offset = {};
     Time paused_until = {};
     Time busy_until = {};  ///< Its loop; see Scheduler::work.
@@ -210,10 +225,14 @@ struct SimulatedClock {
 
     static Time now() {
         Process::current->scheduler.spend(100ns);
-        return Process::current->scheduler.now() + Process::current->clock_offset;
+        return Process::current->clock_at(Process::current->scheduler.now());
     }
+    /// As on Linux at its worst, it ticks every 10 ms, and now and then it misses five ticks.
     static Time coarse_now() {
-        return Process::current->scheduler.now() + Process::current->clock_offset;
+        const Time exact = Process::current->clock_at(Process::current->scheduler.now());
+        if (!Process::current->has_coarse_ticks) return exact;
+        const Duration phase = exact.time_since_epoch() % 200ms;
+        return exact - (phase < 60ms ? phase : phase % 10ms);
     }
     static std::chrono::system_clock::time_point wall_time() {
         return wall_time_at(Process::current->scheduler.now() + Process::current->wall_offset);

@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_SCRIPTED_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_SCRIPTED_CLUSTER_HPP
 
+#include "../api/request.hpp"
 #include "placement_log.hpp"
 #include "scenario.hpp"
 
@@ -23,12 +24,20 @@ class ScriptedCluster {
     /// Asks the leader. A replica with the next id is started first.
     void add(ReplicaId id, bool as_learner);
     void transfer(ReplicaId to);
+    /// For add, remove and transfer on any replica.
+    void administer(ReplicaId at, Call::Kind kind, ReplicaId id, Duration timeout);
+    /// A new computer asks to join with the address of this replica. It needs --auto-join.
+    void claim_address_of(ReplicaId id);
+    /// Kills the replica, and starts it with this release of the rollout after `down`.
+    void deploy(ReplicaId id, std::size_t release, std::optional<std::uint64_t> hold,
+                Duration down = {});
     /// See Wires::distances.
     void set_distance(ReplicaId id, Duration one_way);
     /// From now on, nothing passes between these two replicas.
     void cut(ReplicaId a, ReplicaId b);
 
     Time now() const;
+    NodeStatus status(ReplicaId id) const;
     /// Of the latest term. Id 0: none.
     ReplicaId leader() const;
     const std::vector<PriorityTransfer>& priority_transfers() const;

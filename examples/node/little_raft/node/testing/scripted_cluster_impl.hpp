@@ -6,12 +6,17 @@
 #include "scripted_cluster.hpp"
 #include "steady_clients.hpp"
 #include "steps.hpp"
+#include "upgrade_run.hpp"
 
 namespace little_raft::node::detail::simulation {
 
 struct ScriptedCluster::Parts {
     Parts(const Setup& setup, std::uint64_t seed)
         : cluster(subject, {seed, setup, {}}, /*is_verbose=*/true) {}
+
+    Computer& computer(ReplicaId id) {
+        return cluster.computers.at(testing::as_size(id.value - 1));
+    }
 
     const Subject subject = counter_subject();
     SimulatedCluster cluster;
@@ -40,7 +45,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE bool ScriptedCluster::run_until(const std::funct
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::take(const Step& step) {
-    parts_->steps.take(step);
+    if (step.kind < Step::upgrade) return parts_->steps.take(step);
+    UpgradeRun(parts_->cluster, parts_->steps).take(step);
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::begin_load(const Load& load) {
@@ -58,6 +64,25 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::transfer(ReplicaId to) {
     parts_->cluster.clients.administer(parts_->cluster.find(0), Call::transfer, {to}, 10s);
 }
 
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::administer(ReplicaId at, Call::Kind kind,
+                                                                 ReplicaId id, Duration timeout) {
+    parts_->cluster.clients.administer(parts_->computer(at), kind, {id, Computer::address_of(id)},
+                                       timeout);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::claim_address_of(ReplicaId id) {
+    Computer& claimant = parts_->cluster.add_computer();
+    claimant.repeats_first_command_line = false;
+    claimant.address = Computer::address_of(id);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::deploy(ReplicaId id, std::size_t release,
+                                                             std::optional<std::uint64_t> hold,
+                                                             Duration down) {
+    parts_->computer(id).deployment = {release, hold};
+    parts_->computer(id).crash(false, down);
+}
+
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::set_distance(ReplicaId id, Duration one_way) {
     parts_->world.wires.distances[testing::as_size(id.value)] = one_way;
 }
@@ -69,6 +94,10 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::cut(ReplicaId a, ReplicaId
 
 LITTLE_RAFT_NODE_TESTING_INLINE Time ScriptedCluster::now() const {
     return parts_->world.scheduler.now();
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE NodeStatus ScriptedCluster::status(ReplicaId id) const {
+    return parts_->computer(id).status();
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE ReplicaId ScriptedCluster::leader() const {

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 
+#include "leader_laws.hpp"
 #include "member_version_laws.hpp"
 #include "rollback_laws.hpp"
 
@@ -128,6 +129,7 @@ class SimulatedCluster {
         std::uint64_t count = 0;
         do {
             for (Computer& computer : computers) computer.supervise();
+            leader_laws_.after_event();
             world.verdict.require(++count < events_at_once_max, "the loop rests",
                                   [] { return "it does not"; });
         } while (!world.verdict.has_failed() && world.scheduler.run_one(end));
@@ -148,6 +150,7 @@ class SimulatedCluster {
             check_cluster_version(*computer, status);
             member_version_laws_.check(*computer, status);
             check_drafts(*computer);
+            computer->check_durability();
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
                 note_version(*computer, status);
@@ -222,6 +225,7 @@ class SimulatedCluster {
     std::map<ReplicaId, std::string> lost_identities_;  // Of wiped initial members.
     RollbackLaws rollback_laws_{world.verdict};
     MemberVersionLaws member_version_laws_{world, computers};
+    LeaderLaws leader_laws_{world, computers, clients};
     Time next_check_ = {};
 };
 

@@ -1,4 +1,5 @@
-// A database in simulated files: a list of records. It does not sync its latest ones.
+// A database in simulated files: a list of records. It syncs only what it needs in order to open
+// after a crash, so that none of its syncs stands in for a sync of the node.
 //
 //     table.N    full and synced. It never changes, so checkpoints link it.
 //     journal    the records after those
@@ -34,7 +35,6 @@ class SimulatedDatabase {
             SimulatedFile file(journal, O_WRONLY | O_CREAT);
             file.write(journal_);
             file.truncate(journal_.size());
-            SimulatedFile(directory, O_RDONLY).sync();
         });
         directory_ = directory;
         count_ = records.size();
@@ -89,10 +89,11 @@ class SimulatedDatabase {
         return bytes.substr(0, whole);
     }
 
+    /// A crash may lose the new table, but no earlier table.
     void make_table() {
         SimulatedFile(directory_ + "/journal", O_WRONLY).sync();
-        SimulatedDisk::rename(directory_ + "/journal", table_in(directory_, tables_++));
         SimulatedFile(directory_, O_RDONLY).sync();
+        SimulatedDisk::rename(directory_ + "/journal", table_in(directory_, tables_++));
         journal_.clear();
     }
 

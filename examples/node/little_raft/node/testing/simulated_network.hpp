@@ -38,7 +38,8 @@ class SimulatedTimer {
     void async_wait(OnEnd handler) {
         auto wait = std::make_shared<OnEnd>(std::move(handler));
         wait_ = wait;
-        post([wait] { end(*wait, {}); }, expiry_ - SimulatedClock::now());
+        post([wait] { end(*wait, {}); },
+             Process::current->time_until_clock_advances(expiry_ - SimulatedClock::now()));
     }
     void cancel() {
         if (const auto wait = wait_.lock())

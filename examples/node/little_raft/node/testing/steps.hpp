@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_STEPS_HPP
 #define LITTLE_RAFT_NODE_STEPS_HPP
 
+#include "leader_steps.hpp"
 #include "mixed_calls.hpp"
 #include "recoveries.hpp"
 #include "rollbacks.hpp"
@@ -13,11 +14,19 @@ class Steps {
     explicit Steps(SimulatedCluster& cluster) : cluster_(cluster) {}
 
     void take(const Step& step) {
-        Computer& at = cluster_.find(step.who);
+        const bool is_for_leader =
+            step.kind == Step::outlast_lease || step.kind == Step::lead_again;
+        take_at(step, cluster_.find(is_for_leader ? 0 : step.who));
+    }
+
+    /// Step::who is ignored.
+    void take_at(const Step& step, Computer& at) {
         world_.tell(to_text(step, at.id));
         if (step.kind <= Step::remove) return call(step, at);
         if (step.kind <= Step::switch_program) return disturb_process(step, at);
         if (step.kind <= Step::slow_network) return disturb_network(step, at);
+        if (step.kind == Step::outlast_lease) return leader_steps_.outlast_lease(step, at);
+        if (step.kind == Step::lead_again) return leader_steps_.lead_again(step, at);
         if (step.kind <= Step::delete_directory) return disturb_disk(step, at);
         if (step.kind == Step::replay) return replay(step, at);
         if (step.kind == Step::take_images) return rollbacks_.take_images();
@@ -182,6 +191,7 @@ class Steps {
             run->stalled += step.lasts;
             at_its_end(step, [] {});
         } else if (run && step.kind == Step::clock_jump) {
+            if (world_.setup.uses_leases) return;  // They forbid it.
             run->process->clock_offset += step.count == 1 ? 1h : step.lasts;
         } else if (step.kind == Step::switch_program) {
             at.crash(false, step.lasts / 8);
@@ -266,6 +276,8 @@ class Steps {
     World& world_ = cluster_.world;
     Clients& clients_ = cluster_.clients;
     Rollbacks rollbacks_{cluster_};
+    LeaderSteps leader_steps_{cluster_, std::bind_front(&Steps::take_at, this),
+                              std::bind_front(&Steps::at_its_end, this)};
     Time faults_end_ = {};
 };
 

@@ -34,7 +34,12 @@ struct Inode {
         for (const Names& change : std::exchange(unsynced_names, {})) apply(change, durable_names);
         for (const Change& change : std::exchange(unsynced, {})) apply(change, durable);
     }
-    /// With all that is in it.
+    /// With all that is in it, as for the next function.
+    bool is_durable() const {
+        return visible == durable && visible_names == durable_names &&
+               std::all_of(visible_names.begin(), visible_names.end(),
+                           [](const auto& entry) { return entry.second->is_durable(); });
+    }
     void lose_power(Random& random) { is_directory ? lose_names(random) : lose_sectors(random); }
     void lose_names(Random& random) {
         const std::uint64_t kept_of_two = random.below(3);
@@ -46,6 +51,7 @@ struct Inode {
     void lose_sectors(Random& random) {
         constexpr std::size_t sector = 64;  // Small, so that small batches tear, too.
         const std::uint64_t kept_of_four = random.below(5);
+        const bool keeps_size = random.one_in(4);  // The lost sectors at the end are zeros then.
         for (const auto& [offset, bytes, is_direct] : std::exchange(unsynced, {})) {
             if (is_direct && kept_of_four % 2 == 1) ruin_blocks(offset, bytes->size());
             if (!bytes && random.below(4) < kept_of_four) durable.resize(offset);
@@ -55,6 +61,8 @@ struct Inode {
                     apply({offset + at, bytes->substr(at, size)}, durable);
                 at += size;
             }
+            if (bytes && keeps_size)
+                durable.resize(std::max(durable.size(), offset + bytes->size()));
         }
         visible = durable;
     }
@@ -99,6 +107,10 @@ class Volume {
     };
 
     Faults faults;
+    /// Called before a file is renamed or removed.
+    std::function<void(const std::string& from, const std::string& to)> before_rename =
+        [](auto&, auto&) {};
+    std::function<void(const std::string& path)> before_remove = [](auto&) {};
     /// How a process can append to its log. Nothing: each process draws a way.
     enum class Appends { through_cache, direct_in_job, direct_on_loop };
     std::optional<Appends> appends;
@@ -127,6 +139,13 @@ class Volume {
             path.remove_prefix(1 + name.size());
         }
         return inode;
+    }
+    /// Whether a loss of power leaves the last name of this path as it is, present or absent.
+    bool has_durable_name(const std::string& path) const {
+        const std::shared_ptr<Inode> directory = find(parent_of(path));
+        return !directory ||
+               std::none_of(directory->unsynced_names.begin(), directory->unsynced_names.end(),
+                            [name = name_of(path)](auto& change) { return change.contains(name); });
     }
     std::vector<std::string> list(const std::string& directory, bool of_directories = false) const {
         std::vector<std::string> names;
@@ -169,12 +188,14 @@ class Volume {
         return inode;
     }
     void rename(const std::string& from, const std::string& to) {
+        before_rename(from, to);
         directory_of(to).change_names({{name_of(to), find(from)}, {name_of(from), nullptr}});
     }
     void link(const std::string& from, const std::string& to) {
         directory_of(to).change_names({{name_of(to), find(from)}});
     }
     void remove(const std::string& path) {
+        before_remove(path);
         directory_of(path).change_names({{name_of(path), nullptr}});
     }
     void sync_root() { root_->sync(); }
