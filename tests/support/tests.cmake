@@ -14,28 +14,11 @@ target_compile_definitions(little_raft_test_paths PRIVATE "LITTLE_RAFT_SOURCE_DI
                            "LITTLE_RAFT_BINARY_DIR=\"${PROJECT_BINARY_DIR}\"")
 target_link_libraries(little_raft_test_paths PRIVATE little_raft_test_settings)
 
-# Adds test files to a target as one translation unit, so that headers are parsed and templates instantiated once. Each
-# file gets a namespace within `outer`; what it includes is included before, outside of that. The unit names files from
-# the top of the repository, so that ccache finds it from another clone.
+# Adds test files to a target as one translation unit.
+include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 function(little_raft_add_unit target unit outer)
-    set(includes "")
-    set(bodies "")
-    foreach(source IN LISTS ARGN)
-        file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${source}")
-        cmake_path(GET path PARENT_PATH folder)
-        cmake_path(GET source STEM name)
-        file(STRINGS "${source}" lines REGEX "^#include ")
-        foreach(line IN LISTS lines)
-            string(REGEX MATCH "\"(.*)\"" quoted "${line}")
-            if(quoted AND EXISTS "${PROJECT_SOURCE_DIR}/${folder}/${CMAKE_MATCH_1}")
-                set(line "#include \"${folder}/${CMAKE_MATCH_1}\"")
-            endif()
-            string(APPEND includes "${line}\n")
-        endforeach()
-        string(APPEND bodies "namespace ${outer}::${name}_file {\n#include \"${path}\"\n}\n")
-    endforeach()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
-    file(CONFIGURE OUTPUT ${unit}_unit.cpp CONTENT "${includes}${bodies}" @ONLY)
+    little_raft_write_unit(${unit} ${outer} ${ARGN})
     target_sources(${target} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/${unit}_unit.cpp")
     # g++ takes an included file for a header, in which an unnamed namespace would be a mistake.
     target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>")

@@ -1,0 +1,25 @@
+# Writes UNIT_unit.cpp, which joins source files into one translation unit, so that headers are parsed and templates
+# instantiated once. Each file gets a namespace within `outer`; what it includes is included before, outside of that.
+# The unit names files from the top of the repository, so that ccache finds it from another clone.
+function(little_raft_write_unit unit outer)
+    set(includes "")
+    set(bodies "")
+    foreach(source IN LISTS ARGN)
+        file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${source}")
+        cmake_path(GET path PARENT_PATH folder)
+        cmake_path(GET source STEM name)
+        if(bodies MATCHES "::${name}_file ") # A file in another folder has the same name.
+            string(MAKE_C_IDENTIFIER "${folder}_${name}" name)
+        endif()
+        file(STRINGS "${source}" lines REGEX "^#include ")
+        foreach(line IN LISTS lines)
+            string(REGEX MATCH "\"(.*)\"" quoted "${line}")
+            if(quoted AND EXISTS "${PROJECT_SOURCE_DIR}/${folder}/${CMAKE_MATCH_1}")
+                set(line "#include \"${folder}/${CMAKE_MATCH_1}\"")
+            endif()
+            string(APPEND includes "${line}\n")
+        endforeach()
+        string(APPEND bodies "namespace ${outer}::${name}_file {\n#include \"${path}\"\n}\n")
+    endforeach()
+    file(CONFIGURE OUTPUT ${unit}_unit.cpp CONTENT "${includes}${bodies}" @ONLY)
+endfunction()
