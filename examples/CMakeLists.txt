@@ -3,8 +3,11 @@ foreach(name IN ITEMS bring_your_own_test counter exactly_once)
     set(target little_raft_example_${name})
     add_executable(${target} ${name}.cpp)
     set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name})
-    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror
-                           "$<$<CONFIG:Quick>:-O1>") # a build type of tests/run
+    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+    # Quick is a build type of tests/run. With sanitizers, it optimizes only the program that runs for long.
+    if(name STREQUAL "bring_your_own_test" OR NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+        target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
+    endif()
     target_link_libraries(${target} PRIVATE little_raft::little_raft little_raft::testing)
 endforeach()
 

@@ -22,6 +22,8 @@ include(support/tests.cmake)
 file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
 target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_settings)
+# The linker keeps the first copy of an inline function. With these optimized copies first, schedules run twice as fast.
+target_link_options(little_raft_test_compiled INTERFACE "$<TARGET_OBJECTS:little_raft_test_compiled>")
 
 # Files that instantiate the same templates share a program, unless a leg needs only some of them. Any other file is a program
 # of its own.
@@ -99,7 +101,7 @@ target_compile_options(little_raft_test_determinism PRIVATE
 target_link_libraries(little_raft_test_determinism PRIVATE little_raft_test_compiled)
 
 # The build type Quick of tests/run optimizes only what runs for longer than it compiles.
-set(long_runs explore kit_machines kit_users linearizability membership sessions)
+set(long_runs explore kit_machines kit_users linearizability membership)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     set(long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
 endif()

@@ -23,7 +23,7 @@ quietly() {
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
         asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
-        deb:liblua5.1-0-dev)
+        deb:liblua5.1-0-dev deb:lld)
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
@@ -63,7 +63,7 @@ show_progress() {
 configure() {
     need_for_build || return 1
     build_dir=.build/$compiler-$stdlib-cxx$std-$build_type${sanitize:+-$sanitize}
-    local flags=() rapidcheck=ON
+    local flags=() rapidcheck=ON python
     if [[ $stdlib == libc++ ]]; then
         flags+=(-stdlib=libc++)
         rapidcheck=OFF
@@ -72,8 +72,11 @@ configure() {
     # Most checks are for null pointers and alignment, and to compile a message for each takes a fifth of the time;
     # a finding of these is an illegal instruction, at the line that the stack tells.
     [[ $sanitize != *undefined* || $compiler != clang* ]] || flags+=('-fsanitize-trap=null,alignment')
+    # The shim of a version manager would take longer to start than Python does.
+    python=$(python3 -c 'import sys; print(sys.executable)')
     quietly cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
         -DCMAKE_CXX_FLAGS="${flags[*]}" -DCMAKE_BUILD_TYPE="$build_type" -DCMAKE_CXX_FLAGS_QUICK=-O0 \
+        -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -DPython3_EXECUTABLE="$python" \
         -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON
 }
 
