@@ -8,14 +8,22 @@
 # shellcheck source=tests/build/building.sh
 source tests/build/building.sh
 
-# These only compute, and have no timeouts. They take the processor time that the others leave.
-background_legs=(asan-build ratchet consumers hygiene must-not-compile tidy)
-# These use what the background has built, so they wait for it.
-last_legs=(asan determinism)
-ci_legs=(format lint workflows budget tests extended starter compat asan-services tsan tsan-services workloads node-ratchet
-    current packages playground "${background_legs[@]}" "${last_legs[@]}")
-nightly_legs=(volume sanitized-kit sanitized-services targets traces services node-soak node-loads node-large kv-run monitoring
-    kubernetes node-fuzz planted)
+# Each run has three lists of legs:
+# - The foreground has the tests with real time, which often leave a core idle.
+# - The background takes the processor time that the foreground leaves. Its legs only compute, and have no timeouts.
+#   They must not configure a build directory while the foreground uses it.
+# - The last legs begin when the background has ended.
+ci_foreground=(format lint workflows budget tests extended starter compat workloads node-ratchet current packages playground
+    asan-services tsan tsan-services)
+ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
+ci_last=(asan determinism) # They use what the background has built.
+nightly_foreground=(services sanitized-services kv-run monitoring kubernetes targets traces node-fuzz sanitized-kit
+    sanitized-simulation volume)
+nightly_background=(node-soak planted)
+nightly_last=(node-loads node-large) # They measure latencies.
+
+# The leg of the background for which a leg of the foreground waits, since both use the same build directory.
+declare -A built_by=([asan-services]=asan-services-build [tsan]=tsan-services-build [tsan-services]=tsan-services-build)
 
 leg_format() {
     tests/build/need clang-format
@@ -121,7 +129,7 @@ long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_
 # These compile the kit for types of their own or run it for long, so only the nightly run repeats them with sanitizers.
 kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug membership sessions soak)
 
-# Sets asan_tests. The node's simulation has its sanitizers in node-soak.
+# Sets asan_tests. The node's simulation has its sanitizers in sanitized-simulation.
 leg_asan-build() {
     compiler=clang++ sanitize=address,undefined stdlib=libc++
     configure
@@ -134,15 +142,29 @@ leg_asan() {
     run_tests "${asan_tests[@]}"
 }
 
-leg_asan-services() {
+leg_asan-services-build() {
+    local fuzzers
     compiler=clang++ sanitize=address,undefined
-    build_and_test fuzz
+    configure
+    mapfile -t fuzzers < <(look_up 3 fuzz)
+    build_targets little_raft_kv_server node_tests node_service "${fuzzers[@]}"
+}
+
+leg_asan-services() {
+    leg_asan-services-build
+    run_tests fuzz
     test_sanitized_services "$long_service_tests"
 }
 
 leg_tsan() {
     compiler=clang++ sanitize=thread
     build_and_test start file_storage example_counter
+}
+
+leg_tsan-services-build() {
+    compiler=clang++ sanitize=thread
+    configure
+    build_targets node_tests node_service
 }
 
 # Apart from saving and loading, kv_server's threads run the node's code. So only the nightly run repeats this with it.
@@ -202,15 +224,22 @@ leg_volume() {
 
 # Other schedules each day; LITTLE_RAFT_SEED names the first one.
 leg_node-soak() {
-    local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000}
+    local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000} soak longest kind status=0
+    local -A seconds=([load]=300 [options]=300 [upgrades]=300 [stragglers]=120)
     build_type=Release configure
     build_targets node_soak
-    "$build_dir/tests/node/simulation/node_soak" "$seed" 1000000 1200
-    "$build_dir/tests/node/simulation/node_soak" --load "$seed" 1000000 300
-    "$build_dir/tests/node/simulation/node_soak" --options "$seed" 1000000 300
-    "$build_dir/tests/node/simulation/node_soak" --upgrades "$seed" 1000000 300
-    compiler=clang++ sanitize=address,undefined build_and_test node_simulation
+    soak=$build_dir/tests/node/simulation/node_soak
+    # A soak has one thread, and counts processor seconds. The longest soak runs beside the others.
+    "$soak" "$seed" 1000000 1080 2>&1 | sed -u 's/^/plain: /' &
+    longest=$!
+    for kind in "${!seconds[@]}"; do
+        "$soak" "--$kind" "$seed" 1000000 "${seconds[$kind]}" 2>&1 | sed -u "s/^/$kind: /" || status=1
+    done
+    wait "$longest" || status=1
+    return "$status"
 }
+
+leg_sanitized-simulation() { compiler=clang++ sanitize=address,undefined build_and_test node_simulation; }
 
 # Other random choices each day; LITTLE_RAFT_SEED repeats them.
 leg_node-fuzz() {
@@ -236,8 +265,9 @@ count_checks() { # LOG
     echo "$good $all"
 }
 
-# Leaves "STATUS SECONDS PROCESSOR_SECONDS" in .build/logs/LEG.result.
-run_leg() { # LEG
+# Leaves "STATUS SECONDS PROCESSOR_SECONDS" in .build/logs/LEG.result. In a subshell, `time` does not count the
+# background, which may end meanwhile.
+run_leg() ( # LEG
     local log=.build/logs/$1 status elapsed user system TIMEFORMAT='%0R %0U %0S'
     echo "== $1"
     # A leg changes the variables of its own shell only, and stops at its first error.
@@ -254,7 +284,7 @@ run_leg() { # LEG
     echo "$status $elapsed $((user + system))" >"$log.result"
     if ((status == 0)); then echo "== $1 passed in $elapsed s"; else echo "== $1 FAILED (again: tests/run $1)"; fi
     echo
-}
+)
 
 summarize() { # LEG...
     local leg status elapsed processor good all not_run passed=0 failed=0 skipped=0
@@ -274,19 +304,25 @@ summarize() { # LEG...
     ((failed == 0))
 }
 
+wait_for_background_leg() { # LEG PROCESS_OF_BACKGROUND
+    until grep -qaE "^== $1 (passed|FAILED)" .build/logs/background || ! kill -0 "$2" 2>/dev/null; do sleep 1; done
+}
+
 run_legs() { # LEG_OR_all_OR_nightly...
-    local leg legs=() beside=() last=()
+    local leg foreground=() background=() last=() legs process
     for leg; do
         case $leg in
-            all) legs+=("${ci_legs[@]}") beside=("${background_legs[@]}") last=("${last_legs[@]}") ;;
-            nightly) legs+=("${nightly_legs[@]}") ;;
-            *) legs+=("$leg") ;;
+            all) foreground+=("${ci_foreground[@]}") background+=("${ci_background[@]}") last+=("${ci_last[@]}") ;;
+            nightly) foreground+=("${nightly_foreground[@]}") background+=("${nightly_background[@]}") last+=("${nightly_last[@]}") ;;
+            *) foreground+=("$leg") ;;
         esac
     done
+    legs=("${foreground[@]}" "${background[@]}" "${last[@]}")
     mkdir -p .build/logs
+    : >.build/logs/background
     for leg in "${legs[@]}"; do echo 1 0 0 >".build/logs/$leg.result" && : >".build/logs/$leg"; done # Until it ends.
     # An installation at low priority would hold up the others.
-    if ((${#beside[@]} > 0)); then
+    if ((${#background[@]} > 0)); then
         need_for_build
         tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:clang-tidy-14 deb:llvm deb:nlohmann-json3-dev \
             deb:libraft-dev deb:libuv1-dev
@@ -294,10 +330,12 @@ run_legs() { # LEG_OR_all_OR_nightly...
     (
         self=$BASHPID
         renice -n 19 -p "$self" >/dev/null
-        for leg in "${beside[@]}"; do run_leg "$leg"; done
-    ) >.build/logs/background 2>&1 &
-    for leg in "${legs[@]}"; do
-        if ! is_one_of "$leg" "${beside[@]}" "${last[@]}"; then run_leg "$leg"; fi
+        for leg in "${background[@]}"; do run_leg "$leg"; done
+    ) >>.build/logs/background 2>&1 &
+    process=$!
+    for leg in "${foreground[@]}"; do
+        if is_one_of "${built_by[$leg]:-}" "${background[@]}"; then wait_for_background_leg "${built_by[$leg]}" "$process"; fi
+        run_leg "$leg"
     done
     wait
     cat .build/logs/background

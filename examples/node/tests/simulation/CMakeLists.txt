@@ -1,8 +1,6 @@
 # Each test case of node_checks is a CTest test node_simulation.NAME.
 target_link_libraries(little_raft_node_testing PRIVATE little_raft_test_settings)
-if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-    target_compile_options(little_raft_node_testing PRIVATE "$<$<CONFIG:Quick>:-O1>")
-endif()
+target_compile_options(little_raft_node_testing PRIVATE "$<$<CONFIG:Quick>:-O1>")
 
 set(check_sources checks.cpp databases.cpp idle.cpp overload.cpp priorities.cpp records.cpp schedules.cpp terms.cpp
                   upgrades.cpp)

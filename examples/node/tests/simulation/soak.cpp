@@ -6,6 +6,7 @@
 // or upgrade_schedules.hpp.
 // Without them, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
+#include <ctime>
 #include <iostream>
 
 #include "little_raft/node/testing/further_schedules.hpp"
@@ -57,8 +58,8 @@ int main(int argc, char** argv) {
     }
     const Subject subject =
         make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
-    const Time began = Clock::now();
-    auto seconds = [&] { return static_cast<std::uint64_t>((Clock::now() - began) / 1s); };
+    // Processor time, so that a soak at low priority runs as many schedules.
+    auto seconds = [] { return static_cast<std::uint64_t>(std::clock() / CLOCKS_PER_SEC); };
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
