@@ -184,6 +184,7 @@ TEST_CASE("start_syncs") {
     CHECK(disk.synced(directory / "raft.index.new"));
     CHECK(disk.synced(directory));
     // A directory that is made is durable once those around it are synced.
+    cluster.process(0).kill_now();
     std::filesystem::remove_all(directory);
     restart();
     CHECK(disk.synced(directory));
