@@ -50,11 +50,19 @@ Process Cluster::start_impostor(std::size_t i, const std::vector<std::string>& a
     return Process::start({command_of(i, files, all), log(i)});
 }
 
-Reply ask(Cluster& cluster, std::size_t replica, const std::vector<std::string>& command) {
-    Client client(cluster.client_address(replica), 2s);
+namespace {
+
+/// It outlasts a stall of a busy machine, and the server's own timeout for a write.
+constexpr Milliseconds reply_limit = 10s;
+
+/// `choose_replica` is called for each attempt.
+Reply insist(Cluster& cluster, const std::function<std::size_t()>& choose_replica,
+             const std::vector<std::string>& command) {
+    std::size_t replica = 0;
     Reply reply;
     bool answers = wait_until([&] {
-        reply = client.call(command);
+        replica = choose_replica();
+        reply = Client(cluster.client_address(replica), reply_limit).call(command);
         return !was_refused(reply) && !is_unknown(reply);
     });
     if (!answers)
@@ -63,8 +71,16 @@ Reply ask(Cluster& cluster, std::size_t replica, const std::vector<std::string>&
     return reply;
 }
 
+}  // namespace
+
+Reply ask(Cluster& cluster, std::size_t replica, const std::vector<std::string>& command) {
+    const auto same_replica = [replica] { return replica; };
+    return insist(cluster, same_replica, command);
+}
+
 Reply write(Cluster& cluster, const std::vector<std::string>& command) {
-    return ask(cluster, cluster.wait_for_leader(), command);
+    const auto present_leader = [&] { return cluster.wait_for_leader(); };
+    return insist(cluster, present_leader, command);
 }
 
 bool log_says(Cluster& cluster, std::size_t replica, const std::string& text) {
@@ -73,7 +89,7 @@ bool log_says(Cluster& cluster, std::size_t replica, const std::string& text) {
 }
 
 std::string info(Cluster& cluster, std::size_t replica, const std::string& section) {
-    return Client(cluster.client_address(replica), 1s).call({"INFO", section}).text;
+    return Client(cluster.client_address(replica), reply_limit).call({"INFO", section}).text;
 }
 
 namespace {

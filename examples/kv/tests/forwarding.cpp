@@ -203,7 +203,8 @@ TEST_CASE("forwarding_after_watch") {
             return false;
         }));
     }
-    watch(connections.front());  // It is logged after all the others.
+    // A DEL with an unknown outcome may still wait. Only its own connection's WATCH must follow it.
+    for (RawConnection& connection : connections) watch(connection);
     CHECK(ask(cluster, 0, {"DBSIZE"}).is(":0"));
 }
 

@@ -42,8 +42,11 @@ std::set<std::string> snapshots_of(Cluster& cluster, std::size_t replica) {
 TEST_CASE("snapshots_take_turns") {
     Cluster cluster({.arguments = {"--maxmemory", "16000000"}});
     Client client(cluster.client_address(cluster.wait_for_leader()));
-    for (int i = 0; i < 60; ++i)
-        REQUIRE(client.call({"SET", std::to_string(i % 4), std::string(megabyte, 'x')}).is("+OK"));
+    for (int i = 0; i < 60; ++i) {
+        const std::vector<std::string> set{"SET", std::to_string(i % 4),
+                                           std::string(megabyte, 'x')};
+        if (!client.call(set).is("+OK")) REQUIRE(write(cluster, set).is("+OK"));  // A new leader.
+    }
     for (std::size_t i = 0; i < cluster.size(); ++i) {
         std::set<std::string> own = snapshots_of(cluster, i);
         std::set<std::string> others = snapshots_of(cluster, (i + 1) % cluster.size());

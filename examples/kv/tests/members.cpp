@@ -333,7 +333,8 @@ std::uint64_t sent(Cluster& cluster, std::size_t replica, const std::string& kin
 }  // namespace
 
 TEST_CASE("uninvited") {
-    Cluster cluster({.spares = 2});
+    // The leader must stay, also through a stall of a busy machine.
+    Cluster cluster({.spares = 2, .arguments = {"--election-timeout", "2000"}});
     constexpr std::size_t guest = 3;
     give_term(cluster, guest);
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));

@@ -66,12 +66,14 @@ TEST_CASE("handover") {
 }
 
 TEST_CASE("transfer") {
-    Cluster cluster({});
+    constexpr Milliseconds election_timeout{2'000};  // Far longer than a stall of a busy machine.
+    Cluster cluster(
+        {.arguments = {"--election-timeout", std::to_string(election_timeout.count())}});
     std::size_t leader = cluster.wait_for_leader();
     std::vector<std::size_t> others;
     for (std::size_t i = 0; i < cluster.size(); ++i)
         if (i != leader) others.push_back(i);
-    Client client(cluster.client_address(leader));
+    Client client(cluster.client_address(leader), patience);
     auto refuses = [&](const std::string& id, const std::string& why) {
         Reply reply = client.call({"RAFT", "TRANSFER", id});
         CHECK_MESSAGE((reply.starts_with("-ERR ") && reply.text.find(why) != std::string::npos),
@@ -79,7 +81,7 @@ TEST_CASE("transfer") {
         // A transfer that comes to nothing stops writes for an election timeout.
         Clock::time_point begin = Clock::now();
         REQUIRE(client.call({"SET", "a", id}).is("+OK"));
-        CHECK(Clock::now() - begin < election_timeout_max / 2);
+        CHECK(Clock::now() - begin < election_timeout);
     };
     refuses(std::to_string(leader + 1), "leads already");
     refuses("9", "no member");
@@ -106,7 +108,7 @@ TEST_CASE("priority") {
 
     std::ofstream(config) << "priority = 1001\n";
     cluster.start(preferred);
-    CHECK(cluster.process(preferred).reap(10s).value().code == 2);
+    CHECK(cluster.process(preferred).reap(patience).value().code == 2);
     CHECK(read_file(cluster.log(preferred)).find("priority") != std::string::npos);
 
     std::ofstream(config) << "priority = 7\n";

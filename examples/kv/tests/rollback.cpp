@@ -7,13 +7,28 @@ namespace kv_tests {
 
 namespace {
 
-/// A follower loses a write that it has acknowledged. The third replica is down during that write,
-/// so it lacks the write too. False: the leader's term ended before it could notice the loss.
-bool try_to_roll_back(Cluster& cluster, std::size_t follower, std::size_t third) {
+constexpr std::size_t leader = 0, follower = 1, third = 2;
+
+/// Only a leader that has stayed can notice a loss. So no replica has an election timeout that
+/// could pass. A sole member that restarts leads without that timeout.
+void grow_with_a_lasting_leader(Cluster& cluster) {
+    cluster.wait_for_leader();
+    cluster.set_arguments({"--election-timeout", "600000"});
+    cluster.kill_and_restart_all();
+    for (std::size_t i : {follower, third}) {
+        cluster.start(i);
+        const std::string id = std::to_string(i + 1);
+        REQUIRE(write(cluster, {"RAFT", "ADD", id, cluster.full_address(i)}).is("+OK"));
+    }
+    for (std::size_t i : {follower, third}) REQUIRE(ask(cluster, i, {"EXISTS", "kept"}).is(":0"));
+}
+
+/// The follower loses a write that it has acknowledged. The third replica is down during that
+/// write, so it lacks the write too.
+void roll_back(Cluster& cluster) {
     const std::filesystem::path image = cluster.files() / "image";
     const auto recursive = std::filesystem::copy_options::recursive;
     cluster.process(follower).kill_now();
-    std::filesystem::remove_all(image);
     std::filesystem::remove(cluster.directory(follower) / "admin.sock");
     std::filesystem::copy(cluster.directory(follower), image, recursive);
     cluster.start(follower);
@@ -23,22 +38,19 @@ bool try_to_roll_back(Cluster& cluster, std::size_t follower, std::size_t third)
     std::filesystem::remove_all(cluster.directory(follower));
     std::filesystem::copy(image, cluster.directory(follower), recursive);
     cluster.start(follower);
-    return wait_until([&] { return raft_field(cluster, follower, "disk") == "lost"; }, 5s);
+}
+
+bool reports_lost_disk(Cluster& cluster) {
+    return wait_until([&] { return raft_field(cluster, follower, "disk") == "lost"; });
 }
 
 }  // namespace
 
 TEST_CASE("disk_goes_back_in_time") {
-    Cluster cluster({});
-    std::size_t leader = 0, follower = 0, third = 0;
-    for (int attempt = 0;; ++attempt) {
-        REQUIRE_MESSAGE(attempt < 10, cluster.logs());
-        leader = cluster.wait_for_leader();
-        follower = (leader + 1) % 3;
-        third = (leader + 2) % 3;
-        if (try_to_roll_back(cluster, follower, third)) break;
-        cluster.start(third);
-    }
+    Cluster cluster({.replicas = 1, .spares = 2});
+    grow_with_a_lasting_leader(cluster);
+    roll_back(cluster);
+    REQUIRE_MESSAGE(reports_lost_disk(cluster), cluster.logs());
     CHECK(log_says(cluster, follower, "its disk went back in time"));
     CHECK(log_says(cluster, follower, "raft remove " + std::to_string(follower + 1)));
     CHECK(
@@ -54,10 +66,11 @@ TEST_CASE("disk_goes_back_in_time") {
         return run_command(words);
     };
     CHECK(run_offline("--inspect").output.find("went back in time") != std::string::npos);
+    cluster.set_arguments({});
     cluster.start(follower);
     cluster.start(third);
+    CHECK(reports_lost_disk(cluster));
     CHECK_FALSE(wait_until([&] { return cluster.leader().has_value(); }, 3 * election_timeout_max));
-    CHECK(raft_field(cluster, follower, "disk") == "lost");
     cluster.start(leader);
     CHECK(ask(cluster, cluster.wait_for_leader(), {"EXISTS", "kept"}).is(":1"));
 

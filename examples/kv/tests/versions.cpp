@@ -149,7 +149,8 @@ TEST_CASE("version_rules") {
         CAPTURE(version);
         Cluster cluster(
             {.replicas = 1, .arguments = {"--cluster-version-max", std::to_string(version)}});
-        Client client(cluster.client_address(cluster.wait_for_leader()));
+        Client client(cluster.client_address(cluster.wait_for_leader()), patience);
+        REQUIRE(reaches_version(cluster, 0, std::to_string(version)));
         CHECK(commands_in_scripts(client) == commands_by_version[version - 1]);
         auto steps = [&] { return std::stoull(raft_field(cluster, 0, "script_steps")); };
         for (const Pinned& pinned : read_pinned()) {
@@ -221,6 +222,7 @@ TEST_CASE("version_recovery") {
     stop(cluster, 0);
     cluster.set_arguments({});
     cluster.start(0);
+    REQUIRE(reaches_version(cluster, 0, "3"));
     store_probe(cluster, "after");
     REQUIRE(!ask(cluster, 0, {"RAFT", "SNAPSHOT"}).starts_with("-"));
     stop(cluster, 0);
