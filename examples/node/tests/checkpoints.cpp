@@ -1,7 +1,8 @@
-// Which directories of checkpoints a replica removes.
+// Which checkpoints a replica accepts, and which directories of checkpoints it removes.
 #include <fstream>
 
 #include "little_raft/node/storage/checkpoint_files.hpp"
+#include "little_raft/node/storage/snapshot_file.hpp"
 #include "little_raft/node/storage/snapshot_store.hpp"
 #include "support.hpp"
 
@@ -90,4 +91,62 @@ TEST_CASE("checkpoints_of_an_operator_stay") {
     CHECK(std::filesystem::exists(copy));
     CHECK(std::filesystem::exists(dated));
     CHECK(!std::filesystem::exists(unfinished));
+}
+
+TEST_CASE("checkpoints_are_directories_of_files") {
+    namespace parts = little_raft::node::detail;
+    Scratch scratch;
+    const std::string path = scratch.path + "/checkpoint";
+    const auto seal = [&] {
+        parts::seal_checkpoint<FailingDisk>(path, nullptr, parts::ignore_bytes);
+    };
+    CHECK_THROWS_WITH(seal(), doctest::Contains("checkpoint() has not made"));
+    std::filesystem::create_directories(path + "/tables");
+    CHECK_THROWS_WITH(seal(), doctest::Contains("a checkpoint consists of files"));
+}
+
+TEST_CASE("checkpoints_do_not_read_linked_files_again") {
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    const std::string last = store.save(1), next = scratch.path + "/next";
+    std::filesystem::create_directory(next);
+    std::uint64_t bytes_read = 0;
+    const auto seal = [&] {
+        return little_raft::node::detail::seal_checkpoint<FailingDisk>(
+            next, store.snapshots.latest().get(),
+            [&](std::uint64_t count) { bytes_read += count; });
+    };
+    const std::string known = store.snapshots.latest()->head().checkpoint.files.at(0).sha256;
+    std::filesystem::create_hard_link(last + "/table", next + "/table");
+    CHECK(seal().at(0).sha256 == known);
+    CHECK(bytes_read == 0);
+
+    std::filesystem::remove(next + "/table");
+    std::ofstream(next + "/table") << 2;
+    CHECK(seal().at(0).sha256 != known);
+    CHECK(bytes_read == 1);
+}
+
+TEST_CASE("checkpoints_with_a_missing_file_are_damaged") {
+    Scratch scratch;
+    std::filesystem::remove(CheckpointStore(scratch.path).save(1) + "/table");
+    const little_raft::node::SnapshotFile<little_raft::Membership, FailingDisk> snapshot(
+        scratch.path + "/snapshot");
+    CHECK_THROWS_WITH(snapshot.read(), doctest::Contains("table is missing"));
+}
+
+TEST_CASE("checkpoints_are_not_unpacked_outside_their_directory") {
+    namespace parts = little_raft::node::detail;
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    store.save(1);
+    const std::string target = scratch.path + "/state";
+    std::filesystem::create_directory(target);
+    for (const parts::CheckpointFile& file :
+         {parts::CheckpointFile{"../table", 1}, {"", 1}, {"table", 2}})
+        CHECK_THROWS_WITH(parts::unpack_checkpoint<FailingDisk>(store.snapshots.latest(), {file},
+                                                                target, parts::ignore_bytes),
+                          doctest::Contains("is damaged"));
+    CHECK(std::filesystem::is_empty(target));
+    CHECK(!std::filesystem::exists(scratch.path + "/table"));
 }

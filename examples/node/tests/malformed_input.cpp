@@ -1,4 +1,5 @@
 // Input that has the right checksum and decodes, but that contradicts itself.
+#include "little_raft/node/engine/state/replicated_state.hpp"
 #include "little_raft/node/engine/state/stored_types.hpp"
 #include "little_raft/node/engine/state/type_guard.hpp"
 #include "support.hpp"
@@ -87,4 +88,25 @@ TEST_CASE("malformed_types_file_is_refused") {
     CHECK_NOTHROW(check({sound, sound}));
     CHECK_THROWS_WITH(check({malformed, sound}), doctest::Contains("backup.types is damaged"));
     CHECK_THROWS_WITH(check({sound, malformed}), doctest::Contains("backup.types is damaged"));
+}
+
+TEST_CASE("malformed_entry_or_entry_of_a_later_program_is_not_applied") {
+    int applied = 0;
+    const auto apply = [&](const Proposal& entry) {
+        ReplicatedState state({[&](std::string_view) { return ++applied, Answer{}; }, {}, {}},
+                              [](const SessionReply&) {});
+        state.apply(entry, [](auto&&...) { return false; });
+    };
+    const auto batch_with = [](const std::string& conditions) {
+        std::string bytes;
+        Writer out(bytes);
+        BatchItem{conditions, /*has_conditions=*/true}.put(out);
+        return Proposal{.command = StampedBatch{SharedBytes(std::move(bytes))}};
+    };
+    CHECK_THROWS_WITH(apply({.command = RaiseClusterVersion{latest_cluster_version + 1}}),
+                      doctest::Contains("start a later program"));
+    CHECK_THROWS_WITH(apply(batch_with("\xc1")), doctest::Contains("cannot read the conditions"));
+    CHECK(applied == 0);
+    apply(batch_with(to_bytes(Conditions{})));
+    CHECK(applied == 1);
 }

@@ -82,4 +82,18 @@ TEST_CASE("own_flags_replace_version") {
     CHECK(version == 3);
 }
 
+TEST_CASE("usage_shows_optional_defaults_of_the_program") {
+    const auto line_of = [](const std::string& option, const NodeOptions& defaults) {
+        const std::string usage = node::detail::usage_with(defaults);
+        const std::size_t begin = usage.find("\n  " + option + " ") + 1;
+        return usage.substr(begin, usage.find('\n', begin) - begin);
+    };
+    const NodeOptions chosen{.cluster_version_max = 2, .lease_drift = 2ms, .hold_version = 2};
+    for (const char* option : {"--cluster-version-max", "--lease-drift", "--hold-version"}) {
+        CAPTURE(option);
+        CHECK(line_of(option, chosen).find("(2)") != std::string::npos);
+        CHECK(line_of(option, {}).find("(2)") == std::string::npos);
+    }
+}
+
 }  // namespace

@@ -92,6 +92,33 @@ TEST_CASE("report_readiness") {
     CHECK(parts::progress_of(add, report) == "sending a snapshot to replica 2, 2.0 MB so far");
 }
 
+TEST_CASE("report_says_what_a_command_waits_for") {
+    using Command = parts::AdminCommand;
+    const Command transfer{Command::transfer, {{2}}}, remove{Command::remove, {{1}}};
+    parts::Report report = healthy();
+    CHECK(parts::progress_of(Command{Command::backup}, report) == "the backup is being prepared");
+    CHECK(parts::progress_of(Command{Command::verify}, report) ==
+          "the replicas compare their states");
+    CHECK(parts::progress_of(remove, report) == "the leader has yet to commit the change");
+    report.members[1].match_index.reset();
+    CHECK(parts::progress_of(transfer, report) ==
+          "replica 2 catches up; the status of replica 1 shows how far it is");
+    report.members[1].is_connected = false;
+    CHECK(parts::progress_of(remove, report) == "replica 2 is not connected at b:1");
+    report.raft.last_applied = {7};
+    report.apply_wait = 3s;
+    CHECK(parts::progress_of(remove, report) == "3 committed entries are yet to be applied");
+}
+
+TEST_CASE("report_has_metrics_of_snapshots_under_way") {
+    parts::Report report = healthy();
+    report.snapshots = {{"saving", 5}, {"sending", 7, 0, ReplicaId{2}}};
+    const std::string text = parts::metrics_text(report, "raft_");
+    for (const char* line : {"snapshot_progress_bytes{activity=\"saving\"} 5\n",
+                             "snapshot_progress_bytes{activity=\"sending\",member=\"2\"} 7\n"})
+        CHECK(text.find(line) != text.npos);
+}
+
 TEST_CASE("report_is_not_ready_before_a_read") {
     parts::Monitor monitor("name");
     int reads = 0;
@@ -291,6 +318,36 @@ TEST_CASE("user_metrics_share_a_slow_call") {
     CHECK(metrics.poll(*call, t)->text == "a 1\n");
     metrics.set({});
     CHECK(!metrics.begin(t));
+}
+
+TEST_CASE("user_metrics_close_without_waiting_for_the_hook") {
+    std::promise<void> begun, release;
+    const auto has_returned = std::make_shared<std::atomic<bool>>(false);
+    parts::UserMetrics metrics([](const std::string&) {});
+    metrics.set([&begun, has_returned, released = release.get_future().share()] {
+        begun.set_value();
+        released.wait();
+        *has_returned = true;
+        return "a 1";
+    });
+    metrics.begin({});
+    begun.get_future().wait();
+    metrics.close(/*may_wait=*/false);
+    CHECK(!has_returned->load());
+    release.set_value();
+    while (!*has_returned) std::this_thread::yield();
+}
+
+TEST_CASE("user_metrics_survive_any_exception") {
+    std::vector<std::string> errors;
+    parts::UserMetrics metrics([&](const std::string& error) { errors.push_back(error); });
+    metrics.set([]() -> std::string { throw 7; });
+    const Time t;
+    const auto call = metrics.begin(t);
+    while (!metrics.poll(*call, t)) std::this_thread::yield();
+    CHECK(!metrics.poll(*call, t)->is_up);
+    REQUIRE(errors.size() == 1);
+    CHECK(errors[0].ends_with("threw"));
 }
 
 }  // namespace report_tests

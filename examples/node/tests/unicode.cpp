@@ -31,3 +31,15 @@ TEST_CASE("utf16_as_by_iconv") {
         REQUIRE((from_utf16(bytes, 1) == recode(bytes, "UTF-16LE", "UTF-8")));
     }
 }
+
+TEST_CASE("secret_is_the_same_from_any_editor") {
+    using namespace std::string_literals;
+    for (const std::string& file : {"ab\n"s, "\xef\xbb\xbf\x61\x62\r\n"s, "\xff\xfe\x61\0b\0\n\0"s,
+                                    "\xfe\xff\0a\0b\0\n"s, "a\0b\0\n\0"s, "\0a\0b\0\n"s})
+        CHECK(to_secret(file) == "ab");
+    CHECK(to_secret("\x01\xff \r\n") == "\x01\xff ");
+}
+
+TEST_CASE("recode_refuses_an_unknown_encoding") {
+    CHECK_THROWS_AS(recode("a", "no such encoding", "UTF-8"), std::system_error);
+}
