@@ -18,7 +18,7 @@ set(simulation examples/node/tests/simulation)
 read_together(simulation
               ${node}/little_raft_node/engine ${node}/little_raft_node/simulation ${simulation}/checks ${simulation}/databases
               ${simulation}/idle ${simulation}/load ${simulation}/overload ${simulation}/priorities ${simulation}/records
-              ${simulation}/soak ${simulation}/upgrades)
+              ${simulation}/schedules ${simulation}/soak ${simulation}/terms ${simulation}/upgrades)
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               examples/sqlite_store/tests/check)
