@@ -844,6 +844,7 @@ TEST_CASE("a limit of 0 is a fault whose text names the field") {
     check_bad_options({
         {"snapshot_chunk_bytes", [](Options& o) { o.snapshot_chunk_bytes = 0; }},
         {"inflight_messages_max", [](Options& o) { o.inflight_messages_max = 0; }},
+        {"inflight_bytes_max", [](Options& o) { o.inflight_bytes_max = 0; }},
         {"uncommitted_entries_max", [](Options& o) { o.uncommitted_entries_max = 0; }},
     });
 }

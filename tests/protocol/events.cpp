@@ -69,6 +69,13 @@ TEST_CASE("a refused vote says why") {
     CHECK(asked_in(4) == "vote_refused: a leader lives #3\n");
 }
 
+TEST_CASE("a granted vote is no event") {
+    Watched node;
+    node.poll({node.from(2, 1, RequestVote{})});
+    CHECK(node.status().voted_for == ReplicaId{2});
+    CHECK(told(node).empty());
+}
+
 TEST_CASE("a dropped message says why") {
     Watched node;
     node.poll({node.from(2, 2, AppendEntries{}), node.from(9, 2, AppendEntries{}),
