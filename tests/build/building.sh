@@ -108,7 +108,7 @@ need_for_groups() { # GROUP...
     for group; do
         case $group in
             clients) quietly examples/kv/tests/clients/install .build/kv-clients ;;
-            docs) tests/build/need clang++ cloc deb:curl deb:libprotobuf-dev deb:nlohmann-json3-dev ;;
+            docs) tests/build/need clang++ cloc deb:curl deb:libprotobuf-dev deb:nlohmann-json3-dev deb:systemd ;;
             monitoring) tests/build/need deb:chromium deb:prometheus ;;
             packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file deb:git ;;
         esac || return 1

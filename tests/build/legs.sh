@@ -20,7 +20,7 @@ ci_last=(asan determinism) # They use what the background has built.
 nightly_foreground=(services sanitized-services kv-run monitoring kubernetes targets traces node-fuzz sanitized-kit
     sanitized-simulation volume)
 nightly_background=(node-soak planted)
-nightly_last=(node-loads node-large) # They measure latencies.
+nightly_last=(node-loads node-large manual) # They measure latencies.
 
 # The leg of the background for which a leg of the foreground waits, since both use the same build directory.
 declare -A built_by=([asan-services]=asan-services-build [tsan]=tsan-services-build [tsan-services]=tsan-services-build)
@@ -44,6 +44,7 @@ leg_ratchet() { tests/bench/ratchet; }
 leg_node-ratchet() { tests/bench/node/ratchet; }
 leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5 && tests/bench/node/overload --loads 0.5 10 100 --seconds 4; }
 leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
+leg_manual() { tests/docs/long_commands; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
 leg_tests() { test_product; }
 leg_hygiene() { tests/build/hygiene/run; }
