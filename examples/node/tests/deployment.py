@@ -192,8 +192,8 @@ class StatefulSet:
         return responds(f"http://{self.c.network}.{i}:{port}{path}")
 
     def start(self, *pods):
-        for i in pods:
-            start(self.c, i, self.on(i, self.command) + self.c.trust)
+        for i in pods:  # A leader must last for several election timeouts to replace a pod, also on a busy machine.
+            start(self.c, i, [*self.on(i, self.command), *self.c.trust, "--election-timeout", "1000"])
         for i in pods:
             for probe in "startup", "liveness", "readiness":
                 wait_until(lambda: self.passes(i, probe), f"replica {i} passes the {probe} probe")
