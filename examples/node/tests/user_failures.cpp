@@ -1,5 +1,6 @@
 // What a node does when a function of the user throws or hangs. Most functions here throw a type
 // that is no std::exception.
+#include "journal.hpp"
 #include "nodes.hpp"
 
 namespace {
@@ -84,6 +85,17 @@ class SoleVoter {
 
  public:
     Node<Failing> node;  // Last, because its hook uses the others.
+};
+
+/// Its checkpoints lack all writes, and it cannot be closed.
+struct CarelessJournal : Journal {
+    void checkpoint(const fs::path& directory) const {
+        fs::create_directory(directory);
+        std::ofstream(directory / "journal").flush();
+    }
+    void close() {
+        if (!words.empty()) throw Foreign();
+    }
 };
 
 /// Returns a callback that passes its result on to `promise`.
@@ -196,6 +208,30 @@ TEST_CASE("failing_load_ends_a_restore") {
                               .restore = replica.backup_file()};
     CHECK_THROWS_WITH(Node<Failing>::recover(restore),
                       doctest::Contains("it threw what is no std::exception"));
+}
+
+TEST_CASE("failing_close_loses_no_command") {
+    const Scratch scratch;
+    NodeOptions start = sole_voter(scratch);
+    start.snapshot_every = 0;
+    Node<CarelessJournal>(start).submit("a").get();
+    CHECK(Node<CarelessJournal>(start).submit("b").get() == "ab");
+}
+
+TEST_CASE("failing_checkpoint_is_found_by_a_restore") {
+    const Scratch scratch;
+    const std::string backup = scratch.path + "/backup";
+    NodeOptions start = sole_voter(scratch);
+    start.snapshot_every = 0;
+    Node<CarelessJournal> node(start);
+    node.submit("a").get();
+    node.backup(backup).get();
+    const NodeOptions restore{.id = {1},
+                              .directory = scratch.path + "/restored",
+                              .address = own_address(2),
+                              .restore = backup};
+    CHECK_THROWS_WITH(Node<CarelessJournal>::recover(restore),
+                      doctest::Contains("checkpoint() must leave out no write"));
 }
 
 TEST_CASE("hanging_backup_excludes_another_and_outlasts_a_stop") {
