@@ -16,13 +16,6 @@ Milliseconds since(Clock::time_point begin) {
     return std::chrono::duration_cast<Milliseconds>(Clock::now() - begin);
 }
 
-/// A server that waits for a timeout is late in each attempt. A stall of the machine is not.
-void check_takes_less(Milliseconds limit, const std::function<Milliseconds()>& attempt) {
-    Milliseconds took = attempt();
-    for (int repeated = 0; repeated < 4 && took >= limit; ++repeated) took = attempt();
-    CHECK_MESSAGE(took < limit, took.count(), " ms");
-}
-
 }  // namespace
 
 TEST_CASE("restart") {
@@ -54,21 +47,15 @@ TEST_CASE("restart_before_first_start") {
     CHECK(ask(cluster, 3, {"GET", "key"}).is("$value"));
 }
 
-namespace {
-
-Milliseconds time_until_a_lone_replica_leads() {
+TEST_CASE("lone_restart") {
     Cluster cluster({.replicas = 1, .arguments = with_long_timeout});
     REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
     cluster.process(0).kill_now();
     Clock::time_point begin = Clock::now();
     cluster.start(0);
     CHECK(log_says(cluster, 0, "term 2: replica 1 leads"));  // Though no client wakes it up.
-    return since(begin);
+    CHECK_MESSAGE(since(begin) < long_timeout / 2, since(begin).count(), " ms", cluster.logs());
 }
-
-}  // namespace
-
-TEST_CASE("lone_restart") { check_takes_less(long_timeout / 2, time_until_a_lone_replica_leads); }
 
 TEST_CASE("silent_name") {
     TemporaryDirectory files;
@@ -91,10 +78,8 @@ TEST_CASE("silent_name") {
     CHECK_MESSAGE(since(begin) < 2s, "to stop takes ", since(begin).count(), " ms");
 }
 
-namespace {
-
 /// Replica 1 waits for an answer from whatever has the port of replica 3, when that comes back.
-Milliseconds time_until_dialled() {
+TEST_CASE("dialled_at_once") {
     Cluster cluster({});
     REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
     cluster.process(2).kill_now();
@@ -118,18 +103,14 @@ Milliseconds time_until_dialled() {
             return log.find(connected, log.find(connected) + 1) != std::string::npos;
         }));
     }
+    CHECK_MESSAGE(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
     close(first);
     close(second);
-    return since(begin);
 }
-
-}  // namespace
-
-TEST_CASE("dialled_at_once") { check_takes_less(1s, time_until_dialled); }
 
 TEST_CASE("stop_all") {
     Cluster cluster({.arguments = with_long_timeout});
-    auto stop_and_start = [&] {
+    for (int round = 0; round < 3; ++round) {
         REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
         Clock::time_point begin = Clock::now();
         for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).signal(SIGTERM);
@@ -137,13 +118,9 @@ TEST_CASE("stop_all") {
             std::optional<Ended> ended = cluster.process(i).reap(patience);
             CHECK_MESSAGE((ended && ended->code == 0), cluster.logs());
         }
-        const Milliseconds took = since(begin);
-        // Whether a replica waits for a timeout depends on a race, so no attempt may do that.
-        CHECK_MESSAGE(took < long_timeout, took.count(), " ms", cluster.logs());
+        CHECK_MESSAGE(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
         for (std::size_t i = 0; i < cluster.size(); ++i) cluster.start(i);
-        return took;
-    };
-    for (int round = 0; round < 3; ++round) check_takes_less(1s, stop_and_start);
+    }
 }
 
 /// Two under one id could vote twice. Each is told where the other one is.
