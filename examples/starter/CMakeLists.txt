@@ -3,13 +3,16 @@ project(starter LANGUAGES CXX)
 
 set(LITTLE_RAFT "") # The git URL of little_raft. A local clone is file:///path.
 set(REVISION "") # A commit or tag of little_raft.
-if(LITTLE_RAFT STREQUAL "" OR REVISION STREQUAL "")
-    message(FATAL_ERROR "Write the git URL and the revision of little_raft into CMakeLists.txt")
+if(LITTLE_RAFT STREQUAL "")
+    find_package(little_raft QUIET)
+elseif(NOT REVISION STREQUAL "")
+    include(FetchContent)
+    FetchContent_Declare(little_raft GIT_REPOSITORY "${LITTLE_RAFT}" GIT_TAG "${REVISION}")
+    FetchContent_MakeAvailable(little_raft)
 endif()
-
-include(FetchContent)
-FetchContent_Declare(little_raft GIT_REPOSITORY "${LITTLE_RAFT}" GIT_TAG "${REVISION}")
-FetchContent_MakeAvailable(little_raft)
+if(NOT TARGET little_raft::testing)
+    message(FATAL_ERROR "Write the git URL and the revision of little_raft into CMakeLists.txt, or install little_raft")
+endif()
 
 find_package(doctest REQUIRED)
 find_package(rapidcheck REQUIRED)

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Uses examples/starter as a new user does: in a copy outside the repository, with the commands of its README.md and its
-workflow. little_raft comes from a local git URL, so nothing is fetched from a network.
+workflow. little_raft comes from an installed copy or a local git URL, so nothing is fetched from a network.
 """
+import contextlib
 import os
 import pathlib
 import re
@@ -83,8 +84,22 @@ def is_short():
 
 
 def asks_for_the_url():
-    printed = shell("! cmake -B build-without-url")
+    printed = shell("! cmake -B build-without-url -DCMAKE_DISABLE_FIND_PACKAGE_little_raft=ON")
     assert "Write the git URL and the revision" in printed, printed
+
+
+def passes_with_an_installed_copy():
+    """Meson only has to find the copy, which saves a compilation. The leg `consumers` compiles with pkg-config's flags."""
+    prefix = pathlib.Path("../installed").resolve()
+    run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
+    run(["cmake", "--install", "../library", "--prefix", prefix])
+    with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
+        printed = shell(f"export CMAKE_PREFIX_PATH='{prefix}'\n{commands_of_readme()[0]}")
+        assert "100% tests passed, 0 tests failed out of 1" in printed, printed
+        assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
+        expect_nothing_of_node("build")
+        shell(f"PKG_CONFIG_PATH='{prefix}/share/pkgconfig' meson setup build-meson")
+        assert str(prefix) in pathlib.Path("build-meson/compile_commands.json").read_text()
 
 
 def write_url_and_revision():
@@ -132,7 +147,7 @@ def workflow_keeps_the_timeline_of_a_mistake():
 
 def main():
     # Each check continues in the copy that the earlier checks have built.
-    checks = [is_short, asks_for_the_url, passes_with_cmake, passes_with_meson, workflow_passes,
+    checks = [is_short, asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
               workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
         os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), REVISION=REVISION, CMAKE_GENERATOR="Ninja", CXX="g++",
