@@ -90,6 +90,59 @@ TEST_CASE("bootstrap_mark_of_another_cluster") {
     }
 }
 
+TEST_CASE("bootstrap_mark_counts_only_with_proof") {
+    const Mark ours{5, "ours"}, unfinished{5}, of_first_version{};
+    const auto says = [](const char* identity, const char* marked, Introduction::Disk disk = {}) {
+        return Introduction{.disk = disk, .identity = identity, .mark = {7, marked}};
+    };
+    const struct {
+        Mark mark;
+        std::uint64_t peer;  // Replica 2 is an initial member.
+        Introduction said;
+        const char* result;
+    } cases[] = {{ours, 3, says("ours", ""), "takes part"},
+                 {ours, 2, says("", "ours"), "takes part"},
+                 {ours, 2, says("chosen", "ours"), "takes part"},
+                 {ours, 2, says("ours", "ours", Introduction::lost), "waits"},
+                 {ours, 3, says("", ""), "waits"},
+                 {ours, 2, says("other", "other"), "is lost"},
+                 {unfinished, 3, says("", ""), "waits"},
+                 {unfinished, 2, says("", "other"), "waits"},
+                 {unfinished, 3, says("other", ""), "is lost"},
+                 {of_first_version, 2, says("other", ""), "takes part"},
+                 {of_first_version, 2, {.founders = 1}, "waits"},
+                 {of_first_version, 2, says("other", "other"), "waits"},
+                 {of_first_version, 3, says("other", ""), "waits"}};
+    for (const auto& each : cases) {
+        INFO("case ", &each - cases);
+        Starting one{{1}, both, {each.mark}};
+        const bool takes_part = one.hear({{each.peer, each.said}});
+        const bool is_lost = one.host.said.disk == Introduction::lost;
+        CHECK(std::string(takes_part ? "takes part"
+                          : is_lost  ? "is lost"
+                                     : "waits") == each.result);
+        CHECK(one.host.is_marked() != is_lost);
+    }
+}
+
+TEST_CASE("bootstrap_of_a_joining_replica_listens_first") {
+    for (const bool is_counted_on : {false, true}) {
+        Starting joining{{3}, {}};
+        CHECK(!joining.hear({}));
+        CHECK(joining.hear({{1, {Introduction::log, "ours", is_counted_on}}}) != is_counted_on);
+        CHECK(joining.hear({}) != is_counted_on);
+    }
+}
+
+TEST_CASE("bootstrap_waits_for_a_member_that_cannot_begin") {
+    for (const Introduction& said : {Introduction{.disk = Introduction::lost},
+                                     Introduction{.disk = Introduction::empty, .founders = 1}}) {
+        Starting one{{1}, both};
+        for (int turns = 0; turns < 5; ++turns) CHECK(!one.hear({{2, said}}));
+        CHECK(!one.host.is_marked());
+    }
+}
+
 TEST_CASE("bootstrap_identity_before_commit") {
     const Mark mark = begin_cluster(only_one);
     Starting one{{1}, only_one, {mark}};

@@ -44,3 +44,21 @@ TEST_CASE("health_hung_snapshot") {
     CHECK_FALSE(replica.hands_over(1h));
     CHECK(replica.warnings == 2);
 }
+
+TEST_CASE("health_warns_anew_of_each_hung_sync") {
+    Watched replica;
+    for (int sync = 1; sync <= 2; ++sync) {
+        for (int seconds = 0; seconds <= 65; ++seconds) {
+            replica.warnings = 0;
+            replica.health.watch_sync(seconds * 1s, replica.log);
+            CHECK(replica.warnings == (seconds % 60 == 5 ? 1 : 0));
+        }
+    }
+}
+
+TEST_CASE("health_hands_over_seldom_for_an_unreadable_snapshot") {
+    Watched replica;
+    CHECK_FALSE(replica.health.watch_sending(/*is_unreadable=*/false, Time{}));
+    for (int seconds = 0; seconds <= 25; ++seconds)
+        CHECK(replica.health.watch_sending(true, Time(seconds * 1s)) == (seconds % 10 == 0));
+}
