@@ -1,5 +1,7 @@
 # Each test case of node_checks is a CTest test node_simulation.NAME.
 target_link_libraries(little_raft_node_testing PRIVATE little_raft_test_settings)
+# Depending on what it inlines, g++ 12 takes a comparison with an empty std::optional for a read of its value.
+target_compile_options(little_raft_node_testing PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
 target_compile_options(little_raft_node_testing PRIVATE "$<$<CONFIG:Quick>:-O1>")
 
 set(check_sources checks.cpp databases.cpp idle.cpp overload.cpp priorities.cpp records.cpp schedules.cpp terms.cpp
