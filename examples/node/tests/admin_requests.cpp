@@ -73,6 +73,20 @@ TEST_CASE("request_ends_at_its_deadline") {
     CHECK(replica.requests.is_idle());
 }
 
+TEST_CASE("request_passes_a_slow_addition_unless_it_depends_on_it") {
+    for (const auto kind : {Call::add, Call::remove, Call::transfer})
+        for (const std::uint64_t id : {3u, 4u}) {
+            Asking replica;
+            replica.view.change_to({voter(1), voter(2), voter(3), learner(4)});
+            replica.ask(Call::add, voter(4), replica.first);
+            replica.ask(kind, voter(id), replica.second);
+            CHECK(replica.advance(1999ms) == 1);
+            const bool passes = kind == Call::remove || (kind == Call::transfer && id == 3);
+            CHECK(replica.advance(1ms) == (passes ? 3u : 2u));
+            CHECK(replica.first.kind == (kind == Call::remove && id == 4 ? "unknown" : "open"));
+        }
+}
+
 TEST_CASE("request_is_repeated_when_no_reply_can_be_expected") {
     Asking replica;
     replica.ask(Call::remove, {{3}}, replica.first);

@@ -139,6 +139,19 @@ TEST_CASE("change_tells_at_its_deadline_how_far_it_has_come") {
     }
 }
 
+TEST_CASE("change_names_an_earlier_change_only_while_that_waits") {
+    for (const bool has_ended : {false, true}) {
+        Leader leader;
+        leader.remove(3, leader.first);
+        leader.view.on_change_possible();
+        leader.advance(10s);
+        if (has_ended) leader.view.on_change_possible();
+        leader.remove(2, leader.second);
+        leader.advance(10s);
+        CHECK(leader.second.is("try_again", "an earlier change still waits") != has_ended);
+    }
+}
+
 TEST_CASE("change_promotes_only_a_learner_that_has_caught_up") {
     Leader leader;
     leader.begin_addition();

@@ -27,7 +27,9 @@ struct Site : SimulatedProcess {
         const auto position_as_text = [] {
             return position() == 0 ? "" : context_of(position()).position();
         };
-        database.emplace(DatabaseCalls{[](const std::string&) {}, {}, position_as_text, [] {}},
+        database.emplace(DatabaseCalls{[this](const std::string&) { calls += '<'; },
+                                       SimulatedDisk::make_directories, position_as_text,
+                                       [this] { calls += '>'; }},
                          directory);
         database->track_timers();
         database->open("cluster");
@@ -77,6 +79,7 @@ struct Site : SimulatedProcess {
 
     static constexpr const char* directory = "/data/state";
     bool timers_store_position;
+    std::string calls;  ///< "<" for each open, and ">" for each close.
     std::optional<Database<SimulatedDisk>> database;
 };
 
@@ -112,4 +115,24 @@ TEST_CASE("database_is_rebuilt_only_if_a_timer_may_lack_its_position") {
     SUBCASE("the mark is missing") { SimulatedDisk::remove("/data/state.timers"); }
     site.reopen();
     CHECK(site.effects() == kept);
+}
+
+TEST_CASE("database_passes_timers_without_position_on_to_its_checkpoints") {
+    Site site(/*its_timers_store_position=*/false);
+    site.open();
+    const auto has_such_timers = [&] {
+        return site.database->checkpoint("/data/checkpoint").has_timers_without_position;
+    };
+    CHECK(!has_such_timers());
+    site.fire_timer();
+    CHECK(has_such_timers());
+    DrivenMachine leader(site, "/leader");
+    leader.storage.write_snapshot({});
+    for (const bool has_them : {false, true}) {
+        site.database->restore(leader.storage.open_snapshot(), {{}, {}, {}, has_them},
+                               ignore_bytes);
+        CHECK(has_such_timers() == has_them);
+    }
+    site.database.reset();
+    CHECK(site.calls == "<><><>");
 }

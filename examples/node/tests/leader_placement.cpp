@@ -120,6 +120,15 @@ TEST_CASE("placement_accepts_a_voter_that_keeps_pace") {
     CHECK(leader.run_for(100ms) == 2);
 }
 
+TEST_CASE("placement_counts_health_anew_in_each_term") {
+    PlacingLeader leader;
+    leader.hear(2, 1);
+    CHECK(leader.run_for(4s) == 0);
+    leader.elect(1);
+    CHECK(leader.run_for(4s) == 0);
+    CHECK(leader.run_for(2s) == 2);
+}
+
 TEST_CASE("placement_waits_briefly_for_an_operators_request") {
     PlacingLeader leader;
     leader.hear(2, 1);
