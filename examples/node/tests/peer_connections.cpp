@@ -52,6 +52,8 @@ class Peers {
         processes_.at(computer)->is_alive = false;
     }
 
+    void break_a_connection() { wires_.break_one(1); }
+
     void run_for(Duration time) {
         for (; time > Duration{}; time -= 10ms) {
             for (const auto& [computer, peer] : peers_) (*this)[computer].flush();
@@ -164,6 +166,9 @@ TEST_CASE("peers_reconnect_at_once_after_a_long_absence") {
         peers.run_for(30ms);
         CHECK(peers[1].is_connected({2}));
         CHECK(peers[1].cluster_version_of({2}) == 2);
+        peers.break_a_connection();
+        peers.run_for(100ms);
+        CHECK(peers[1].is_connected({2}));
     }
 }
 

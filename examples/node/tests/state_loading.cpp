@@ -117,11 +117,42 @@ TEST_CASE("state_goes_on_alike_after_a_snapshot") {
     }
 }
 
-TEST_CASE("state_of_a_recovered_cluster_keeps_only_keys_and_version") {
+TEST_CASE("state_keeps_nothing_that_a_snapshot_of_an_earlier_release_lacks") {
+    struct EarlierClusterState {
+        std::string identity;
+    };
+    std::string snapshot = to_bytes(EarlierClusterState{std::string(identity_size, 'i')});
+    SessionTable().save(snapshot);
+    Traced fresh, used;
+    used.apply(draw_log(1), 0, 100);
+    for (Traced* follower : {&fresh, &used}) follower->state.load_own(snapshot);
+    CHECK(used.state.save_own() == fresh.state.save_own());
+}
+
+TEST_CASE("state_is_not_set_back_by_late_entries") {
+    const std::string first(identity_size, 'a'), second(identity_size, 'b');
+    const std::vector<Step> log{Proposal{.command = Batch{{}, first}},
+                                Proposal{.command = RaiseClusterVersion{4}},
+                                Proposal{.command = RecordPrograms{{{{1}, {{1, 1}, "old"}}}}},
+                                Proposal{.command = RaiseNodeVersion{2}},
+                                Proposal{.command = Batch{{}, second}},
+                                Proposal{.command = RaiseClusterVersion{3}},
+                                Proposal{.command = RaiseNodeVersion{2}}};
+    Traced replica;
+    const ClusterState& cluster = replica.state.cluster;
+    replica.apply(log, 0, 3);
+    CHECK(cluster.shape_in_force == "old");
+    replica.apply(log, 3, log.size());
+    CHECK((cluster.identity == first && cluster.version == 4 && cluster.node_version == 2));
+    CHECK(cluster.shape_in_force == "");
+}
+
+TEST_CASE("state_of_a_recovered_cluster_forgets_members_and_sessions") {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
         Traced replica;
         replica.apply(draw_log(seed), 0, 100);
         ReplicatedState& state = replica.state;
+        state.cluster.skipped_timers = {WallTime(1s)};
         const ClusterState old = state.cluster;
         const bool has_keys = !state.runner().keys.empty();
         const std::string identity(identity_size, 'n');
@@ -130,6 +161,7 @@ TEST_CASE("state_of_a_recovered_cluster_keeps_only_keys_and_version") {
         CHECK((state.cluster.ids == std::set<ReplicaId>{{9}} && state.cluster.programs.empty()));
         CHECK(state.cluster.node_version == old.node_version);
         CHECK(state.cluster.shape_in_force == old.shape_in_force);
+        CHECK((state.cluster.skipped_timers == old.skipped_timers));
         CHECK(state.runner().keys.empty() != has_keys);
         CHECK(state.kept_answer_bytes() == 0);
     }
