@@ -31,7 +31,7 @@ struct Leading {
         return leadership.advance(process.now(), is_stopping);
     }
 
-    void set_timer(Duration delay) {
+    void set_timer(std::chrono::milliseconds delay) {
         due = SimulatedEnvironment::wall_time() + delay;
         replica.apply_command("set");
     }
