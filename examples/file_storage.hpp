@@ -93,14 +93,15 @@ class Directory {
     /// A new directory survives a power loss only if the directories around it are synced. This
     /// program has made none that it may not read, and none on another file system.
     void sync_parents() {
-        struct stat own = {}, around = {};
-        works_ = ::fstat(directory_, &own) == 0;
-        for (auto path = std::filesystem::canonical(path_); works_ && path.has_relative_path();) {
-            path = path.parent_path();
+        struct stat inner = {}, around = {};
+        works_ = ::fstat(directory_, &inner) == 0;
+        for (auto path = path_ / ".."; works_ && ::stat(path.c_str(), &around) == 0; path /= "..") {
+            // The root directory is its own parent.
+            if (around.st_dev != inner.st_dev || around.st_ino == inner.st_ino) return;
+            inner = around;
             const int parent = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
             if (parent < 0) continue;
-            if (::fstat(parent, &around) == 0 && around.st_dev == own.st_dev)
-                works_ = ::fsync(parent) == 0;
+            works_ = ::fsync(parent) == 0;
             ::close(parent);
         }
     }
