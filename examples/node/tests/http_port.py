@@ -220,13 +220,14 @@ def test_http_slow_clients(c):
     c.be_patient()
     start(c, 1, c.members([1]))
     c.await_log_format(1)
+    length = int(c[1].insist("length"))
     descriptors = len(os.listdir(f"/proc/{c[1].process.pid}/fd"))
     with contextlib.ExitStack() as clients:
         for _ in range(300):
             last = clients.enter_context(connect(c, 1))
             last.sendall(b"GET /live HTTP/1.1\r\nHost: ")
         assert get(c, 1, "/live")[0] == 200
-        assert c[1].ask("append word").isdigit()
+        assert c[1].ask("append word") == str(length + 1)
         assert len(os.listdir(f"/proc/{c[1].process.pid}/fd")) < descriptors + 70
         last.sendall(b"x\r\n\r\n")
         assert last.makefile("rb").read().startswith(b"HTTP/1.1 200")
