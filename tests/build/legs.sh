@@ -231,7 +231,7 @@ leg_node-soak() {
     build_targets node_soak
     soak=$build_dir/tests/node/simulation/node_soak
     # A soak has one thread, and counts processor seconds. The longest soak runs beside the others.
-    "$soak" "$seed" 1000000 1080 2>&1 | sed -u 's/^/plain: /' &
+    ("$soak" "$seed" 1000000 1080 2>&1 | sed -u 's/^/plain: /') &
     longest=$!
     for kind in "${!seconds[@]}"; do
         "$soak" "--$kind" "$seed" 1000000 "${seconds[$kind]}" 2>&1 | sed -u "s/^/$kind: /" || status=1
