@@ -22,10 +22,15 @@ _started: list["Process"] = []
 _reservations: list[socket.socket] = []
 
 
+class WaitedInVain(AssertionError):
+    pass
+
+
 def wait_until(condition: Callable[[], T], what: str) -> T:
     end = time.monotonic() + TIMEOUT
     while not (result := condition()):
-        assert time.monotonic() < end, f"waited in vain until {what}"
+        if time.monotonic() >= end:
+            raise WaitedInVain(f"waited in vain until {what}")
         time.sleep(0.02)
     return result
 

@@ -89,6 +89,7 @@ def test_removal_beside_a_dead_member(c):
     leader = c.leader()
     live, dead = (i for i in c if i != leader)
     c[dead].kill()
+    wait_until(lambda: "follower_silent" in c[leader].log + c[live].log, "a leader reports the silence")
     c[live].insist("append word")  # The dead member lacks this entry, so no leader can take it for a voter that keeps up.
     wait_until(lambda: f"replica {dead} does not respond" in c[live].ask(f"remove {live}"), "the answer names it")
     c[live].insist("append word")

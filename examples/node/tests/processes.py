@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 from cluster import SERVICE, Cluster, Replica
-from harness import PORT, TIMEOUT, Process, scratch_directory, wait_until
+from harness import PORT, TIMEOUT, Process, scratch_directory, WaitedInVain, wait_until
 from history import Operation, Workload, check
 
 
@@ -31,7 +31,8 @@ def filled(c):
 
 def with_lasting_leader(test):
     """Gives the test a cluster whose leader is replica 1, with the word "first". The test needs that leader to stay.
-    A leader steps down after a stall of an election timeout. That voids a failed attempt, and the test begins again."""
+    A leader steps down after a stall of an election timeout. If the test then waits in vain, it begins again.
+    Any other failure counts."""
     def repeated(c):
         for _ in range(4):
             leader = c.start_with_one_candidate()
@@ -40,9 +41,10 @@ def with_lasting_leader(test):
                 for i in 2, 3:
                     c[i].insist("length")
                 return test(c)
-            except AssertionError:
+            except WaitedInVain as failure:
                 if "stepped_down" not in leader.log:
                     raise
+                print(f"The leader has stepped down, and the test has {failure}")
             c.discard()
         raise AssertionError("the leader has stepped down in each attempt")
 
