@@ -120,6 +120,10 @@ void add_line(const char* list, std::string line, int flags = 0) {
 
 // ----- Names -------------------------------------------------------------------------------------
 
+/// A sanitizer creates the directory of its reports earlier, when most calls do not work yet.
+bool is_initialized = false;
+[[gnu::constructor]] void initialize() { is_initialized = true; }
+
 /// A name in a directory. `journal` is empty unless a loss of power may take its changes back.
 struct Name {
     std::string name, journal;
@@ -378,6 +382,7 @@ long syscall(long number, ...) noexcept {
 }
 
 int mkdir(const char* path, mode_t mode) noexcept {
+    if (!is_initialized) return mkdirat(AT_FDCWD, path, mode);
     return create_name(path, [&] { return mkdirat(AT_FDCWD, path, mode); });
 }
 int link(const char* from, const char* to) noexcept {
