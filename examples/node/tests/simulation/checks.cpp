@@ -235,6 +235,11 @@ TEST_CASE("disks_that_go_back_in_time") {
     CHECK(told >= 10);
 }
 
+TEST_CASE("schedules") {
+    const NodeCheck check = check_node<Locks>(draw_lock_command, {.schedules = 200});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
 TEST_CASE("schedules_with_a_load") {
     for (std::uint64_t seed = 1; seed <= 25; ++seed) require_lawful(draw_loaded_schedule(seed));
 }
