@@ -243,11 +243,13 @@ TEST_CASE("test_cluster_begins_with_a_backup") {
 }
 
 TEST_CASE("test_cluster_kills_without_a_handover") {
-    NodeTestCluster<Length> nodes(cluster_of(3, [](std::size_t, NodeOptions& options) {
+    const auto configure = [](std::size_t, NodeOptions& options) {
         // A stall causes no election, and the leader waits 3 s for its successor.
         options.heartbeat = 1s;
         options.election_timeout = 10s;
-    }));
+        options.timeout = 60s;
+    };
+    NodeTestCluster<Length> nodes({.configure = configure});
     const std::size_t stopped = nodes.leader();
     auto finished = nodes[stopped].submit("abc");
     nodes.stop(stopped);
