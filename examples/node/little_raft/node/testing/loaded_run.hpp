@@ -45,9 +45,11 @@ class LoadedRun {
 
     void take(const Step& step) {
         laws_->excuse_until(world_.scheduler.now() + step.lasts);
-        if (step.kind < Step::long_save) steps_.take(step);
-        if (step.kind == Step::lead_again) laws_->excuse_until(steps_.faults_end());
-        if (step.kind < Step::long_save) return;
+        if (step.kind < Step::long_save) {
+            steps_.take(step);
+            if (step.kind == Step::lead_again) laws_->excuse_until(steps_.faults_end());
+            return;
+        }
         Computer& at = cluster_.find(step.who);
         world_.tell(to_text(step, at.id));
         step.kind == Step::long_save ? slow_down_saves(step) : submit_burst(step, at);
