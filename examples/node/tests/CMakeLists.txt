@@ -10,6 +10,10 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/service.cpp$")
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread") # The tests of single parts start no thread.
+    file(GLOB part_sources CONFIGURE_DEPENDS parts/*.cpp)
+    list(APPEND sources ${part_sources})
+endif()
 # This file specializes a template of the node and checks the names of types, so it needs its own namespaces.
 add_executable(node_tests two_programs.cpp)
 set(unit_sources ${sources})
