@@ -292,3 +292,11 @@ TEST_CASE("request_for_a_transfer_does_not_wait_for_a_settled_membership") {
     CHECK((leader.view.get_pending_transfer() == ReplicaId{3}));
     CHECK(std::get<AdminReply>(leader.sent.at(1)).outcome.kind == Outcome::done);
 }
+
+TEST_CASE("request_for_a_change_is_refused_without_waiting_for_earlier_replies") {
+    Requesting replica;
+    replica.ask(Call::remove, {{9}}, replica.first);
+    replica.advance(2s);
+    replica.reply(1, {Outcome::refused});
+    CHECK(replica.first.kind == "refused");
+}

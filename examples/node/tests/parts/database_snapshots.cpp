@@ -397,3 +397,12 @@ TEST_CASE("stored_database_is_rebuilt_and_warned_of_if_its_timers_store_no_posit
         CHECK(replica->state.runner().call_timer({}).bytes == "attt");
     }
 }
+
+TEST_CASE("stored_database_has_a_mark_of_its_timers_only_if_the_machine_has_timers") {
+    Databases two;
+    two.leader.service.on_timer = [](const NodeApplyContext&) { return Answer{}; };
+    two.leader.start();
+    two.follower.start();
+    CHECK(SimulatedDisk::exists("/leader/state.timers"));
+    CHECK(!SimulatedDisk::exists("/follower/state.timers"));
+}

@@ -114,7 +114,7 @@ TEST_CASE("sender_gives_out_the_snapshot_in_chunks_of_any_size") {
         std::string sent;
         while (sent.size() < data.size()) {
             const std::string chunk = leader.await(sent.size(), bytes_max);
-            REQUIRE((!chunk.empty() && chunk.size() <= bytes_max));
+            REQUIRE((!chunk.empty() && chunk.size() <= std::min(bytes_max, block)));
             sent += chunk;
         }
         CHECK(sent == data);
@@ -313,4 +313,21 @@ TEST_CASE("receiver_gives_up_a_transfer_that_fails") {
     CHECK((!follower.offer(0, "anew") && !follower.receiver.bytes_written()));
     follower.process.run_for(1ms);
     CHECK(follower.offer(0, "anew"));
+}
+
+TEST_CASE("receiver_does_not_take_written_chunks_for_a_whole_file") {
+    Site follower;
+    SnapshotReceiver<Proposal, SimulatedDisk> receiver(follower.storage, follower.loop, {});
+    StreamedSnapshot received;
+    const auto offer = [&](std::uint64_t offset, bool is_last) {
+        return receiver.append_chunk(received,
+                                     {{}, offset, StreamedSnapshot::of_chunk("part"), is_last});
+    };
+    CHECK(offer(0, /*is_last=*/false));
+    follower.process.run_for(1s);
+    CHECK((!offer(4, /*is_last=*/true) && !offer(4, /*is_last=*/true)));
+    follower.process.run_for(1s);
+    REQUIRE(offer(4, /*is_last=*/true));
+    const auto taken = receiver.take(received);
+    CHECK((taken.front.empty() && taken.draft->finished()->size() == 8));
 }

@@ -270,3 +270,40 @@ TEST_CASE("state_file_without_types_is_checked_against_those_of_its_own_director
     CHECK_NOTHROW(follower.load(leader));
     CHECK_THROWS_AS(follower.start(), Unreadable);
 }
+
+TEST_CASE("state_file_check_of_types_can_be_cancelled") {
+    SimulatedProcess process;
+    TextMachine newer, older;
+    Service wide = newer.service(Saves::to_bytes), narrow = older.service(Saves::to_bytes);
+    wide.shape = shape_with<WideValue>();
+    narrow.shape = shape_with<NarrowValue>();
+    StateWithFiles leader(process, "/leader", wide), follower(process, "/follower", narrow);
+    newer.text = to_bytes(WideValue{1, 5});
+    leader.save();
+    const std::string front = follower.receive(leader.storage.open_snapshot());
+    const auto load = follower.files.begin_load(follower.received->finished(), front);
+    JobProgress progress;
+    progress.is_cancelled = true;
+    CHECK_THROWS_WITH(load.read(progress.counter()), "it was given up");
+}
+
+TEST_CASE("state_job_ends_an_earlier_job_before_it_writes_to_the_same_file") {
+    SimulatedProcess process;
+    std::string text;
+    auto held = std::make_shared<int>();
+    const std::weak_ptr<int> of_earlier_job = held;
+    Service service = appending_to(text);
+    service.save = [&]() -> SavedState {
+        return [&] { return std::string(of_earlier_job.expired() ? "alone" : "beside it"); };
+    };
+    StateWithFiles replica(process, "/data", service);
+    auto earlier = std::make_unique<StateWithFiles::Jobs::Job>(
+        "saves", 0u, [](JobProgress&) {}, [kept = std::move(held)] {}, [] {});
+    replica.job = replica.jobs.save(
+        Target::snapshot, replica.storage.snapshots().begin_own({}),
+        [&](auto& draft) { replica.storage.install(draft); }, std::move(earlier));
+    replica.end_job();
+    replica.files.use_scratch_database();  // That means nothing to a state in memory.
+    replica.start();
+    CHECK(text == "alone");
+}
