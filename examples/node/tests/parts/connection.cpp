@@ -331,3 +331,16 @@ TEST_CASE("frames_get_memory_for_what_arrives_and_not_for_what_they_claim") {
         CHECK(reader.room().size() <= part_max);
     }
 }
+
+TEST_CASE("frames_of_whole_parts_arrive_with_and_without_tags") {
+    for (const std::string key : {"", "key"}) {
+        FarEnd end;
+        end.use_tags(key);
+        int calls = 0;
+        add_later(end.writer, 2 * part_max, calls);
+        for (std::string_view bytes; !(bytes = end.writer.take()).empty();) end.written += bytes;
+        CHECK(end.written.size() ==
+              2 * (frames::part_head_size + part_max + (key.empty() ? 0 : frames::tag_size)));
+        CHECK((end.take() == Texts{std::string(2 * part_max, 'x')}));
+    }
+}

@@ -346,3 +346,24 @@ TEST_CASE("transport_may_be_destroyed_while_its_handlers_are_queued") {
     CHECK(script.lookups.size() == 2);
     CHECK(log.lines.empty());
 }
+
+TEST_CASE("transport_refuses_a_former_member_that_only_the_machine_remembers") {
+    FirstReplica one;
+    one.transport.set_former_members([](ReplicaId id) { return id.value <= 4; });
+    const FarEnd &former = one.incoming(4), &guest = one.incoming(5);
+    establish(one, {three_voters});
+    CHECK(IncomingDial(4).greet() == refusal_of_removed(4));
+    one.script.pass(2s);
+    CHECK((former.is_closed && !guest.is_closed));
+}
+
+TEST_CASE("transport_has_a_majority_by_the_connections_that_it_has_dialled") {
+    FirstReplica one;
+    one.incoming(2);
+    CHECK(!one.transport.has_majority());
+    one.script.pass(0s);
+    FarEnd& out = one.outgoing(2);
+    CHECK(one.transport.has_majority());
+    out.hang_up();
+    CHECK(!one.transport.has_majority());
+}

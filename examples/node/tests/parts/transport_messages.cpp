@@ -277,3 +277,16 @@ TEST_CASE("transport_lets_only_a_commit_notice_and_a_repeated_acknowledgement_wa
         CHECK(!is_urgent(acknowledged(2)));
     }
 }
+
+TEST_CASE("transport_withholds_pre_votes_only_while_it_is_told_to") {
+    FirstReplica one;
+    FarEnd& second = one.outgoing(2);
+    for (const bool withholds : {true, false}) {
+        one.transport.withholds_pre_votes = withholds;
+        one.transport.send_message({2}, to_second(RequestVote{/*pre_vote=*/true, {}}));
+        CHECK(one.transport.has_urgent() == !withholds);
+        one.transport.send_message({2}, to_second(PeerAppend{}));
+        CHECK(one.sent_on(second).size() == (withholds ? 1 : 2));
+    }
+    CHECK(one.transport.counters().dropped == 0);
+}
