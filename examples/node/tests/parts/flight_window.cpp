@@ -1,0 +1,226 @@
+// How one measurement changes the window of the work in flight. ../admission.cpp tests where many
+// measurements lead.
+#include "little_raft/node/engine/calls/flight_window.hpp"
+
+#include "parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+/// Its session is open, which took the `idle` latency. The window has room for 16 commands.
+struct Measured {
+    explicit Measured(Duration idle = 1ms, Duration its_timeout = 10s,
+                      Duration election_timeout = 500ms)
+        : timeout(its_timeout), window(16, election_timeout) {
+        window.on_opening(now);
+        window.on_settled(0, 0);
+        REQUIRE(window.has_measurement());
+        window.take_measurement(now += idle, timeout);
+    }
+
+    void propose(std::uint64_t commands) {
+        in_flight = work_of(commands, commands * command_bytes);
+        window.on_proposed(++sequence, in_flight, commands, now);
+    }
+    bool settle_after(Duration latency) {
+        window.on_applied(1, in_flight);
+        window.on_settled(sequence, in_flight);
+        REQUIRE(window.has_measurement());
+        return window.take_measurement(now += latency, timeout);
+    }
+    /// Returns the new size.
+    std::uint64_t round_trip(std::uint64_t commands, Duration latency) {
+        propose(commands);
+        settle_after(latency);
+        return size();
+    }
+    /// In commands.
+    std::uint64_t size() const { return window.size() / work_of(1, command_bytes); }
+    /// With a timeout of 10 s, the limit is twice the idle latency and 300 ms.
+    long idle_milliseconds() const { return (window.latency_bound() * 2 / 3 - 300ms) / 2ms; }
+
+    Time now = Time(1h);
+    Duration timeout;
+    std::uint64_t sequence = 0, in_flight = 0, command_bytes = 0;
+    FlightWindow window;
+};
+
+}  // namespace
+
+TEST_CASE("window_limits_the_latency_by_the_timeouts") {
+    const struct {
+        Duration idle, timeout, election_timeout, limit;
+    } limits[] = {{10ms, 10s, 500ms, 320ms},
+                  {10ms, 10s, 2s, 1020ms},
+                  {10ms, 100ms, 500ms, 60ms},
+                  {100ms, 400ms, 500ms, 200ms},
+                  {50ms, 900ms, 500ms, 300ms}};
+    for (const auto& each : limits) {
+        const Measured cluster(each.idle, each.timeout, each.election_timeout);
+        CHECK(cluster.window.latency_bound() == each.limit * 3 / 2);
+        CHECK(cluster.size() == 16);  // The entry that opens a session is no load.
+    }
+}
+
+TEST_CASE("window_changes_by_the_distance_from_its_limit") {
+    const std::pair<Duration, std::uint64_t> sizes[] = {
+        {2ms, 800}, {151ms, 199}, {290ms, 125}, {310ms, 80}, {1208ms, 24}};
+    for (const auto& [latency, size] : sizes) CHECK(Measured().round_trip(100, latency) == size);
+}
+
+TEST_CASE("window_takes_no_single_stall_for_the_latency") {
+    Measured cluster;
+    cluster.round_trip(16, 2s);
+    CHECK(cluster.window.latency() == 1ms);
+    CHECK(cluster.window.latency_bound() == 3s);
+    cluster.round_trip(16, 1s);
+    CHECK(cluster.window.latency() == 1s);
+    cluster.round_trip(16, 5ms);
+    CHECK(cluster.window.latency() == 5ms);
+}
+
+TEST_CASE("window_measures_the_last_batch_of_a_turn") {
+    Measured cluster;
+    FlightWindow& window = cluster.window;
+    const std::uint64_t work = work_of(8, 0);
+    window.on_proposed(1, work, 8, cluster.now);
+    CHECK(window.room() == work);
+    window.on_proposed(2, work, 8, cluster.now);
+    window.on_proposed(3, work, 8, cluster.now + 1ms);
+    CHECK(window.room() == 0);
+    window.on_settled(1, work);
+    CHECK(!window.has_measurement());
+    window.on_settled(2, work);
+    REQUIRE(window.has_measurement());
+    window.take_measurement(cluster.now + 2ms, 10s);
+    CHECK(cluster.size() == 8 * 16);
+    window.prepare(cluster.now + 1h);  // That is no pause, because a batch is in flight.
+    window.on_settled(3, work);
+    CHECK((!window.has_measurement() && window.is_empty() && cluster.size() == 8 * 16));
+}
+
+TEST_CASE("window_moves_towards_an_equal_share") {
+    const auto size_beside = [](std::uint64_t own, std::uint64_t others) {
+        Measured cluster;
+        cluster.propose(own);
+        cluster.window.on_applied(2, work_of(others, 0));
+        cluster.settle_after(290ms);
+        return cluster.size();
+    };
+    CHECK(size_beside(16, 112) == 40 * 5 / 4);
+    CHECK(size_beside(112, 16) == 88 * 5 / 4);
+}
+
+TEST_CASE("window_keeps_its_size_for_a_second_under_a_light_load") {
+    Measured cluster;
+    CHECK(cluster.round_trip(100, 1ms) == 800);
+    cluster.now += 990ms;
+    CHECK(cluster.round_trip(10, 1ms) == 800);
+    cluster.now += 10ms;
+    CHECK(cluster.round_trip(10, 1ms) == 80);
+    cluster.now += 1s;
+    CHECK(cluster.round_trip(1, 1ms) == 19);  // It rests at 16, and one for each 300 us.
+}
+
+TEST_CASE("window_begins_anew_with_another_leader") {
+    Measured cluster;
+    cluster.round_trip(100, 1ms);
+    cluster.propose(100);
+    SUBCASE("a batch is in flight") {
+        cluster.window.on_new_leader();
+        cluster.window.on_settled(cluster.sequence, cluster.in_flight);
+    }
+    SUBCASE("a batch has just been applied") {
+        cluster.window.on_settled(cluster.sequence, cluster.in_flight);
+        cluster.window.on_new_leader();
+    }
+    CHECK((!cluster.window.has_measurement() && cluster.size() == 19));
+    cluster.round_trip(16, 200ms);
+    CHECK(cluster.idle_milliseconds() == 200);
+}
+
+TEST_CASE("window_learns_the_idle_latency_from_a_command_that_was_alone") {
+    const struct {
+        std::uint64_t own, others;
+        Duration apply_time, latency;
+        bool was_idle;
+    } trips[] = {{1, 0, 0ms, 400ms, true},   {1, 16, 0ms, 190ms, true},
+                 {1, 17, 0ms, 190ms, false}, {1, 16, 50ms, 190ms, false},
+                 {1, 16, 0ms, 210ms, false}, {2, 0, 0ms, 190ms, false},
+                 {100, 0, 0ms, 50ms, true}};
+    for (const auto& trip : trips) {
+        CAPTURE(&trip - trips);
+        Measured cluster(100ms);
+        cluster.propose(trip.own);
+        cluster.window.on_apply_step(1, trip.apply_time);
+        cluster.window.on_applied(2, work_of(trip.others, 0));
+        CHECK(!cluster.settle_after(trip.latency));
+        CHECK(cluster.idle_milliseconds() == (trip.was_idle ? trip.latency / 1ms : 98));
+    }
+}
+
+TEST_CASE("window_tells_when_it_was_too_small") {
+    for (const std::uint64_t commands : {1u, 16u}) {
+        Measured cluster;
+        cluster.propose(commands);
+        CHECK(cluster.settle_after(400ms) == (commands == 1));
+    }
+}
+
+TEST_CASE("window_learns_the_idle_latency_from_a_load_that_makes_no_difference") {
+    Measured cluster;
+    cluster.round_trip(100, 200ms);
+    const auto idle_after = [&](std::initializer_list<std::uint64_t> loads, Duration latency) {
+        for (const std::uint64_t load : loads) cluster.round_trip(load, latency);
+        return cluster.idle_milliseconds();
+    };
+    CHECK(idle_after({105, 100, 105, 100, 150}, 200ms) == 0);
+    SUBCASE("it has doubled") {
+        CHECK(idle_after({225}, 210ms) == 200);
+        CHECK(idle_after({225, 340}, 220ms) == 200);
+    }
+    SUBCASE("it has made a difference in between") { CHECK(idle_after({225, 340}, 250ms) == 0); }
+    SUBCASE("it has made a small difference") { CHECK(idle_after({1500}, 280ms) == 0); }
+}
+
+TEST_CASE("window_grows_boldly_far_from_the_leader_while_that_is_harmless") {
+    const auto grown = [](std::uint64_t commands, Duration latency, Duration per_command,
+                          std::uint64_t bytes = 0) {
+        Measured cluster(100ms);
+        cluster.command_bytes = bytes;
+        if (per_command > Duration{}) cluster.window.on_apply_step(1, per_command);
+        return cluster.round_trip(commands, latency);
+    };
+    CHECK(grown(16, 100ms, 10us) == 32 * 16);
+    CHECK(grown(2, 100ms, 10us) == 349);  // Its resting size.
+    CHECK(grown(16, 120ms, 10us) == 20 * 16);
+    CHECK(grown(16, 100ms, 1ms) == 251);
+    CHECK(grown(16, 100ms, 10us, 2047) == 128);
+    CHECK(grown(16, 100ms, 0ms) == 5 * 16);  // The cost of apply is unknown.
+}
+
+TEST_CASE("window_holds_no_more_than_apply_does_in_time") {
+    Measured cluster;
+    cluster.round_trip(100, 1ms);
+    cluster.window.on_apply_step(1, 999us);
+    CHECK(cluster.size() == 800);
+    cluster.window.on_apply_step(1, 19'001us);
+    CHECK(cluster.size() == 38);
+    cluster.window.on_apply_step(100, 1ms);
+    CHECK(cluster.size() == 38);
+}
+
+TEST_CASE("window_remembers_the_cost_of_few_commands") {
+    ApplyCost cost;
+    CHECK(!cost.is_known());
+    cost.add(1, 0ms);
+    CHECK(cost.commands_within(1s) > 1'000'000);
+    cost.add(99'999, 100ms);
+    CHECK(cost.time_for(1000) == 1ms);
+    cost.add(256, 256ms);
+    CHECK(cost.time_for(1) > 500us);
+    for (int count = 0; count < 10; ++count) cost.add(1, 1s);
+    CHECK(cost.time_for(1) > 800ms);
+    CHECK(cost.commands_within(10s) >= 10);
+}
