@@ -344,3 +344,18 @@ TEST_CASE("disk_storage_writes_nothing_into_a_directory_that_it_has_not_locked")
     CHECK(!Origin::read_from<SimulatedDisk>("/data")->marked);
     CHECK(!loop.storage->is_marked());
 }
+
+// So many batches include some that the system declines after it has written a part of them.
+TEST_CASE("disk_storage_ends_no_sync_before_the_batch_is_durable_and_hinted_at") {
+    Loop loop;
+    loop.enable_direct_appends();
+    const auto segment = loop.process.volume.find("/data/raft.2");
+    const std::string marker = Origin::read_from<SimulatedDisk>("/data")->log_marker;
+    const SyncedSize<SimulatedDisk> hint("/data");
+    const std::uint64_t first = hint.read(marker, 2);
+    for (std::uint64_t batch = 1; batch <= 90; ++batch) {
+        loop.sync_directly();
+        REQUIRE(segment->unsynced.empty());
+        REQUIRE(hint.read(marker, 2) == first + batch * log_block);
+    }
+}

@@ -351,3 +351,62 @@ TEST_CASE("packed_copy_is_given_up_once_it_does_not_pay") {
         }
     CHECK(!PackedCopy({1}, 160).take());
 }
+
+// These bytes are on users' disks.
+TEST_CASE("segments_keep_their_stored_formats") {
+    const std::string marker = "a marker";
+    for (const bool is_second : {false, true}) {
+        BatchChain chain(marker, {3, 0, is_second ? log_block : 0});
+        std::string head = is_second ? sha256({marker, "3"}).substr(0, 8) : marker;
+        head += (is_second ? '\x15' : '\x19') + std::string(7, '\0');
+        std::string checksum = "3";
+        for (const char* content : {"a", "b"}) {
+            const std::uint32_t crc = htole32(crc32c(checksum + head + content));
+            checksum = is_second ? std::string(reinterpret_cast<const char*>(&crc), sizeof crc)
+                                 : sha256({checksum, head, content}).substr(0, 8);
+            std::string batch = std::string(chain.head_size(), '\0') + content;
+            chain.write_head(batch);
+            CHECK(batch == head + checksum + content);
+        }
+    }
+}
+
+TEST_CASE("segments_in_a_spare_file_tell_old_batches_from_torn_and_damaged_ones") {
+    for (const std::string harmed : {"none", "the last", "the first"}) {
+        CAPTURE(harmed);
+        DataProcess process;
+        BlockLog log(4);
+        for (int batch = 0; batch < 8; ++batch) log.append(large);
+        log.segments.remove_before(3);
+        for (const char* text : {"a", "b"}) log.append(text);
+        process.volume.remove("/data/synced");
+        std::string& bytes = bytes_at(process.volume, "/data/raft.4");
+        REQUIRE(contains(bytes, large));
+        if (harmed != "none") bytes[second_head + (harmed == "the last" ? log_block : 0)] = '?';
+        if (harmed == "the first") {
+            CHECK(contains(refusal_of_log(), "raft.4 is damaged at byte 0"));
+            continue;
+        }
+        const TextLog again(4 * log_block);
+        CHECK(again.found.back() == (harmed == "none" ? "b" : "a"));
+        CHECK(again.events.count("torn") == (harmed == "none" ? 0 : 1));
+    }
+}
+
+// A torn write may ruin the blocks that it touches.
+TEST_CASE("segments_rewrite_only_an_unsealed_last_batch_at_a_start") {
+    for (const bool is_sealed : {false, true}) {
+        DataProcess process;
+        BlockLog log(8);
+        for (const char* text : {"a", "b", "c"}) log.append(text);
+        if (is_sealed) log.segments.seal();
+        std::string written;
+        before_operation(process.volume, 2, [&] {
+            for (const auto& change : process.volume.find("/data/raft.2")->unsynced)
+                if (change.bytes)
+                    written += fmt::format("{} at {}", change.bytes->size(), change.offset);
+        });
+        CHECK(TextLog(8 * log_block).found.size() == 3);
+        CHECK(written == (is_sealed ? "" : "128 at 256"));
+    }
+}

@@ -336,3 +336,54 @@ TEST_CASE("disk_errors_may_pass_only_if_they_are_shortages") {
     CHECK(std::string(DiskError::of_damage("it is damaged").with_advice("delete it").what()) ==
           "it is damaged; delete it");
 }
+
+TEST_CASE("storage_keeps_entries_behind_a_snapshot_only_if_the_log_holds_its_last_entry") {
+    // The log has the terms 1 1 3 3 4, and had the term 2 from index 3 on.
+    const std::pair<LogPosition, std::size_t> kept_behind[] = {
+        {{{1}, {2}}, 3}, {{{3}, {3}}, 2}, {{{3}, {4}}, 1}, {{{4}, {5}}, 0},
+        {{{3}, {2}}, 0}, {{{1}, {3}}, 0}, {{{2}, {4}}, 0}, {{{4}, {7}}, 0}};
+    for (const auto& [position, kept] : kept_behind)
+        for (const bool restarts : {false, true}) {
+            Directory directory;
+            directory.open().save_vote({4}, ReplicaId{2});
+            directory.write_log({1, 1, 2, 2, 2, 2});
+            directory.storage->append({3},
+                                      {entry_with(3, "c"), entry_with(3, "d"), entry_with(4, "e")});
+            directory.storage->sync_and_wait();
+            if (restarts) directory.open();
+            directory.storage->compact(position);
+            directory.storage->sync_and_wait();
+            const auto found = directory.open().load();
+            CHECK((found.last_included == position));
+            CHECK(found.entries.size() == kept);
+            CHECK((found.term == Term{4} && found.voted_for == ReplicaId{2}));
+
+            directory.storage->save_vote({5}, std::nullopt);
+            directory.storage->sync_and_wait();
+            CHECK(!directory.open().load().voted_for);
+        }
+}
+
+TEST_CASE("storage_skips_later_fields_of_a_batch_but_refuses_one_without_sense") {
+    using namespace std::string_literals;
+    // Term, no vote, the position before the log, the first index, and no entries.
+    const std::pair<std::string, bool> batches[] = {{"\1\0\1\2\3\0"s, true},
+                                                    {"\1\0\1\2\3\0\7"s, true},
+                                                    {"\1\0\1\2\3\0\xc4"s, false},
+                                                    {"\1\0\1\2\2\0"s, false}};
+    for (const auto& [batch, is_readable] : batches) {
+        Directory directory;
+        directory.open();
+        directory.storage.reset();
+        TextLog(1000).append(batch);
+        CHECK(directory.refusal() ==
+              (is_readable ? "" : "/data holds a log that this program cannot read"));
+    }
+}
+
+TEST_CASE("replica_file_keeps_a_lost_acknowledgement_when_it_learns_its_identity") {
+    Directory directory;
+    directory.open().save_forgotten({});
+    directory.storage->save_identity("ours");
+    CHECK(directory.open().forgotten().has_value());
+}
