@@ -63,6 +63,8 @@ std::vector<Sample> samples() {
     appended.snapshot_offset = 7;
     appended.heard = time_of(13);
     appended.read = time_of(14);
+    Install unfinished = install_with({});
+    unfinished.done = false;
     const std::string proposal = to_bytes(to_bytes(Proposal{.sequence = 11}));
     return {
         {pre_vote, "\1\4\5\0"s},
@@ -72,6 +74,7 @@ std::vector<Sample> samples() {
         {append_with(joint), "\4\5\6\2\x0a" + proposal + "\x0c\xc4\0"s + joint_bytes + "\x0d\x0e"},
         {appended, "\1\4\5\6\7\x0d\x0e"},
         {install_with(joint), "\4\5\6\xc4\2xy\1\x0d" + joint_bytes},
+        {unfinished, "\4\5\6\xc4\2xy\0\x0d\0\0"s},
         {TimeoutNow{}, ""}};
 }
 
@@ -90,7 +93,7 @@ TEST_CASE("message_bytes_have_each_field_in_its_place") {
         CHECK(encoded({{1}, {2}, {3}, sample.body}) == bytes);
         CHECK(encoded(decode_message<Sent>(bytes).value()) == bytes);
     }
-    CHECK(kinds == "00112345");
+    CHECK(kinds == "001123445");
 }
 
 TEST_CASE("message_bytes_may_have_more_fields_but_not_fewer") {
