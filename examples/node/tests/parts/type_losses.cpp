@@ -103,6 +103,8 @@ TEST_CASE("loss_is_possible_only_where_the_reader_holds_less") {
         CHECK(!LossCheck(written, reading).find_loss("\xcd\1\1"));
     }
     CHECK(LossCheck(list_of(narrow), list_of(any_text)).can_misread());
+    const DescribedType moved = variant_of({own_class, struct_of({})});
+    CHECK(LossCheck(variant_of({struct_of({})}), moved).can_misread());
 }
 
 TEST_CASE("loss_check_tells_a_loss_from_bytes_of_another_program") {
