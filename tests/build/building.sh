@@ -4,7 +4,7 @@
 # These choose the directory.
 compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 
-header_groups=(unit protocol simulation kit addons node_simulation) # These only compute.
+header_groups=(unit protocol simulation kit addons node_parts node_simulation) # These only compute.
 service_groups=(node kv)
 
 # Runs a command; its output is shown only if it fails.

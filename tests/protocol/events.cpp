@@ -173,4 +173,51 @@ TEST_CASE("a snapshot that the user asks for has the user's reason") {
     CHECK(told(node) == "snapshot_begun: " + reason + "\nsnapshot_ended: it is durable\n");
 }
 
+TEST_CASE("a leader names a silent follower once in each timeout, from the first one on") {
+    Watched node;
+    node.now += 1h;
+    node.elect();
+    node.poll({node.from(3, 1, lr::AppendEntriesResponse{true, Index{1}, {}})});
+    told(node);
+    for (int beat = 1; beat <= 60; ++beat) {
+        node.now += 50ms;
+        node.poll({node.from(2, 1, lr::AppendEntriesResponse{true, Index{1}, {}})});
+        const char* silent = "follower_silent: it did not respond for an election timeout #3\n";
+        CHECK(told(node) == (beat % 20 == 0 ? silent : ""));
+    }
+}
+
+TEST_CASE("a transfer is told by both sides, and is no event for the third replica") {
+    GroupOf<Watched> group(3);
+    REQUIRE(group.elect(1));
+    for (Watched& node : group.nodes) told(node);
+    group[1].wire.transfer_to = ReplicaId{2};
+    REQUIRE(group.settle());
+    CHECK(told(group[1]) == "stepped_down: a later term has begun\n");
+    CHECK(told(group[2]).starts_with("election_started: the leader hands over\nelection_won"));
+    CHECK(told(group[3]).empty());
+}
+
+TEST_CASE("a leader that a fault stops says so once, and knows no leader any more") {
+    Watched node;
+    node.elect();
+    told(node);
+    node.disk.sync_fails = true;
+    node.machine.pending = {{1, 1}};
+    CHECK((node.poll() == lr::never));
+    node.advance(1h);
+    CHECK(told(node) == "stepped_down: a fault stopped this replica\n");
+    CHECK((node.wire.leaders == std::vector<std::optional<ReplicaId>>{node.id, std::nullopt}));
+}
+
+TEST_CASE("an event names the sender of a vote or a TimeoutNow that is of no use") {
+    Watched node;
+    node.poll(
+        {node.from(2, 1, lr::TimeoutNow{}), node.from(3, 1, lr::RequestVoteResponse{false, true})});
+    CHECK(told(node) ==
+          "message_dropped: it is not known to lead #2\n"
+          "message_dropped: that election is over #3\n");
+    CHECK(node.status().counters.dropped == 2);
+}
+
 }  // namespace

@@ -25,6 +25,12 @@ struct TimedDisk : Disk {
 /// Its clock jumps with each reading if it is slow, so that a poll applies one entry.
 struct TimedWire : Wire {
     lr::Time get_raft_time() const { return is_slow ? time += 1s : time; }
+    void register_raft_event(const lr::RaftEvent& event) {
+        if (event.name == "stepped_down") stepped_down = event.reason;
+        stalls += event.name == "machine_stalls" ? 1 : 0;
+    }
+    std::string stepped_down;
+    int stalls = 0;
     bool is_slow = false;
     mutable lr::Time time;
 };
@@ -50,6 +56,23 @@ struct Three : GroupOf<Timed> {
     }
 
     std::uint64_t proposed = 0;
+};
+
+/// Follows 2 in term 1 and has so many entries, none of them committed. It applies one in a poll.
+struct SlowFollower : Timed {
+    explicit SlowFollower(std::size_t entries, Options chosen = {}) : Timed(1, {2, 3}, chosen) {
+        disk.clock = &now;
+        wire.is_slow = true;
+        poll({from(
+            2, 1,
+            AppendEntries{{}, {}, entries_of_terms(std::vector<std::uint64_t>(entries, 1))})});
+    }
+
+    /// Returns what it acknowledges in response to a heartbeat.
+    std::uint64_t hear(std::uint64_t commit) {
+        poll({from(2, 1, AppendEntries{{{1}, status().last_log_index}, {commit}, {}})});
+        return sent_of<lr::AppendEntriesResponse>().back().match_index.value;
+    }
 };
 
 }  // namespace
@@ -257,4 +280,70 @@ TEST_CASE("a candidate allows for a slow voter only while no majority has respon
     }
     node.advance(1s);
     CHECK(node.status().role == Role::pre_candidate);
+}
+
+TEST_CASE("a follower acknowledges less only while committed entries wait, also past snapshots") {
+    Options options{.snapshot_delta = 7, .snapshot_trailing = 0};
+    SUBCASE("a limit in entries") { options.uncommitted_entries_max = 10; }
+    SUBCASE("a limit in bytes") { options.uncommitted_bytes_max = 10 * sizeof(Entry); }
+    SlowFollower node(400, options);
+    CHECK(node.hear(0) == 400);
+    node.hear(300);
+    for (std::uint64_t applied = 1; applied < 300; applied = node.status().last_applied.value) {
+        REQUIRE(node.hear(300) == applied + 10);
+        node.poll();
+    }
+    CHECK(node.hear(300) == 400);
+}
+
+TEST_CASE("a follower with a backlog lets three whole timeouts pass, after each leader anew") {
+    SlowFollower node(100);
+    for (int leader = 0; leader < 2; ++leader) {
+        node.hear(100);
+        for (int timeout = 0; timeout < 3; ++timeout) {
+            node.time_out();
+            node.advance(499ms);
+            CHECK((node.status().role == Role::follower && !node.status().leader));
+        }
+        node.time_out();
+        CHECK(node.status().role == Role::pre_candidate);
+    }
+}
+
+TEST_CASE("a successor that has declined takes over when it has applied its backlog") {
+    SlowFollower node(5);
+    node.hear(5);
+    for (int applied = 1; applied <= 5; ++applied) {
+        node.poll({node.from(2, 1, lr::TimeoutNow{})});
+        CHECK(node.status().role == (applied < 5 ? Role::follower : Role::candidate));
+    }
+}
+
+TEST_CASE("a hung disk is noticed as soon in a late term as in the first, and the event says so") {
+    Three group;
+    group[2].now += 1h;
+    group.run(100ms, 0);
+    group[1].wire.transfer_to = ReplicaId{2};
+    REQUIRE(group.settle());
+    group[2].disk.takes = 1000h;
+    group.run(10ms, 1);
+    group.run(2s, 0);
+    CHECK(group.leader() == 2);
+    group.run(2s, 0);
+    CHECK(group[2].wire.stepped_down == "its disk hangs");
+}
+
+TEST_CASE("a leader with a backlog stalls only while it applies entries of earlier terms") {
+    for (const bool of_own_term : {false, true}) {
+        SlowFollower node(of_own_term ? 0 : 200);
+        node.elect();
+        node.machine.pending.resize(200);
+        for (int beat = 0; beat < 130; ++beat) {
+            node.now += 50ms;
+            const Index last = node.status().last_log_index;
+            node.poll({node.from(2, 2, lr::AppendEntriesResponse{true, last, {}})});
+        }
+        REQUIRE(node.status().last_applied < node.status().commit_index);
+        CHECK(node.wire.stalls == (of_own_term ? 0 : 2));
+    }
 }

@@ -207,3 +207,37 @@ TEST_CASE("a leader keeps the log for a follower that is sent a snapshot, within
         CHECK(leader.entries() <= 12);
     }
 }
+
+TEST_CASE("after any number of snapshots, just those entries stay that fit into the limit") {
+    Leader leader({.log_bytes_max = 10'000});
+    std::vector<std::uint64_t> total = {0, sizeof(lr::Entry<Blob>)};  // The bytes up to each index.
+    for (std::uint64_t i = 0; i < 600; ++i) {
+        const std::uint64_t bytes = i * i % 7 * 400;
+        total.push_back(total.back() + sizeof(lr::Entry<Blob>) + bytes);
+        const std::uint64_t unsaved =
+            total.back() - total[leader.replica.status().snapshot.index.value];
+        leader.write(bytes);
+        const lr::Status& status = leader.replica.status();
+        REQUIRE(status.log_bytes_since_snapshot == (unsaved > 10'000 ? 0 : unsaved));
+        if (unsaved <= 10'000) continue;
+        REQUIRE(total.back() - total[status.first_log_index.value - 1] <= 10'000);
+        REQUIRE(total.back() - total.at(status.first_log_index.value - 2) > 10'000);
+    }
+}
+
+TEST_CASE("a follower's claim on the log follows what it acknowledges, and ends with the term") {
+    Leader leader({.snapshot_delta = 10, .snapshot_trailing = 0});
+    const auto first_after_a_snapshot = [&] {
+        for (int i = 0; i < 10; ++i) leader.write(1);
+        return leader.replica.status().first_log_index;
+    };
+    REQUIRE(first_after_a_snapshot() == Index{11});
+    leader.send_snapshot_to_2();
+    CHECK(first_after_a_snapshot() == Index{11});
+    leader.answer(2, AppendEntriesResponse{true, Index{15}, {}, 0, leader.now});
+    CHECK(first_after_a_snapshot() == Index{16});
+    leader.answer(3, lr::AppendEntries<Blob>{{{1}, {31}}, {32}, {{{2}, Blob{}}}}, 2);
+    leader.replica.request_snapshot();
+    leader.replica.poll(leader.now);
+    CHECK(leader.replica.status().first_log_index == Index{33});
+}

@@ -334,6 +334,94 @@ TEST_CASE("replicas begin their snapshots in the background at different indexes
     }
 }
 
+TEST_CASE("after a restart, each entry counts on its side of the snapshot") {
+    for (std::uint64_t kept : {0U, 12U, 15U}) {
+        CAPTURE(kept);
+        Keeper node(1, {2, 3}, {.snapshot_delta = 12, .log_bytes_max = 20 * sizeof(Entry)});
+        commit(node, 12);
+        commit(node, 17);
+        restart(node, kept);
+        CHECK(node.status().log_bytes_since_snapshot == (kept == 15 ? 3 : 0) * sizeof(Entry));
+        CHECK((node.status().first_log_index == Index{1} && node.status().snapshot == at(12)));
+        commit(node, 23);
+        CHECK(node.status().log_bytes_since_snapshot == 11 * sizeof(Entry));
+        commit(node, 24);
+        CHECK(node.status().first_log_index == Index{5});
+    }
+}
+
+TEST_CASE("after a leader's snapshot, nothing counts of the log that it has replaced") {
+    for (std::uint64_t before : {5U, 12U, 15U}) {  // With 12, a snapshot has begun.
+        CAPTURE(before);
+        Saver node(1, {2, 3}, {.snapshot_delta = 12, .log_bytes_max = 20 * sizeof(Entry)});
+        for (std::uint64_t last = 1; last <= before; ++last) commit(node, last);
+        CHECK(node.status().log_bytes_since_snapshot == before * sizeof(Entry));
+        install(node, 30);
+        CHECK(node.status().log_bytes_since_snapshot == 0);
+        node.machine.ends = true;
+        commit(node, 41);
+        CHECK(node.status().snapshot == at(30));
+        commit(node, 42);
+        CHECK(node.status().first_log_index == Index{31});
+        commit(node, 54);
+        CHECK(node.status().first_log_index == Index{35});
+    }
+}
+
+TEST_CASE("the log may grow as large as the last snapshot, wherever that came from") {
+    constexpr std::uint64_t last = 2 * sizeof(Entry);  // Its snapshot is as large as 16 entries.
+    Saver node(1, {2, 3}, {.log_bytes_max = 1});
+    node.machine.ends = true;
+    SUBCASE("from the leader") { install(node, last); }
+    SUBCASE("from the disk") {
+        install(node, last);
+        node.restart();
+    }
+    SUBCASE("from the background") {
+        node.machine.applied.resize(last - 1);
+        commit(node, 1);
+    }
+    const std::uint64_t saved = node.status().snapshot.index.value;
+    REQUIRE(node.machine.saved->data.size() == 16 * sizeof(Entry));
+    node.machine.begun_at.clear();
+    commit(node, saved + 16);
+    CHECK(node.machine.begun_at.empty());
+    commit(node, saved + 17);
+    CHECK(node.machine.begun_at == Ids{saved + 17});
+}
+
+TEST_CASE("a snapshot in the background keeps its position through a change of term") {
+    Saver node(1, {2, 3}, {.snapshot_delta = 5, .snapshot_trailing = 0});
+    commit(node, 5);
+    node.poll({node.from(3, 2, AppendEntries{at(5), Index{7}, entries_of_terms({2, 2}, 6)})});
+    node.machine.ends = true;
+    node.poll();
+    CHECK(node.status().snapshot == at(5));
+    CHECK(node.status().log_bytes_since_snapshot == 2 * sizeof(Entry));
+}
+
+TEST_CASE(
+    "a follower whose log is full acknowledges what it did before, and all once it has room") {
+    NodeOf<Failing> node(1, {2, 3}, {.log_bytes_max = sizeof(Entry)});
+    const auto acknowledges = [&](std::uint64_t last) {
+        commit(node, last);
+        return node.sent_of<lr::AppendEntriesResponse>().back().match_index.value;
+    };
+    CHECK(acknowledges(8) == 8);
+    CHECK(acknowledges(9) == 9);
+    CHECK(acknowledges(12) == 9);
+    SUBCASE("its own snapshot succeeds") {
+        node.machine.ends = true;
+        node.advance(1s);
+        node.poll();
+    }
+    SUBCASE("the leader's arrives") {
+        install(node, 15);
+        CHECK(node.sent_of<lr::AppendEntriesResponse>().back().match_index == Index{15});
+    }
+    CHECK(acknowledges(16) == 16);
+}
+
 TEST_CASE("a replica has room for a snapshot in the background only if its machine makes such") {
     CHECK(sizeof(Saver::Replica) == sizeof(Replica) + sizeof(std::optional<Index>));
     CHECK(sizeof(Keeper::Replica) == sizeof(Replica));

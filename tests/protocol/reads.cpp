@@ -144,6 +144,27 @@ Time question_in(const std::vector<Message>& sent) {
     return question;
 }
 
+/// The questions of this peer that these messages answer.
+std::vector<Time> answered(const std::vector<Message>& sent, std::uint64_t peer) {
+    std::vector<Time> questions;
+    for (const AppendEntries& append : appends(sent, peer))
+        if (append.read != Time{} && append.read != never) questions.push_back(append.read);
+    return questions;
+}
+
+/// All that it sends after these messages, until it has nothing more to do.
+std::vector<Message> reaction(Reader& node, std::vector<Message> messages = {}) {
+    node.poll(std::move(messages));
+    for (int polls = 0; node.poll() <= node.now;) REQUIRE(++polls < 10);
+    return node.sent();
+}
+
+/// What it sends when the next heartbeat is due.
+std::vector<Message> heartbeats(Reader& node) {
+    node.now += node.options.heartbeat_timeout;
+    return reaction(node);
+}
+
 /// Gives the replica a read and lets it ask.
 Time ask(Reader& node, std::uint64_t read = 7) {
     node.machine.reads.push_back(read);
@@ -1016,6 +1037,116 @@ TEST_CASE("a question that was answered and comes again does no harm") {
     CHECK(node.sent().empty());
 }
 
+TEST_CASE("a follower's newer question needs a round that began after it came") {
+    enum Older { is_open, is_confirmed_in_that_poll, was_answered };
+    const Time first{77ns};
+    for (Older older : {is_open, is_confirmed_in_that_poll, was_answered})
+        for (Time second : {first + 1ns, first - 1ns})
+            for (Duration later : {Duration{}, Duration{1ms}}) {
+                CAPTURE(older);
+                Reader node = leading();
+                const auto beat = heartbeats(node);
+                const auto round = reaction(node, {answer(node, beat, 2, first)});
+                const Message confirms = answer(node, round, 3);
+                if (older == was_answered)
+                    REQUIRE((answered(reaction(node, {confirms}), 2) == std::vector{first}));
+                node.now += later;
+                if (older == is_confirmed_in_that_poll) node.wire.inbox.push_back(confirms);
+                const auto next = reaction(node, {answer(node, beat, 2, second)});
+                CHECK(answered(next, 2).empty());
+                CHECK(answered(reaction(node, {confirms, answer(node, round, 2)}), 2).empty());
+                const auto last = reaction(node, {answer(node, next, 3)});
+                CHECK((answered(last, 2) == std::vector{second}));
+            }
+}
+
+TEST_CASE("a question that is repeated keeps its round, and begins no other") {
+    Reader node = leading();
+    const Time question{77ns};
+    const Message asks = answer(node, heartbeats(node), 2, question);
+    const auto round = reaction(node, {asks});
+    node.now += 1ms;
+    CHECK(reaction(node, {asks}).empty());
+    const auto replies = reaction(node, {asks, answer(node, round, 3)});
+    CHECK((answered(replies, 2) == std::vector{question}));
+    CHECK(answered(heartbeats(node), 2).empty());
+}
+
+TEST_CASE("reads that overlap on three replicas each wait for their own round") {
+    const Time question{77ns};  // Two followers may use the same number.
+    for (Ids order : {Ids{1, 2, 3}, Ids{2, 1, 3}, Ids{3, 2, 1}}) {
+        Reader node = leading();
+        const auto beat = heartbeats(node);
+        std::vector<std::vector<Message>> rounds;
+        for (std::uint64_t id : order) {
+            if (id == 1) node.machine.reads = {7};
+            if (id != 1) node.wire.inbox.push_back(answer(node, beat, id, question));
+            rounds.push_back(reaction(node));
+        }
+        for (std::size_t i = 0; i < order.size(); ++i) {
+            const auto sent = reaction(node, {answer(node, rounds[i], 2)});
+            CHECK(std::exchange(node.machine.served, {}).size() == (order[i] == 1 ? 1 : 0));
+            for (std::uint64_t id : {2U, 3U})
+                CHECK(answered(sent, id).size() == (order[i] == id ? 1 : 0));
+        }
+    }
+}
+
+TEST_CASE("the answer to a follower that lags has the leader's commit index, and needs no room") {
+    Reader node = leading({.inflight_messages_max = 1});
+    const auto beat = heartbeats(node);
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        node.machine.pending = {{id, id}};
+        node.poll();
+        converse(node, {3});
+    }
+    REQUIRE(node.status().commit_index == Index{4});
+    const Time question{77ns};
+    const auto round = reaction(node, {answer(node, beat, 2, question)});
+    const auto replies = appends(reaction(node, {answer(node, round, 3)}), 2);
+    REQUIRE(replies.size() == 1);
+    CHECK((replies[0].read == question && replies[0].entries.empty()));
+    CHECK(replies[0].leader_commit == Index{4});
+}
+
+TEST_CASE("a leader that is elected again answers no question of its earlier term") {
+    Reader node = leading();
+    reaction(node, {answer(node, heartbeats(node), 2, Time{77ns})});
+    node.poll({node.from(3, 2, AppendEntries{{Term{1}, Index{1}}, {}, {}})});
+    node.sent();
+    node.elect();
+    for (int round = 0; round < 3; ++round) {
+        const auto sent = heartbeats(node);
+        CHECK(answered(sent, 2).empty());
+        node.poll({answer(node, sent, 2), answer(node, sent, 3)});
+    }
+    CHECK(node.status().commit_index == Index{2});
+}
+
+TEST_CASE("reads after a change of leader do not take the answer that abandoned reads had") {
+    Reader node = following();
+    const lr::LogPosition last{Term{1}, Index{2}};
+    const Time first = ask(node, 7);
+    node.poll({node.from(2, 1, AppendEntries{last, Index{3}, {}, {}, first})});
+    node.poll({node.from(3, 2, AppendEntries{last, Index{3}, entries_of_terms({1}, 3)})});
+    REQUIRE(node.machine.abandoned == Ids{7});
+    const Time second = ask(node, 8);
+    CHECK(second != first);
+    node.poll({node.from(3, 2, AppendEntries{last, Index{3}, {}, {}, first})});
+    CHECK(node.machine.served.empty());
+    node.poll({node.from(3, 2, AppendEntries{last, Index{3}, {}, {}, second})});
+    CHECK(node.machine.served == Served{{8, 3}});
+}
+
+TEST_CASE("an answer counts also in an append that the follower refuses or already has") {
+    for (std::uint64_t prev : {1U, 9U}) {
+        Reader node = following();
+        const Time question = ask(node);
+        node.poll({node.from(2, 1, AppendEntries{{Term{1}, {prev}}, Index{2}, {}, {}, question})});
+        CHECK(node.machine.served == Served{{7, 2}});
+    }
+}
+
 TEST_CASE("reads on all replicas see all that was applied anywhere before they came") {
     Readers group(3);
     REQUIRE(group.elect(1));
@@ -1255,6 +1386,35 @@ TEST_CASE(
         node.poll({answer(node, node.sent(), 3)});
         CHECK(node.machine.served.size() == 1);
     }
+}
+
+TEST_CASE("a lease lasts from when a message left, and an overtaken response does not shorten it") {
+    for (Duration age : {399ms, 400ms}) {
+        Reader node = leading(leased(100ms));
+        const auto older = heartbeats(node);
+        const auto newer = heartbeats(node);
+        const Time left = node.now;
+        node.now += 200ms;
+        reaction(node, {answer(node, newer, 2), answer(node, older, 2)});
+        node.machine.reads = {7};
+        node.poll();
+        node.now = left + age;
+        node.poll();
+        CHECK(node.machine.served.size() == (age < 400ms ? 1 : 0));
+    }
+}
+
+TEST_CASE("a leader that has handed over has a lease again when it is elected again") {
+    Reader node = leading(leased());
+    node.wire.transfer_to = ReplicaId{2};
+    node.poll();
+    node.poll({node.from(2, 2, AppendEntries{{Term{1}, Index{1}}, {}, {}})});
+    node.sent();
+    node.elect();
+    converse(node);
+    node.machine.reads = {7};
+    CHECK(reaction(node).empty());
+    CHECK(node.machine.served == Served{{7, 0}});
 }
 
 TEST_CASE("a lease counts from what a majority heard, not from what somebody did") {

@@ -237,6 +237,64 @@ TEST_CASE("a second wish does not change the first") {
     CHECK(told(node) == Ids{3});
 }
 
+TEST_CASE("transitions go on until the successor has what there was when the transfer began") {
+    Node node = leading();
+    propose(node, 7);
+    ask(node, 3);
+    propose(node, 8);
+    CHECK(node.machine.pending.empty());
+    node.poll({node.from(3, 1, AppendEntriesResponse{true, Index{2}, {}})});
+    propose(node, 9);
+    CHECK(node.machine.pending.size() == 1);
+    CHECK(told(node).empty());
+    node.poll({node.from(3, 1, AppendEntriesResponse{true, Index{3}, {}})});
+    CHECK(told(node) == Ids{3});
+}
+
+TEST_CASE("the successor is told only when the whole log is committed") {
+    Node node(1, {2, 3, 4, 5});
+    node.elect();
+    node.poll({node.from(3, 1, AppendEntriesResponse{true, Index{1}, {}})});
+    CHECK(ask(node, 3).empty());
+    node.poll({node.from(5, 1, AppendEntriesResponse{true, Index{1}, {}})});
+    CHECK(told(node) == Ids{3});
+}
+
+TEST_CASE("when a silent successor ends the pause, the leader asks for the next poll at once") {
+    Node node = leading();
+    ask(node, 3);
+    propose(node, 7);
+    node.advance(3 * node.options.heartbeat_timeout);
+    CHECK((node.poll() > node.now));
+    node.sent();
+    CHECK((node.advance(node.options.heartbeat_timeout) <= node.now));
+    CHECK(told(node).empty());
+    node.poll();
+    CHECK(node.machine.states_of(7) == std::vector{TransitionState::queued});
+}
+
+TEST_CASE("further wishes do not prolong a transfer, and the next transfer begins afresh") {
+    Node node = leading();
+    const auto both_respond = [&](Index match) {
+        node.poll({node.from(2, 1, AppendEntriesResponse{true, match, {}}),
+                   node.from(3, 1, AppendEntriesResponse{true, match, {}})});
+    };
+    ask(node, 3);
+    node.machine.pending = {{7, 7}};
+    for (int beat = 1; beat <= 20; ++beat) {
+        ask(node, 3);
+        node.now += node.options.heartbeat_timeout;
+        both_respond(Index{1});
+        CHECK(node.machine.pending.empty() == (beat == 20));
+    }
+    node.sent();
+    CHECK(ask(node, 2).empty());
+    propose(node, 8);
+    CHECK(node.machine.pending.empty());
+    both_respond(Index{3});
+    CHECK(told(node) == Ids{2});
+}
+
 TEST_CASE("a cluster of three hands over within no time, to each in turn") {
     std::deque<Node> nodes;
     for (std::uint64_t id = 1; id <= 3; ++id) {

@@ -10,10 +10,6 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/service.cpp$")
-if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread") # The tests of single parts start no thread.
-    file(GLOB part_sources CONFIGURE_DEPENDS parts/*.cpp)
-    list(APPEND sources ${part_sources})
-endif()
 # This file specializes a template of the node and checks the names of types, so it needs its own namespaces.
 add_executable(node_tests two_programs.cpp)
 set(unit_sources ${sources})
@@ -82,6 +78,7 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
     endforeach()
 endif()
 
+add_subdirectory(parts)
 add_subdirectory(simulation)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # Its disk replaces functions that sanitizers replace, too.
     add_subdirectory(power)

@@ -2,7 +2,7 @@
 // replica asks.
 #include "little_raft/node/cluster/auto_join.hpp"
 
-#include "parts.hpp"
+#include "simulated_process.hpp"
 
 namespace {
 
@@ -150,4 +150,82 @@ TEST_CASE("join_tells_once_of_a_removal") {
     for (int round = 0; round < 2; ++round) joiner.advance();
     CHECK(joiner.transport.log.count("a reply") == 1);
     CHECK(joiner.transport.log.count("this replica was removed") == 1);
+}
+
+TEST_CASE("join_takes_the_id_of_the_directory_or_else_one_of_twelve_digits") {
+    SimulatedProcess process;
+    std::set<ReplicaId> ids;
+    for (int draw = 0; draw < 100; ++draw) {
+        const ReplicaId id = stored_or_random_id<SimulatedDisk>("/data");
+        CHECK(std::to_string(id.value).size() == 12);
+        CHECK(ids.insert(id).second);
+    }
+    const DrivenMachine first_run(process, "/data");
+    CHECK(stored_or_random_id<SimulatedDisk>("/data").value == 1);
+}
+
+TEST_CASE("join_needs_the_same_address_in_the_membership_before_the_first_start") {
+    const std::vector<std::string> only_itself{address_of(1).text()};
+    const auto starts = [](const std::vector<std::string>& seeds, const Member& member,
+                           bool has_log) {
+        ScriptedTransport transport;
+        transport.establish({{member}});
+        try {
+            JoinRequester<ScriptedTransport, Address>({1}, seeds, transport)
+                .check_own_address(has_log);
+            return true;
+        } catch (const std::invalid_argument&) {
+            return false;
+        }
+    };
+    const Member elsewhere{{1}, address_of(7).text()};
+    CHECK(!starts(only_itself, elsewhere, /*has_log=*/false));
+    CHECK(starts(only_itself, elsewhere, /*has_log=*/true));
+    CHECK(starts({}, elsewhere, /*has_log=*/false));
+    CHECK(starts(only_itself, voter(1), /*has_log=*/false));
+    CHECK(starts(only_itself, voter(2), /*has_log=*/false));
+}
+
+TEST_CASE("join_follows_only_valid_hints_and_only_its_own_removal") {
+    Joiner joiner;
+    joiner.hear(2, "it says: " + std::string(leader_hint) + address_of(3).text());
+    CHECK(joiner.advance() == "23");
+    joiner.hear(2, std::string(leader_hint) + "no address");
+    joiner.hear(2, refusal_of_removed(4));
+    CHECK(joiner.advance() == "23");
+    joiner.hear(3, refusal_of_removed(4));
+    CHECK(joiner.transport.log.count(refusal_of_removed(4)) == 2);
+    CHECK(joiner.transport.log.count("this replica was removed") == 0);
+    joiner.hear(2, refusal_of_removed(1));
+    CHECK(joiner.transport.log.count("this replica was removed") == 1);
+}
+
+TEST_CASE("join_gives_no_advice_to_a_replica_without_seeds") {
+    ScriptedTransport transport;
+    transport.is_refused_as_removed = true;
+    JoinRequester<ScriptedTransport, Address>({1}, {}, transport).advance();
+    CHECK(transport.log.lines.empty());
+}
+
+TEST_CASE("join_replies_why_a_change_cannot_begin") {
+    Leader leader;
+    CHECK(contains(leader.request(9, 3), "replica 3 has this address, and stays"));
+    CHECK(contains(leader.request(3, 3, 4s), "it is a member already"));
+    CHECK(contains(leader.request(8, 8), "is being added"));
+    CHECK(contains(leader.request(7, 7), "another change of the members is under way"));
+    CHECK(contains(leader.request(9, 3), "another change of the members is under way"));
+    CHECK(leader.transport.log.count("was removed") == 0);
+    leader.changes.give_up();
+    CHECK(contains(leader.request(9, 3), "replica 3, which had this address, is being removed"));
+}
+
+TEST_CASE("join_removes_nobody_for_a_member_or_for_an_unknown_follower") {
+    Leader leader;
+    SUBCASE("a member asks from the address of another") {
+        for (int round = 0; round < 2; ++round) CHECK(leader.change_after(2, 3, 1h) == "");
+    }
+    SUBCASE("the replica has no progress for that member") {
+        leader.status.progress.pop_back();
+        for (int round = 0; round < 2; ++round) CHECK(leader.change_after(9, 3, 1h) == "");
+    }
 }

@@ -282,3 +282,39 @@ TEST_CASE("command_id_reads_what_it_writes") {
                              "timer.0", "timer.1.1", "upgrade.0", "upgrade.x"})
         CHECK_MESSAGE(!CommandId::parse(text), text);
 }
+
+TEST_CASE("options_of_the_program_hide_the_variables_of_the_node_and_service_links") {
+    const char* const words[] = {"program"};
+    std::string bind;
+    std::uint16_t port = 80;
+    const auto read_with = [&](const char* port_variable) {
+        ::setenv("OWN_VALUES_PORT", port_variable, 1);
+        return node_options(1, words, {},
+                            {{{"--bind X", &bind}, {"--port N", &port}}, "OWN_VALUES_"});
+    };
+    ::setenv("OWN_VALUES_BIND", "own", 1);
+    CHECK(read_with("65535").bind.empty());
+    CHECK((bind == "own" && port == 65535));
+    for (const char* link : {"tcp://127.0.0.1:81", "udp://127.0.0.1:81", "sctp://127.0.0.1:81"})
+        read_with(link);
+    CHECK(port == 65535);
+}
+
+TEST_CASE("help_shows_each_default_in_the_line_of_its_option") {
+    const std::string help = node::detail::usage_with({.id = {11},
+                                                       .bind = "12",
+                                                       .change_timeout = 13ms,
+                                                       .heartbeat = 14ms,
+                                                       .election_timeout = 15ms,
+                                                       .http = "16",
+                                                       .log_bytes_max = 17,
+                                                       .priority = 18});
+    int value = 11;
+    for (const std::string& option :
+         Words{"--id", "--bind", "--change-timeout", "--heartbeat", "--election-timeout", "--http",
+               "--log-bytes-max", "--priority"}) {
+        const std::size_t end = help.find('\n', help.find("\n  " + option + " ") + 1);
+        const std::string shown = fmt::format("({})", value++);
+        CHECK_MESSAGE(help.substr(0, end).ends_with(shown), option);
+    }
+}

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "little_raft/node/operations/metrics.hpp"
+#include "little_raft/node/operations/metrics_check.hpp"
 #include "little_raft/node/operations/status.hpp"
 
 namespace {
@@ -244,4 +245,27 @@ TEST_CASE("progress_of_a_command_names_the_member_that_it_waits_for") {
     CHECK(progress(AdminCommand::backup, 0) == "the backup is being prepared");
     report.snapshots.push_back({"backup", 1'000'000});
     CHECK(progress(AdminCommand::backup, 0) == "writing a backup, 1.0 MB so far");
+}
+
+TEST_CASE("metrics_of_a_user_may_have_each_type_and_each_character_of_a_name") {
+    using node::detail::MetricsCheck;
+    const std::string valid = R"(# TYPE azAZ09_: counter
+azAZ09_:{azAZ09_="1"} 1 0
+# TYPE b gauge
+# TYPE c untyped
+# TYPE s summary
+s 1
+# TYPE h histogram
+h 1
+# TYPE h_other gauge
+# TYPE b_sum gauge
+)";
+    CHECK(MetricsCheck::normalized(valid) == valid);
+    for (const char* line :
+         {"0a 1", "9a 1", "a@ 1", "a[ 1", "a` 1", "a~ 1", "a/ 1", "a; 1", "a 1 -1",
+          "a 1 99999999999999999999", "# TYPE a gauge too", R"(a{1="x"} 1)", R"(a{x "1"} 1)",
+          R"(a{x=1"} 1)", R"(a{x="1" y="2"} 1)"}) {
+        CAPTURE(line);
+        CHECK_THROWS_AS(MetricsCheck::normalized(line), std::invalid_argument);
+    }
 }

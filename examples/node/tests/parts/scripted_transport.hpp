@@ -10,10 +10,10 @@ namespace transport_tests {
 
 using ScriptedTransport =
     Transport<Proposal, StreamedSnapshot, Membership, Address, ScriptedNetwork>;
-using PeerMessage = ScriptedTransport::Message;
+using WireMessage = ScriptedTransport::Message;
 using PeerAppend = AppendEntries<Proposal, Membership>;
 
-inline std::string frame_of(const PeerMessage& message) {
+inline std::string frame_of(const WireMessage& message) {
     std::string frame;
     encode_message(message, frame);
     return frame;
@@ -66,7 +66,7 @@ struct FirstReplica {
     }
     Texts received() {
         Texts found;
-        for (const PeerMessage& message : transport.receive_messages())
+        for (const WireMessage& message : transport.receive_messages())
             found.push_back(frame_of(message));
         return found;
     }

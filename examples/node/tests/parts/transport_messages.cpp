@@ -5,13 +5,13 @@ namespace {
 
 using namespace transport_tests;
 using frames::part_max;
-using Body = decltype(PeerMessage::body);
+using Body = decltype(WireMessage::body);
 using Chunk = InstallSnapshot<StreamedSnapshot, Membership>;
 
-PeerMessage to_second(Body body, std::uint64_t term = 5) {
+WireMessage to_second(Body body, std::uint64_t term = 5) {
     return {{1}, {2}, {term}, std::move(body)};
 }
-PeerMessage from(std::uint64_t id, Body body, std::uint64_t term = 5) {
+WireMessage from(std::uint64_t id, Body body, std::uint64_t term = 5) {
     return {{id}, {1}, {term}, std::move(body)};
 }
 
@@ -72,19 +72,19 @@ TEST_CASE("transport_counts_a_write_under_way_against_its_queue") {
 TEST_CASE("transport_sends_a_bare_heartbeat_ahead_of_large_entries") {
     FirstReplica one;
     FarEnd& second = one.outgoing(2);
-    const PeerMessage large = to_second(entries_of({part_max, 1}));
-    const PeerMessage small = to_second(entries_of({1})), chunk = to_second(last_chunk());
-    const PeerMessage vote = to_second(RequestVoteResponse{});
+    const WireMessage large = to_second(entries_of({part_max, 1}));
+    const WireMessage small = to_second(entries_of({1})), chunk = to_second(last_chunk());
+    const WireMessage vote = to_second(RequestVoteResponse{});
     // It says nothing of the log, the commit index or a read.
     const std::string beat = frame_of(to_second(PeerAppend{{}, {}, {}, Time{} + 8s}));
-    for (const PeerMessage& message : {large, small, chunk, vote})
+    for (const WireMessage& message : {large, small, chunk, vote})
         one.transport.send_message({2}, message);
     CHECK((one.sent_on(second) ==
            Texts{beat, beat, frame_of(vote), frame_of(large), frame_of(small), frame_of(chunk)}));
 
     // Entries that only wait for their turn need none.
-    const PeerMessage fits = to_second(entries_of({part_max}));
-    for (const PeerMessage& message : {fits, vote, small, vote})
+    const WireMessage fits = to_second(entries_of({part_max}));
+    for (const WireMessage& message : {fits, vote, small, vote})
         one.transport.send_message({2}, message);
     CHECK((one.sent_on(second) ==
            Texts{frame_of(fits), frame_of(vote), frame_of(vote), frame_of(small)}));
@@ -93,7 +93,7 @@ TEST_CASE("transport_sends_a_bare_heartbeat_ahead_of_large_entries") {
 TEST_CASE("transport_sends_no_entries_in_parts_to_the_earliest_version") {
     FirstReplica one;
     FarEnd& second = one.outgoing(2, std::nullopt);
-    const PeerMessage large = to_second(entries_of({part_max + 1}));
+    const WireMessage large = to_second(entries_of({part_max + 1}));
     one.transport.send_message({2}, large);
     one.transport.flush();
     CHECK((second.written.substr(frames::length_size) == frame_of(large)));
@@ -123,7 +123,7 @@ TEST_CASE("transport_piles_up_no_acknowledgements_for_a_dialer_that_does_not_rea
     FarEnd &out = one.outgoing(2), &in = one.incoming(2, present);
     in.delays_writes = true;
     const Time far = Time{} + 100'000h;
-    const PeerMessage message = to_second(
+    const WireMessage message = to_second(
         AppendEntriesResponse{true, {UINT64_MAX}, {{UINT64_MAX}, {UINT64_MAX}}, UINT64_MAX, far});
     const std::size_t size = frames::length_size + frame_of(message).size();
     for (std::size_t queued = 0; queued < part_max; queued += size)
