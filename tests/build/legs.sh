@@ -130,11 +130,11 @@ long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_
 # These compile the kit for types of their own or run it for long, so only the nightly run repeats them with sanitizers.
 kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug membership sessions soak)
 
-# Sets asan_tests. The node's simulation has its sanitizers in sanitized-simulation.
+# Sets asan_tests. The node's parts have their sanitizers in asan-services, and its simulation in sanitized-simulation.
 leg_asan-build() {
     compiler=clang++ sanitize=address,undefined stdlib=libc++
     configure
-    mapfile -t asan_tests < <(look_up 1 "${header_groups[@]}" | grep -vxFf <(look_up 1 "${kit_tests[@]}" node_simulation))
+    mapfile -t asan_tests < <(look_up 1 "${header_groups[@]}" | grep -vxFf <(look_up 1 "${kit_tests[@]}" node_parts node_simulation))
     build "${asan_tests[@]}"
 }
 
@@ -148,12 +148,12 @@ leg_asan-services-build() {
     compiler=clang++ sanitize=address,undefined
     configure
     mapfile -t fuzzers < <(look_up 3 fuzz)
-    build_targets little_raft_kv_server node_tests node_service "${fuzzers[@]}"
+    build_targets little_raft_kv_server node_tests node_parts node_service "${fuzzers[@]}"
 }
 
 leg_asan-services() {
     leg_asan-services-build
-    run_tests fuzz
+    run_tests fuzz node_parts
     test_sanitized_services "$long_service_tests"
 }
 

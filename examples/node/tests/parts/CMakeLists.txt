@@ -1,0 +1,10 @@
+# Each file NAME.cpp in this folder is a CTest test node_parts.NAME. These tests start no thread, and do not wait for real time.
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+add_executable(node_parts)
+little_raft_add_unit(node_parts node_parts tests ${sources})
+target_include_directories(node_parts SYSTEM PRIVATE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
+target_link_libraries(node_parts PRIVATE little_raft::node_compiled little_raft::testing little_raft_test_main)
+foreach(source IN LISTS sources)
+    cmake_path(GET source STEM name)
+    little_raft_add_test(node_parts.${name} node_parts node_parts node_parts "--source-file=*/parts/${name}.cpp")
+endforeach()

@@ -1,0 +1,88 @@
+// What service_of tells the engine of a machine: which thread may touch it, and with which other
+// programs its answers and its state may be compared.
+#include <doctest/doctest.h>
+
+#include "little_raft/node/api/erased_machine.hpp"
+
+namespace {
+
+using namespace little_raft;
+
+template <class Reply, class State>
+struct Typed {
+    using Command = int;
+    Reply apply(Command) { return {}; }
+    State state = {};
+};
+
+struct SavesBytes {
+    using Command = int;
+    void apply(Command) {}
+    std::string save() const { return text; }
+    void load(std::string_view bytes) { text = bytes; }
+    std::string text;
+};
+
+struct SavesBytesOffLoop : SavesBytes {
+    using NodeState = NodeStateOffLoop;
+    static constexpr std::uint64_t node_version_min = 2, node_version = 3;
+    std::uint64_t node_digest() const { return text.size(); }
+};
+
+template <class T>
+std::uint64_t identity_of() {
+    return node::detail::identify_type(node::detail::ShapeBuilder::type_of<T>());
+}
+
+}  // namespace
+
+TEST_CASE("service_runs_the_code_of_a_user_off_the_loop_only_with_consent") {
+    Typed<int, int> plain;
+    const node::Service of_plain = node::service_of(plain);
+    CHECK((of_plain.streams_off_loop && of_plain.digests_off_loop));
+
+    SavesBytes own;
+    const node::Service of_own = node::service_of(own);
+    CHECK((!of_own.streams_off_loop && !of_own.digest_state));
+
+    SavesBytesOffLoop consenting;
+    const node::Service service = node::service_of(consenting);
+    CHECK((service.streams_off_loop && service.digests_off_loop));
+    CHECK((service.version_min == 2 && service.version_max == 3));
+    node::detail::StreamReader in(std::string_view("abc"));
+    service.read_state(in);
+    CHECK(service.save()() == "abc");
+    CHECK(service.digest_state().value == 3);
+}
+
+TEST_CASE("service_saves_and_digests_the_state_as_it_was") {
+    Typed<int, int> machine{5};
+    const node::Service service = node::service_of(machine);
+    const node::SavedState saved = service.save();
+    const std::uint64_t digest = service.digest_state().value;
+    machine.state = 6;
+    CHECK(service.digest_state().value != digest);
+    const std::string bytes = saved();
+    service.load(bytes);
+    CHECK((machine.state == 5 && service.digest_state().value == digest));
+    CHECK_THROWS_AS(service.load(bytes + bytes), node::detail::Unreadable);
+    CHECK_THROWS_AS(service.apply(node::to_bytes(std::string("no number"))),
+                    node::detail::Unreadable);
+}
+
+TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types") {
+    Typed<int, int> base;
+    Typed<int, bool> with_other_state;
+    Typed<bool, int> with_other_answer;
+    const node::Service service = node::service_of(base);
+    const node::Service other_state = node::service_of(with_other_state);
+    const node::Service other_answer = node::service_of(with_other_answer);
+    CHECK(service.answer_type == other_state.answer_type);
+    CHECK(service.answer_type != other_answer.answer_type);
+    CHECK(service.state_type != other_state.state_type);
+    CHECK((service.program != other_state.program && service.program != other_answer.program));
+
+    CHECK(identity_of<std::vector<std::int32_t>>() == identity_of<std::vector<std::int64_t>>());
+    CHECK(identity_of<std::vector<float>>() != identity_of<std::vector<double>>());
+    CHECK(identity_of<std::chrono::seconds>() != identity_of<std::chrono::milliseconds>());
+}
