@@ -70,8 +70,10 @@ TEST_CASE("segment_writer_puts_zeros_ahead_of_small_batches") {
     CHECK(!last.submit());
     CHECK(last.append() == 11 * log_block);
 
-    CHECK(last.append(zeros_max) == last.writer->size());
-    CHECK(last.append(zeros_max / 4 - head) == last.writer->size());
+    for (const std::uint64_t large : {zeros_max, zeros_max / 4 - head}) {
+        const std::uint64_t without_zeros = last.append(large);
+        CHECK(without_zeros == last.writer->size());
+    }
     const std::uint64_t file_size = last.append(zeros_max / 4 - head - log_block);
     CHECK(file_size == last.writer->size() + zeros_max);
 }
