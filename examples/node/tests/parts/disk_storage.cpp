@@ -46,7 +46,7 @@ struct Loop {
         process.volume.faults.latency = 1us;
     }
     std::shared_ptr<Stored::Draft> receive(std::uint64_t index) {
-        const auto draft = storage->snapshots().begin_received({{{1}, {index}}});
+        auto draft = storage->snapshots().begin_received({{{1}, {index}}});
         draft->finish();
         return draft;
     }

@@ -61,13 +61,13 @@ TEST_CASE("unique_function_owns_its_captures_once") {
             *sum += factors[0] * more;
         };
         Function moved = std::move(small);
-        CHECK((moved && !small && sum.use_count() == 3));
+        CHECK((moved && !small && sum.use_count() == 3));  // NOLINT(bugprone-use-after-move)
         moved(1);
         Function& same = moved;
         moved = std::move(same);
         moved(2);
         moved = std::move(large);
-        CHECK((!large && sum.use_count() == 2));
+        CHECK((!large && sum.use_count() == 2));  // NOLINT(bugprone-use-after-move)
         moved(3);
         CHECK(*sum == 33);
     }

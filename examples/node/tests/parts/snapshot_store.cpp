@@ -15,7 +15,7 @@ struct Store {
     Store() { simulation::Process::current->tuning.block_bytes = 4; }
 
     std::shared_ptr<Snapshots::Draft> draft_at(std::uint64_t index, const std::string& data) {
-        const auto draft = snapshots.begin_received({{{1}, {index}}});
+        auto draft = snapshots.begin_received({{{1}, {index}}});
         draft->write(0, data);
         draft->finish();
         return draft;
@@ -24,7 +24,7 @@ struct Store {
     std::string save(std::uint64_t index,
                      const Image& files = {{"a", "ABCDE"}, {"b", ""}, {"c", "xyz"}}) {
         const auto name = snapshots.reserve_checkpoint();
-        const std::string directory = "/data/" + *name + "/";
+        std::string directory = "/data/" + *name + "/";
         put_file(process.volume, directory, "");
         for (const auto& [file, bytes] : files) put_file(process.volume, directory + file, bytes);
         const auto draft = snapshots.begin_own({{{1}, {index}}});
@@ -89,7 +89,7 @@ TEST_CASE("snapshot_store_takes_each_draft_that_is_not_older") {
 TEST_CASE("snapshot_draft_removes_only_a_file_that_it_still_owns") {
     Store store;
     const auto begin = [&] {
-        const auto draft = store.snapshots.begin_own({{{1}, {1}}});
+        auto draft = store.snapshots.begin_own({{{1}, {1}}});
         draft->finish();
         return draft;
     };
