@@ -171,6 +171,7 @@ struct WatchModel : Model {
         if (choice == 4) ++applied;
         if (choice > 4 && choice < 9) advance();
         if (choice == 9) expire();
+        if (random.below(50) == 0) interrupt_a_long_pass();
         for (const Expected* call : list) REQUIRE((watches.first_deadline() <= call->deadline));
     }
 
@@ -195,6 +196,16 @@ struct WatchModel : Model {
         watches.expire(now += 1ms * random.below(8), "");
         remove_overdue(list);
         REQUIRE((watches.first_deadline() > now));
+    }
+    /// Watches expire in the middle of a pass, and the conditions of all other watches hold.
+    void interrupt_a_long_pass() {
+        for (int count = 0; count < 40; ++count) add();
+        applied = applied + 3;
+        for (int slices = 0; !list.empty(); ++slices) {
+            REQUIRE(slices < 1000);
+            advance();
+            expire();
+        }
     }
 
     Watches<HastyClock> watches;
