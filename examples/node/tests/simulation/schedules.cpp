@@ -94,6 +94,12 @@ TEST_CASE("schedules_with_drawn_options_1") { run_share_with_options(1); }
 
 TEST_CASE("schedules_with_drawn_options_2") { run_share_with_options(2); }
 
+// All replicas restart with a new program 64 ms after a transfer for a priority.
+TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
+    const RunResult result = run_schedule(locks(), draw_schedule(20261228000796));
+    CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+}
+
 TEST_CASE("each_pair_of_options_meets_in_all_values") {
     using Choice = std::pair<std::string, std::int64_t>;
     std::set<Choice> choices;

@@ -14,6 +14,7 @@ class PlacementLaws {
     /// Precondition: the faults have ended, and a majority is healthy.
     void check() {
         if (world_.setup.priorities.empty() || !find_voters()) return;
+        transfers_before_ = transfers_.size();
         if (!await_preferred_leader(longest_wait, "the preferred voter comes to lead")) return;
         if (!was_just_placed()) restart_preferred_leader();
         if (!was_just_placed()) return;
@@ -86,9 +87,11 @@ class PlacementLaws {
         return !world_.verdict.has_failed();
     }
 
+    /// Only a transfer that began after the last fault and the last request of an operator counts.
+    /// The backoff of an earlier one may be gone: the replicas forget it if all are down at once.
     bool was_just_placed() const {
         const Computer* leader = find_leader();
-        return !world_.verdict.has_failed() && leader && !transfers_.empty() &&
+        return !world_.verdict.has_failed() && leader && transfers_.size() > transfers_before_ &&
                transfers_.back().to == leader->status().raft.id &&
                now() < transfers_.back().at + 2s;
     }
@@ -151,7 +154,8 @@ class PlacementLaws {
     SimulatedCluster& cluster_;
     World& world_ = cluster_.world;
     const std::vector<PriorityTransfer>& transfers_ = world_.placement.transfers;
-    std::vector<Computer*> voters_;  // By rising priority.
+    std::vector<Computer*> voters_;     // By rising priority.
+    std::size_t transfers_before_ = 0;  // Until the cluster had settled.
 };
 
 }  // namespace little_raft::node::detail::simulation
