@@ -78,8 +78,12 @@ class BasicLoop {
                                     [this, &monitor] { read_for_readiness(monitor); }});
     }
     const Logger& logger() const { return log_; }
-    /// For the simulation.
+    /// For the simulation, like the next.
     const ReplicatedState& replicated_state() const { return machine_.state(); }
+    /// What this leader has appended in its term, and not yet applied.
+    const std::vector<Proposal::Id>& proposals_in_log() const {
+        return machine_.proposals().in_log();
+    }
 
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
     void end(const std::string& fault) { driver_.end(fault); }

@@ -101,6 +101,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// For a recovery, which also applies entries that a later leader could still overrule.
     void leave_node_version_unrecorded() { records_node_version_ = false; }
 
+    const ProposalQueue& proposals() const { return proposals_; }
     ReplicatedState& state() { return state_; }
     Files& files() { return files_; }
     Jobs& jobs() { return jobs_; }

@@ -182,17 +182,19 @@ class StragglerRun {
         cluster_.run_for(time_to_announce);
     }
 
+    bool holds_library() const {
+        return world_.setup.begins_with_old_program &&
+               (plan_.lag == Straggler::library || plan_.presence != Straggler::running);
+    }
+
     void require_held_back() {
-        const bool holds_library =
-            world_.setup.begins_with_old_program &&
-            (plan_.lag == Straggler::library || plan_.presence != Straggler::running);
-        await_versions(others_, holds_library ? 0 : latest_cluster_version, old_version());
+        await_versions(others_, holds_library() ? 0 : latest_cluster_version, old_version());
         make_calls();
         for (const Computer* other : others_) {
             const NodeStatus status = other->status();
             auto detail = [&] { return fmt::format("not for replica {}", straggler_->id.value); };
             world_.verdict.require(
-                !holds_library || status.cluster_version <= world_.setup.old_cluster_version,
+                !holds_library() || status.cluster_version <= world_.setup.old_cluster_version,
                 "the cluster version waits for all members", detail);
             world_.verdict.require(status.node_version == old_version(),
                                    "the version waits for all members", detail);
@@ -223,7 +225,8 @@ class StragglerRun {
     }
 
     /// No disk takes the joint configuration for a while. The straggler is still a member then, so
-    /// the leader must append no upgrade.
+    /// the leader must append no upgrade that the straggler holds back. It may append other
+    /// entries, such as the record of a member that has just connected.
     void stall_removal() {
         Computer& leader = cluster_.find(0);
         const Status before = leader.status().raft;
@@ -232,12 +235,23 @@ class StragglerRun {
         clients_.administer(leader, Call::remove, {straggler_->id}, 10s);
         cluster_.run_for(150ms);
         const NodeStatus after = leader.status();
-        if (after.raft.term != before.term || after.membership.outgoing.empty()) return;
+        if (!leader.run() || after.raft.term != before.term || after.membership.outgoing.empty())
+            return;
         ++world_.reached["a straggler in a joint configuration"];
-        world_.verdict.require(after.raft.last_log_index == before.last_log_index + 1,
-                               "the version waits for a member that is being removed", [&] {
-                                   return fmt::format("not for replica {}", straggler_->id.value);
-                               });
+        if (after.raft.last_log_index > before.last_log_index + 1)
+            ++world_.reached["another entry during the removal of a straggler"];
+        for (const Proposal::Id& appended : leader.run()->loop->proposals_in_log())
+            world_.verdict.require(
+                !is_held_back(appended), "the version waits for a member that is being removed",
+                [&] { return fmt::format("not for replica {}", straggler_->id.value); });
+    }
+
+    /// The sequence of an upgrade is its version.
+    bool is_held_back(const Proposal::Id& id) const {
+        if (id.kind == Proposal{.command = RaiseNodeVersion{}}.get_id().kind)
+            return id.sequence > old_version();
+        return id.kind == Proposal{.command = RaiseClusterVersion{}}.get_id().kind &&
+               holds_library() && id.sequence > world_.setup.old_cluster_version;
     }
 
     SimulatedCluster& cluster_;

@@ -38,6 +38,8 @@ class ProposalQueue {
             std::erase(in_log_, id);
     }
 
+    const std::vector<Proposal::Id>& in_log() const { return in_log_; }
+
     /// The log may have lost what it was given in an earlier term.
     void on_leader_change() { in_log_.clear(); }
 
