@@ -100,6 +100,12 @@ TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
 }
 
+// The laws about priorities kill the member whose address is claimed next.
+TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
+    const RunResult result = run_schedule(locks(), draw_option_schedule(20261228002478));
+    CHECK_MESSAGE(result.law.empty(), result.law);
+}
+
 TEST_CASE("each_pair_of_options_meets_in_all_values") {
     using Choice = std::pair<std::string, std::int64_t>;
     std::set<Choice> choices;

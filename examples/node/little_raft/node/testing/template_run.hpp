@@ -32,6 +32,8 @@ class TemplateRun {
         for (Computer& computer : cluster_.computers) cluster_.end_faults(computer);
         if (!recover()) return false;
         PlacementLaws(cluster_).check();
+        // Those laws may leave a replica down, and a silent member is rightly replaced.
+        if (!recover()) return false;
         claim_address_of_live_member();
         return true;
     }
@@ -122,7 +124,7 @@ class TemplateRun {
                                 });
     }
 
-    /// As after a typing error.
+    /// As after a typing error. Precondition: all members run, and reach the leader.
     void claim_address_of_live_member() {
         const Computer& member = cluster_.find(1 + world_.random.index(Computer::seed_count));
         const ReplicaId id = member.status().raft.id;
