@@ -99,6 +99,9 @@ inline Schedule draw_loaded_schedule(std::uint64_t seed) {
     Bandwidths& bandwidths = schedule.setup.bandwidths;
     Load commands = draw_limited_commands(random, bandwidths), reads{Load::reads},
          watches{Load::watches};
+    // A single member sends nothing, so no link can limit it.
+    if (schedule.setup.initial_members == 1 && bandwidths.link > 0)
+        bandwidths.disk = std::exchange(bandwidths.link, 0);
     // A timeout of less than five round trips costs throughput, as the manual says.
     if (schedule.setup.link_latency > 50ms) commands.timeout = 2s;
     const double times_capacity = draw_one_of(random, {0.3, 0.6, 0.6, 2.0, 10.0});
