@@ -140,6 +140,15 @@ TEST_CASE("window_begins_anew_with_another_leader") {
     CHECK(cluster.idle_milliseconds() == 200);
 }
 
+TEST_CASE("window_does_not_take_the_backlog_of_a_new_leader_for_the_idle_latency") {
+    Measured cluster;
+    for (int leaders = 0; leaders < 3; ++leaders) {
+        cluster.window.on_new_leader();
+        // The idle latency counts as 300 ms at most, so the limit is 900 ms.
+        CHECK(cluster.round_trip(20, 3s) == 20 * 900 / 3000);
+    }
+}
+
 TEST_CASE("window_learns_the_idle_latency_from_a_command_that_was_alone") {
     const struct {
         std::uint64_t own, others;
@@ -198,6 +207,36 @@ TEST_CASE("window_grows_boldly_far_from_the_leader_while_that_is_harmless") {
     CHECK(grown(16, 100ms, 1ms) == 251);
     CHECK(grown(16, 100ms, 10us, 2047) == 128);
     CHECK(grown(16, 100ms, 0ms) == 5 * 16);  // The cost of apply is unknown.
+}
+
+TEST_CASE("window_shares_its_bold_growth_with_the_other_replicas_that_submit") {
+    const auto grown = [](std::uint64_t replicas) {
+        Measured cluster(100ms);
+        cluster.command_bytes = 2047;
+        cluster.window.on_apply_step(1, 10us);
+        cluster.propose(16);
+        for (std::uint64_t session = 2; session <= replicas; ++session)
+            cluster.window.on_applied(session, cluster.in_flight);
+        cluster.settle_after(100ms);
+        return cluster.size();
+    };
+    CHECK(grown(1) == 128);
+    CHECK(grown(4) == 5 * 16);  // The usual growth is more than a quarter of 128.
+}
+
+TEST_CASE("window_lets_large_commands_use_its_resting_size_only_step_by_step") {
+    const auto commands_that_fit = [](std::uint64_t measured, std::uint64_t bytes) {
+        Measured cluster(200ms);
+        cluster.window.on_apply_step(1, 10us);
+        cluster.round_trip(1, 200ms);
+        REQUIRE(cluster.round_trip(measured, 200ms) == 682);  // Its resting size.
+        cluster.command_bytes = bytes;
+        cluster.propose(1);
+        return cluster.size();
+    };
+    CHECK(commands_that_fit(1, 0) == 682);
+    CHECK(commands_that_fit(1, 2048 - 1) == 32);  // They have 64 KiB.
+    CHECK(commands_that_fit(18, 2048) == 6 * 8);  // Eight times the measured work.
 }
 
 TEST_CASE("window_holds_no_more_than_apply_does_in_time") {

@@ -34,8 +34,14 @@ class FlightWindow {
           first_commands_(first_commands),
           size_(work_of(first_commands, 0)) {}
 
-    std::uint64_t size() const { return size_; }
-    std::uint64_t room() const { return size_ - std::min(size_, in_flight_); }
+    /// The resting size and bold growth go far beyond the measured load. Large commands could fill
+    /// that room with more bytes than a slow disk or link takes, so they get only a part of it.
+    std::uint64_t size() const {
+        constexpr std::uint64_t untried_bytes_max = 64 << 10;
+        const std::uint64_t tried = scale(confirmed_load_, growth_max);
+        return std::min(size_, std::max(tried, work_of_commands_with(untried_bytes_max)));
+    }
+    std::uint64_t room() const { return std::max(size(), in_flight_) - in_flight_; }
     bool is_empty() const { return in_flight_ == 0; }
     /// The shorter of the last two measurements, so that a single stall does not count.
     Duration latency() const { return std::min(latency_, latency_before_); }
@@ -98,7 +104,7 @@ class FlightWindow {
         // Each step also moves halfway to an equal share. So a busy replica starves no other
         // replica.
         const auto replicas = static_cast<unsigned>(std::max(std::popcount(timed.sessions), 1));
-        resize((timed.in_flight + total / replicas) / 2, now);
+        resize((timed.in_flight + total / replicas) / 2, replicas, now);
         return was_late && idle_latency_ > idle_before;
     }
 
@@ -148,18 +154,24 @@ class FlightWindow {
                        0);
     }
 
+    /// Of commands like the last ones that have so many bytes together.
+    std::uint64_t work_of_commands_with(std::uint64_t bytes) const {
+        return bytes / (work_per_command_ - work_of(1, 0) + 1) * work_per_command_;
+    }
+
     /// So many commands like the last ones hold up no machine and no usual disk or link for long.
     std::uint64_t harmless_size() const {
         constexpr std::uint64_t bytes_max = 256 << 10;
         if (!cost_.is_known()) return 0;  // The batch was within a snapshot.
-        const std::uint64_t commands = bytes_max / (work_per_command_ - work_of(1, 0) + 1);
-        return std::min(commands * work_per_command_, what_apply_does_within(limit_ / 2));
+        return std::min(work_of_commands_with(bytes_max), what_apply_does_within(limit_ / 2));
     }
 
     void estimate_idle_latency(const Timed& timed, std::uint64_t total) {
         const bool is_first = !std::exchange(knows_idle_latency_, true);
-        if (is_first || is_nearly_idle(timed, total))
+        if (is_nearly_idle(timed, total))
             idle_latency_ = latency_;
+        else if (is_first)  // It may have queued behind the backlog of an election or a restart.
+            idle_latency_ = std::max(idle_latency_, delay_max_);
         else if (ignores_load(total))
             idle_latency_ = latency();
         idle_latency_ = std::min(idle_latency_, latency_);
@@ -196,15 +208,16 @@ class FlightWindow {
     }
 
     /// Far from the leader, the latency is always near its limit. So up to a harmless size, the
-    /// window grows by how little time the load has added.
-    std::uint64_t bold_size(std::uint64_t load) const {
+    /// window grows by how little time the load has added. The replicas that submit share that
+    /// size.
+    std::uint64_t bold_size(std::uint64_t load, unsigned replicas) const {
         const double factor = divide(limit_ - idle_latency_, latency_ - idle_latency_);
         const std::uint64_t size = scale(load, std::min(factor, bold_growth_max));
         return std::min(factor > bold_growth_max ? std::max(size, resting_size()) : size,
-                        harmless_size());
+                        harmless_size() / replicas);
     }
 
-    void resize(std::uint64_t load, Time now) {
+    void resize(std::uint64_t load, unsigned replicas, Time now) {
         const double ratio = divide(limit_, latency_);
         if (latency_ > limit_) {
             size_ = scale(load, std::min(ratio, 1 / change_min));
@@ -212,10 +225,11 @@ class FlightWindow {
         }
         std::uint64_t fitting = scale(load, std::clamp(ratio, change_min, growth_max));
         if (divide(limit_, idle_latency_) < growth_max)
-            fitting = std::max(fitting, bold_size(load));
+            fitting = std::max(fitting, bold_size(load, replicas));
         if (fitting < size_ && now <= confirmed_at_ + memory) return;
         size_ = std::max(fitting, std::min(size_, resting_size()));
         confirmed_at_ = now;
+        confirmed_load_ = load;
     }
 
     Duration delay_max_;
@@ -223,6 +237,7 @@ class FlightWindow {
     std::uint64_t work_per_command_ = work_of(1, 0);  // Of the last own batch.
     ApplyCost cost_;
     Time confirmed_at_ = {};
+    std::uint64_t confirmed_load_ = 0;
     std::optional<Timed> timed_;
     bool has_measurement_ = false, knows_idle_latency_ = false;
     Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {}, limit_ = delay_max_;
