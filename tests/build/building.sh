@@ -87,7 +87,6 @@ look_up() { # COLUMN NAME...
 }
 
 build_targets() {
-    local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1 # Huge pages make clang a little faster.
     with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"
 }
 
