@@ -98,6 +98,7 @@ TEST_CASE("schedules_with_drawn_options_2") { run_share_with_options(2); }
 TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
     const RunResult result = run_schedule(locks(), draw_schedule(20261228000796));
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+    CHECK(result.reached.contains("a transfer for a priority"));
 }
 
 // The laws about priorities kill the member whose address is claimed next.

@@ -69,5 +69,6 @@ TEST_CASE("other_entries_may_follow_the_removal_of_a_straggler") {
     for (const std::uint64_t seed : {20261228000287U, 20261228000611U}) {
         const RunResult result = run_schedule(counter_subject(), draw_straggler_schedule(seed));
         CHECK_MESSAGE(result.law.empty(), result.law);
+        CHECK(result.reached.contains("another entry during the removal of a straggler"));
     }
 }
