@@ -141,12 +141,22 @@ TEST_CASE("window_begins_anew_with_another_leader") {
 }
 
 TEST_CASE("window_does_not_take_the_backlog_of_a_new_leader_for_the_idle_latency") {
-    Measured cluster;
+    Measured cluster(1ms, 2s);
     for (int leaders = 0; leaders < 3; ++leaders) {
         cluster.window.on_new_leader();
-        // The idle latency counts as 300 ms at most, so the limit is 900 ms.
-        CHECK(cluster.round_trip(20, 3s) == 20 * 900 / 3000);
+        // The idle latency counts as a quarter of the timeout at most, so the limit is 800 ms.
+        CHECK(cluster.round_trip(20, 4s) == 20 * 800 / 4000);
     }
+}
+
+TEST_CASE("window_shrinks_to_one_command_to_find_a_very_distant_leader") {
+    Measured cluster(1ms, 2s);
+    cluster.window.on_new_leader();
+    cluster.round_trip(2, 1s);
+    cluster.propose(1);
+    CHECK(cluster.window.room() == 0);  // Or a second command would follow a little later.
+    CHECK(cluster.settle_after(1s));
+    CHECK(cluster.window.size() > work_of(1, 0));
 }
 
 TEST_CASE("window_learns_the_idle_latency_from_a_command_that_was_alone") {
@@ -237,6 +247,17 @@ TEST_CASE("window_lets_large_commands_use_its_resting_size_only_step_by_step") {
     CHECK(commands_that_fit(1, 0) == 682);
     CHECK(commands_that_fit(1, 2048 - 1) == 32);  // They have 64 KiB.
     CHECK(commands_that_fit(18, 2048) == 6 * 8);  // Eight times the measured work.
+}
+
+TEST_CASE("window_for_large_commands_follows_the_recent_load") {
+    Measured cluster(200ms);
+    cluster.window.on_apply_step(1, 10us);
+    cluster.round_trip(1, 200ms);
+    cluster.command_bytes = 4096 - 1;
+    CHECK(cluster.round_trip(10, 200ms) == 8 * 10);
+    SUBCASE("a pause") { cluster.window.prepare(cluster.now + 2s); }
+    SUBCASE("another leader") { cluster.window.on_new_leader(); }
+    CHECK(cluster.size() == 16);  // They have 64 KiB.
 }
 
 TEST_CASE("window_holds_no_more_than_apply_does_in_time") {

@@ -50,14 +50,14 @@ class FlightWindow {
 
     /// Called before a batch is made. The commands after a pause may cost more than those before.
     void prepare(Time now) {
-        if (is_empty() && now > confirmed_at_ + memory) size_ = std::min(size_, resting_size());
+        if (is_empty() && now > confirmed_at_ + memory) rest();
     }
 
     /// The way to another leader may be longer. The next measurement tells, with a small window.
     void on_new_leader() {
         timed_.reset();
         has_measurement_ = knows_idle_latency_ = false;
-        size_ = std::min(size_, resting_size());
+        rest();
     }
 
     /// The batch that fills the window is measured: the last batch of the turn.
@@ -98,7 +98,7 @@ class FlightWindow {
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
         const bool was_late = latency_ > limit_;
         const Duration idle_before = idle_latency_;
-        estimate_idle_latency(timed, total);
+        estimate_idle_latency(timed, total, timeout);
         set_limit(timeout);
         if (timed.sequence == 0) return false;  // That entry was no load.
         // Each step also moves halfway to an equal share. So a busy replica starves no other
@@ -154,6 +154,11 @@ class FlightWindow {
                        0);
     }
 
+    void rest() {
+        size_ = std::min(size_, resting_size());
+        confirmed_load_ = 0;
+    }
+
     /// Of commands like the last ones that have so many bytes together.
     std::uint64_t work_of_commands_with(std::uint64_t bytes) const {
         return bytes / (work_per_command_ - work_of(1, 0) + 1) * work_per_command_;
@@ -166,12 +171,12 @@ class FlightWindow {
         return std::min(work_of_commands_with(bytes_max), what_apply_does_within(limit_ / 2));
     }
 
-    void estimate_idle_latency(const Timed& timed, std::uint64_t total) {
+    void estimate_idle_latency(const Timed& timed, std::uint64_t total, Duration timeout) {
         const bool is_first = !std::exchange(knows_idle_latency_, true);
         if (is_nearly_idle(timed, total))
             idle_latency_ = latency_;
         else if (is_first)  // It may have queued behind the backlog of an election or a restart.
-            idle_latency_ = std::max(idle_latency_, delay_max_);
+            idle_latency_ = std::max({idle_latency_, delay_max_, timeout / 4});
         else if (ignores_load(total))
             idle_latency_ = latency();
         idle_latency_ = std::min(idle_latency_, latency_);
@@ -221,11 +226,14 @@ class FlightWindow {
         const double ratio = divide(limit_, latency_);
         if (latency_ > limit_) {
             size_ = scale(load, std::min(ratio, 1 / change_min));
+            // Liveness: only a command that is alone shows that the idle latency has risen.
+            if (size_ < 2 * work_per_command_) size_ = std::min(size_, work_per_command_);
             return;
         }
         std::uint64_t fitting = scale(load, std::clamp(ratio, change_min, growth_max));
         if (divide(limit_, idle_latency_) < growth_max)
             fitting = std::max(fitting, bold_size(load, replicas));
+        confirmed_load_ = std::max(confirmed_load_, load);
         if (fitting < size_ && now <= confirmed_at_ + memory) return;
         size_ = std::max(fitting, std::min(size_, resting_size()));
         confirmed_at_ = now;
