@@ -144,11 +144,12 @@ with_sanitizer_reports() { # COMMAND...
 }
 
 # The pattern of tests that cannot hold with a sanitizer. All sanitizers need terabytes of address space, and
-# ThreadSanitizer multiplies the memory that some tests bound. The control brings its own server.
+# ThreadSanitizer multiplies the memory that some tests bound. It also slows the copies of large values so much that
+# heartbeats are late. The control brings its own server.
 # UndefinedBehaviorSanitizer probes memory through a pipe, so without a free descriptor it reports valid objects.
 unfit_for_sanitizer() {
     case $sanitize in
-        *thread*) echo '^kv.(control|.*_address_limit|limit_reads|limit_output|overwrites|streaming_memory|traitor)$' ;;
+        *thread*) echo '^kv.(control|.*_address_limit|large_values|limit_reads|limit_output|overwrites|streaming_memory|traitor)$' ;;
         ?*) echo '^kv.(control|.*_address_limit|streaming_memory)$|^node.*_without_descriptors$' ;;
     esac
 }
