@@ -23,6 +23,10 @@ struct Measured {
         in_flight = work_of(commands, commands * command_bytes);
         window.on_proposed(++sequence, in_flight, commands, now);
     }
+    void apply_as_much_for_each_of(std::uint64_t other_replicas) {
+        for (std::uint64_t other = 0; other < other_replicas; ++other)
+            window.on_applied(2 + other, in_flight);
+    }
     bool settle_after(Duration latency) {
         window.on_applied(1, in_flight);
         window.on_settled(sequence, in_flight);
@@ -203,6 +207,35 @@ TEST_CASE("window_learns_the_idle_latency_from_a_load_that_makes_no_difference")
     SUBCASE("it has made a small difference") { CHECK(idle_after({1500}, 280ms) == 0); }
 }
 
+TEST_CASE("window_does_not_take_a_long_shared_queue_for_the_idle_latency") {
+    const auto limit_after = [](Duration latency, std::uint64_t replicas) {
+        Measured cluster;
+        for (const std::uint64_t load : {100u, 250u}) {
+            cluster.propose(load);
+            cluster.apply_as_much_for_each_of(replicas - 1);
+            cluster.settle_after(latency);
+        }
+        return cluster.window.latency_bound() * 2 / 3 / 1ms;
+    };
+    CHECK(limit_after(1s, 2) == 2300);
+    CHECK(limit_after(3200ms, 2) == 3333);  // The idle latency is a quarter of the timeout.
+    CHECK(limit_after(3200ms, 1) == 3500);
+}
+
+TEST_CASE("window_learns_the_idle_latency_when_each_replica_has_one_large_command") {
+    const auto learns = [](std::uint64_t further_work) {
+        Measured cluster(100ms);
+        cluster.command_bytes = 100'000;
+        cluster.propose(1);
+        cluster.apply_as_much_for_each_of(4);
+        cluster.window.on_applied(2, further_work);
+        cluster.settle_after(190ms);
+        return cluster.idle_milliseconds() == 190;
+    };
+    CHECK(learns(0));
+    CHECK(!learns(work_of(1, 100'000)));
+}
+
 TEST_CASE("window_grows_boldly_far_from_the_leader_while_that_is_harmless") {
     const auto grown = [](std::uint64_t commands, Duration latency, Duration per_command,
                           std::uint64_t bytes = 0) {
@@ -225,8 +258,7 @@ TEST_CASE("window_shares_its_bold_growth_with_the_other_replicas_that_submit") {
         cluster.command_bytes = 2047;
         cluster.window.on_apply_step(1, 10us);
         cluster.propose(16);
-        for (std::uint64_t session = 2; session <= replicas; ++session)
-            cluster.window.on_applied(session, cluster.in_flight);
+        cluster.apply_as_much_for_each_of(replicas - 1);
         cluster.settle_after(100ms);
         return cluster.size();
     };
@@ -269,6 +301,29 @@ TEST_CASE("window_holds_no_more_than_apply_does_in_time") {
     CHECK(cluster.size() == 38);
     cluster.window.on_apply_step(100, 1ms);
     CHECK(cluster.size() == 38);
+}
+
+TEST_CASE("window_shares_what_apply_does_in_time_with_the_other_replicas_that_submit") {
+    Measured cluster;
+    cluster.round_trip(100, 1ms);
+    const auto size_beside_three_others = [&] {
+        cluster.propose(10);
+        cluster.window.on_applied(1, cluster.in_flight);
+        cluster.apply_as_much_for_each_of(3);
+        cluster.window.on_apply_step(1, 10ms);
+        return cluster.size();
+    };
+    SUBCASE("it had all of the load") { CHECK(size_beside_three_others() == 38); }
+    SUBCASE("it had half of the load") {
+        cluster.propose(100);
+        cluster.apply_as_much_for_each_of(1);
+        cluster.settle_after(1ms);
+        CHECK(size_beside_three_others() == 38 / 2);
+    }
+    SUBCASE("the load begins after a pause") {
+        cluster.window.prepare(cluster.now += 2s);
+        CHECK(size_beside_three_others() == 38 / 4);
+    }
 }
 
 TEST_CASE("window_remembers_the_cost_of_few_commands") {

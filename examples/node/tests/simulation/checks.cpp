@@ -244,6 +244,17 @@ TEST_CASE("schedules_with_a_load") {
     for (std::uint64_t seed = 1; seed <= 25; ++seed) require_lawful(draw_loaded_schedule(seed));
 }
 
+TEST_CASE("five_replicas_overload_the_cluster_together") {
+    // A slow disk, and costly commands over long links.
+    for (const std::uint64_t seed : {20261228000428u, 20261228000833u}) {
+        const Schedule schedule = draw_loaded_schedule(seed);
+        const Load& load = schedule.loads.front();
+        REQUIRE((schedule.setup.initial_members == 5 && load.replicas.empty()));
+        REQUIRE(load.per_second() > 9 * load.capacity(schedule.setup.bandwidths));
+        require_lawful(schedule);
+    }
+}
+
 TEST_CASE("notices_a_cluster_that_is_too_slow") {
     Schedule schedule{1, draw_loaded_schedule(1).setup, {}, {{.cost = 1ms}}};
     schedule.loads.front().set_rate(100, 10min);

@@ -74,7 +74,8 @@ class FlightWindow {
     void on_apply_step(std::uint64_t commands, Duration took) {
         cost_.add(commands, took);
         if (timed_) timed_->apply_time += took;
-        if (took >= long_step) size_ = std::min(size_, what_apply_does_within(limit_ * 5 / 4));
+        if (took >= long_step)
+            size_ = std::min(size_, own_share_of(what_apply_does_within(limit_ * 5 / 4)));
     }
     /// After a whole batch of any replica.
     void on_applied(std::uint64_t session, std::uint64_t work) {
@@ -96,6 +97,7 @@ class FlightWindow {
         has_measurement_ = false;
         latency_before_ = std::exchange(latency_, now - timed.sent);
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
+        share_ = static_cast<double>(timed.in_flight) / static_cast<double>(total);
         const bool was_late = latency_ > limit_;
         const Duration idle_before = idle_latency_;
         estimate_idle_latency(timed, total, timeout);
@@ -103,8 +105,7 @@ class FlightWindow {
         if (timed.sequence == 0) return false;  // That entry was no load.
         // Each step also moves halfway to an equal share. So a busy replica starves no other
         // replica.
-        const auto replicas = static_cast<unsigned>(std::max(std::popcount(timed.sessions), 1));
-        resize((timed.in_flight + total / replicas) / 2, replicas, now);
+        resize((timed.in_flight + total / timed.replicas()) / 2, timed.replicas(), now);
         return was_late && idle_latency_ > idle_before;
     }
 
@@ -126,6 +127,11 @@ class FlightWindow {
         // What was applied since then, of all replicas: the work, a bit for each session, the time.
         std::uint64_t applied = 0, sessions = 0;
         Duration apply_time = {};
+
+        /// The replicas that submit.
+        unsigned replicas() const {
+            return static_cast<unsigned>(std::max(std::popcount(sessions), 1));
+        }
     };
 
     static double divide(Duration time, Duration by) {
@@ -138,6 +144,12 @@ class FlightWindow {
 
     std::uint64_t what_apply_does_within(Duration time) const {
         return (cost_.commands_within(time) + 1) * work_per_command_;
+    }
+
+    /// This replica keeps the share of the load that it had, and may always have an equal share.
+    std::uint64_t own_share_of(std::uint64_t work) const {
+        const std::uint64_t equal_share = work / (timed_ ? timed_->replicas() : 1);
+        return std::max(equal_share, scale(work, share_) - 1);
     }
 
     /// A batch that just misses a sync takes twice the idle latency. Short timeouts allow less.
@@ -157,6 +169,7 @@ class FlightWindow {
     void rest() {
         size_ = std::min(size_, resting_size());
         confirmed_load_ = 0;
+        share_ = 0;
     }
 
     /// Of commands like the last ones that have so many bytes together.
@@ -178,16 +191,25 @@ class FlightWindow {
         else if (is_first)  // It may have queued behind the backlog of an election or a restart.
             idle_latency_ = std::max({idle_latency_, delay_max_, timeout / 4});
         else if (ignores_load(total))
-            idle_latency_ = latency();
+            idle_latency_ = std::min(latency(), plausible_idle_latency(timed, timeout));
         idle_latency_ = std::min(idle_latency_, latency_);
         total_ = total;
     }
 
+    /// The measured load of several replicas varies with the timing of their batches, so their
+    /// queue often seems to ignore the load. Each such error would lengthen the queue. Near the
+    /// timeout, their windows must first shrink until the cluster is nearly idle.
+    Duration plausible_idle_latency(const Timed& timed, Duration timeout) const {
+        return timed.replicas() > 1 ? std::max(idle_latency_, timeout / 4) : Duration::max();
+    }
+
     /// A single command that was alone. A few cheap commands of other replicas may have been beside
-    /// it, if its latency is nothing new.
+    /// it, or a similar command of each replica, if its latency is nothing new.
     bool is_nearly_idle(const Timed& timed, std::uint64_t total) const {
         const std::uint64_t others = total - timed.in_flight;
-        const bool has_few_others = others <= work_of(16, 0) && timed.apply_time < latency_ / 4;
+        const std::uint64_t few =
+            std::max(work_of(16, 0), (timed.replicas() - 1) * timed.in_flight);
+        const bool has_few_others = others <= few && timed.apply_time < latency_ / 4;
         return timed.is_single &&
                (others == 0 || (has_few_others && latency_ < 2 * latency_before_));
     }
@@ -246,6 +268,7 @@ class FlightWindow {
     ApplyCost cost_;
     Time confirmed_at_ = {};
     std::uint64_t confirmed_load_ = 0;
+    double share_ = 0;  // Of this replica, in the load of the last measurement.
     std::optional<Timed> timed_;
     bool has_measurement_ = false, knows_idle_latency_ = false;
     Duration latency_ = {}, latency_before_ = {}, idle_latency_ = {}, limit_ = delay_max_;
