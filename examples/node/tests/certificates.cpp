@@ -229,6 +229,29 @@ TEST_CASE("certificate_watcher_warns_in_the_last_fifth_of_a_life_but_for_thirty_
     }
 }
 
+TEST_CASE("certificate_watcher_tries_refused_files_again_although_they_have_not_changed") {
+    static std::atomic<int> attempts = 0;
+    const auto fail_twice = [] {
+        if (++attempts <= 2) throw std::runtime_error("no memory");
+        return detail::make_context_for_certificates();
+    };
+    const Issued authority("authority", {nullptr, true, -1000, 1000});
+    const Issued first("replica", {&authority}), renewed("replica", {&authority, false, -1, 800});
+    const WrittenFiles written({&authority}, {&first});
+    std::vector<Event::Level> levels;
+    const auto on_event = [&](const Event& event) { levels.push_back(event.level); };
+    asio::io_context io;
+    CertificateWatcher watcher({written.files, fail_twice, true, {on_event}});
+    asio::ssl::context context = written.load();
+    written.write({&authority, &authority}, {&renewed});  // The size shows the change.
+    watcher.start(io.get_executor(), context);
+    for (int seconds = 0; seconds < 60 && watcher.valid_until() == first.until; ++seconds)
+        io.run_one();
+    CHECK(CertificateFacts(context).valid_until == renewed.until);
+    CHECK(attempts == 3);
+    CHECK(levels == std::vector{Event::info, Event::warning, Event::info});
+}
+
 TEST_CASE("certificate_watcher_has_nothing_to_do_without_a_certificate") {
     const TransportOptions<> options;
     asio::io_context io;
