@@ -5,9 +5,11 @@
 //
 // Without -runs=N it goes on until it finds a fault. LITTLE_RAFT_SEED selects other random choices.
 // LITTLE_RAFT_FUZZ_SECONDS replaces the number of runs by a time.
+#define DOCTEST_CONFIG_IMPLEMENT  // For the assertions of the scripted network.
 #include <map>
 #include <random>
 
+#include "connection_targets.hpp"
 #include "file_targets.hpp"
 #include "state_targets.hpp"
 #include "type_targets.hpp"
@@ -23,6 +25,8 @@ Target find_target(const std::string& name) {
     const std::map<std::string, Target> targets{
         {"msgpack", {msgpack_seeds, run_msgpack}},
         {"handshake", {handshake_seeds, run_handshake}},
+        {"listener", {hello_seeds, run_listener}},
+        {"dialer", {challenge_seeds, run_dialer}},
         {"frames", {frame_seeds, run_frames}},
         {"messages", {message_seeds, run_message}},
         {"notes", {note_seeds, run_note}},
@@ -67,6 +71,8 @@ std::vector<std::string> default_options(const std::string& name) {
 }  // namespace
 
 extern "C" int LLVMFuzzerInitialize(int* count, char*** arguments) {
+    static doctest::Context assertions;  // A failed assertion aborts.
+    assertions.setAsDefaultForAssertsOutOfTestCases();
     constexpr std::string_view flag = "--target=";
     static std::vector<std::string> words(*arguments, *arguments + *count);
     const bool has_flag = words.size() > 1 && words[1].starts_with(flag);
