@@ -153,6 +153,21 @@ TEST_CASE("window_does_not_take_the_backlog_of_a_new_leader_for_the_idle_latency
     }
 }
 
+TEST_CASE("window_does_not_let_a_long_timeout_excuse_the_backlog_of_a_new_leader") {
+    Measured cluster;
+    cluster.window.on_new_leader();
+    cluster.round_trip(20, 1400ms);
+    CHECK(cluster.idle_milliseconds() == 600);
+}
+
+TEST_CASE("window_keeps_room_for_a_second_command_beside_other_replicas") {
+    Measured cluster;
+    cluster.propose(2);
+    cluster.apply_as_much_for_each_of(1);
+    cluster.settle_after(400ms);
+    CHECK(cluster.window.size() > work_of(1, 0));
+}
+
 TEST_CASE("window_shrinks_to_one_command_to_find_a_very_distant_leader") {
     Measured cluster(1ms, 2s);
     cluster.window.on_new_leader();
@@ -218,22 +233,18 @@ TEST_CASE("window_does_not_take_a_long_shared_queue_for_the_idle_latency") {
         return cluster.window.latency_bound() * 2 / 3 / 1ms;
     };
     CHECK(limit_after(1s, 2) == 2300);
-    CHECK(limit_after(3200ms, 2) == 3333);  // The idle latency is a quarter of the timeout.
-    CHECK(limit_after(3200ms, 1) == 3500);
+    CHECK(limit_after(3200ms, 2) == 3500);
+    CHECK(limit_after(5200ms, 2) == 5300);  // The idle latency is half of the timeout.
+    CHECK(limit_after(5200ms, 1) == 5500);
 }
 
-TEST_CASE("window_learns_the_idle_latency_when_each_replica_has_one_large_command") {
-    const auto learns = [](std::uint64_t further_work) {
-        Measured cluster(100ms);
-        cluster.command_bytes = 100'000;
-        cluster.propose(1);
-        cluster.apply_as_much_for_each_of(4);
-        cluster.window.on_applied(2, further_work);
-        cluster.settle_after(190ms);
-        return cluster.idle_milliseconds() == 190;
-    };
-    CHECK(learns(0));
-    CHECK(!learns(work_of(1, 100'000)));
+TEST_CASE("window_takes_one_large_command_of_each_replica_for_a_queue") {
+    Measured cluster(100ms);
+    cluster.command_bytes = 100'000;
+    cluster.propose(1);
+    cluster.apply_as_much_for_each_of(4);
+    cluster.settle_after(190ms);
+    CHECK(cluster.idle_milliseconds() <= 100);
 }
 
 TEST_CASE("window_grows_boldly_far_from_the_leader_while_that_is_harmless") {
@@ -290,6 +301,18 @@ TEST_CASE("window_for_large_commands_follows_the_recent_load") {
     SUBCASE("a pause") { cluster.window.prepare(cluster.now + 2s); }
     SUBCASE("another leader") { cluster.window.on_new_leader(); }
     CHECK(cluster.size() == 16);  // They have 64 KiB.
+}
+
+TEST_CASE("window_takes_a_late_measurement_for_no_pause") {
+    Measured cluster(200ms);
+    cluster.window.on_apply_step(1, 10us);
+    cluster.round_trip(1, 200ms);
+    cluster.command_bytes = 4096 - 1;
+    cluster.round_trip(10, 200ms);
+    const std::uint64_t size = cluster.round_trip(80, 1100ms);
+    REQUIRE(size > 16);  // They have more than 64 KiB.
+    cluster.window.prepare(cluster.now);
+    CHECK(cluster.size() == size);
 }
 
 TEST_CASE("window_holds_no_more_than_apply_does_in_time") {

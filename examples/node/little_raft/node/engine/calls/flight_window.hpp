@@ -50,7 +50,11 @@ class FlightWindow {
 
     /// Called before a batch is made. The commands after a pause may cost more than those before.
     void prepare(Time now) {
-        if (is_empty() && now > confirmed_at_ + memory) rest();
+        if (!is_empty()) return;
+        if (now > measured_at_ + memory)
+            rest();
+        else if (now > confirmed_at_ + memory)  // Its batches are late, but it has made no pause.
+            size_ = std::min(size_, resting_size());
     }
 
     /// The way to another leader may be longer. The next measurement tells, with a small window.
@@ -95,6 +99,7 @@ class FlightWindow {
     bool take_measurement(Time now, Duration timeout) {
         const Timed timed = *std::exchange(timed_, std::nullopt);
         has_measurement_ = false;
+        measured_at_ = now;
         latency_before_ = std::exchange(latency_, now - timed.sent);
         const std::uint64_t total = std::max(timed.applied, timed.in_flight);
         share_ = static_cast<double>(timed.in_flight) / static_cast<double>(total);
@@ -188,28 +193,32 @@ class FlightWindow {
         const bool is_first = !std::exchange(knows_idle_latency_, true);
         if (is_nearly_idle(timed, total))
             idle_latency_ = latency_;
-        else if (is_first)  // It may have queued behind the backlog of an election or a restart.
-            idle_latency_ = std::max({idle_latency_, delay_max_, timeout / 4});
+        else if (is_first)
+            idle_latency_ = std::max(idle_latency_, first_idle_latency_max(timeout));
         else if (ignores_load(total))
             idle_latency_ = std::min(latency(), plausible_idle_latency(timed, timeout));
         idle_latency_ = std::min(idle_latency_, latency_);
         total_ = total;
     }
 
+    /// The first batch may have queued behind the backlog of an election or a restart.
+    Duration first_idle_latency_max(Duration timeout) const {
+        return std::clamp(timeout / 4, delay_max_, 2 * delay_max_);
+    }
+
     /// The measured load of several replicas varies with the timing of their batches, so their
     /// queue often seems to ignore the load. Each such error would lengthen the queue. Near the
     /// timeout, their windows must first shrink until the cluster is nearly idle.
+    /// A lower bound would starve a slow disk, where each batch waits for two syncs.
     Duration plausible_idle_latency(const Timed& timed, Duration timeout) const {
-        return timed.replicas() > 1 ? std::max(idle_latency_, timeout / 4) : Duration::max();
+        return timed.replicas() > 1 ? std::max(idle_latency_, timeout / 2) : Duration::max();
     }
 
     /// A single command that was alone. A few cheap commands of other replicas may have been beside
-    /// it, or a similar command of each replica, if its latency is nothing new.
+    /// it, if its latency is nothing new.
     bool is_nearly_idle(const Timed& timed, std::uint64_t total) const {
         const std::uint64_t others = total - timed.in_flight;
-        const std::uint64_t few =
-            std::max(work_of(16, 0), (timed.replicas() - 1) * timed.in_flight);
-        const bool has_few_others = others <= few && timed.apply_time < latency_ / 4;
+        const bool has_few_others = others <= work_of(16, 0) && timed.apply_time < latency_ / 4;
         return timed.is_single &&
                (others == 0 || (has_few_others && latency_ < 2 * latency_before_));
     }
@@ -249,7 +258,9 @@ class FlightWindow {
         if (latency_ > limit_) {
             size_ = scale(load, std::min(ratio, 1 / change_min));
             // Liveness: only a command that is alone shows that the idle latency has risen.
-            if (size_ < 2 * work_per_command_) size_ = std::min(size_, work_per_command_);
+            // Beside other replicas, the command would not be alone.
+            if (replicas == 1 && size_ < 2 * work_per_command_)
+                size_ = std::min(size_, work_per_command_);
             return;
         }
         std::uint64_t fitting = scale(load, std::clamp(ratio, change_min, growth_max));
@@ -266,7 +277,7 @@ class FlightWindow {
     std::uint64_t first_commands_, size_, in_flight_ = 0;
     std::uint64_t work_per_command_ = work_of(1, 0);  // Of the last own batch.
     ApplyCost cost_;
-    Time confirmed_at_ = {};
+    Time measured_at_ = {}, confirmed_at_ = {};
     std::uint64_t confirmed_load_ = 0;
     double share_ = 0;  // Of this replica, in the load of the last measurement.
     std::optional<Timed> timed_;
