@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "little_raft/node/transport/endpoint.hpp"
+#include "shortage.hpp"
 #include "support.hpp"
 
 namespace {
@@ -250,6 +251,27 @@ TEST_CASE("certificate_watcher_tries_refused_files_again_although_they_have_not_
     CHECK(CertificateFacts(context).valid_until == renewed.until);
     CHECK(attempts == 3);
     CHECK(levels == std::vector{Event::info, Event::warning, Event::info});
+}
+
+TEST_CASE("certificate_watcher_goes_on_after_a_shortage_of_threads") {
+    const Issued authority("authority", {nullptr, true, -1000, 1000});
+    const Issued first("replica", {&authority}), renewed("replica", {&authority, false, -1, 800});
+    const WrittenFiles written({&authority}, {&first});
+    std::vector<Event::Level> levels;
+    const auto on_event = [&](const Event& event) { levels.push_back(event.level); };
+    asio::io_context io;
+    CertificateWatcher watcher(
+        {written.files, detail::make_context_for_certificates, true, {on_event}});
+    asio::ssl::context context = written.load();
+    written.write({&authority, &authority}, {&renewed});  // The size shows the change.
+    {
+        const NoThreads shortage;
+        watcher.start(io.get_executor(), context);
+    }
+    CHECK(levels == std::vector{Event::info, Event::warning});
+    for (int seconds = 0; seconds < 60 && watcher.valid_until() == first.until; ++seconds)
+        io.run_one();
+    CHECK(CertificateFacts(context).valid_until == renewed.until);
 }
 
 TEST_CASE("certificate_watcher_has_nothing_to_do_without_a_certificate") {

@@ -102,3 +102,16 @@ TEST_CASE("frames_beyond_the_limit_are_refused") {
         CHECK(arrived.empty());
     }
 }
+
+TEST_CASE("frames_go_on_after_a_large_frame_that_was_not_cut_into_parts") {
+    Random random(1);
+    FrameWriter writer;
+    FrameReader reader;
+    reader.set_frame_max(8 << 20);
+    const std::vector<std::string> sent{"first", std::string(3 << 20, 'a'), "last"};
+    for (const std::string& frame : sent) writer.add([&](std::string& out) { out += frame; });
+    std::vector<std::string> arrived;
+    REQUIRE(feed(reader, writer.take(), random, arrived));
+    CHECK((arrived == sent));
+    CHECK(reader.is_empty());
+}

@@ -2,6 +2,8 @@
 #include "little_raft/node/util/log_thread.hpp"
 
 #include <doctest/doctest.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <future>
 
@@ -25,4 +27,28 @@ TEST_CASE("log_thread_says_how_many_lines_a_stall_has_cost") {
     CHECK(written[4095] == "4096");
     CHECK(written[4096] == "3 lines are missing here, because the log stalled");
     CHECK(written[4097] == "4100");
+}
+
+TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
+    using little_raft::node::Event;
+    int ends[2];
+    REQUIRE(::pipe(ends) == 0);
+    const int usual = ::dup(STDERR_FILENO);
+    ::dup2(ends[1], STDERR_FILENO);
+    ::close(ends[1]);
+    const auto hook = little_raft::node::detail::never_stalling(little_raft::node::print_event);
+    const std::string line(200, 'x');
+    for (int count = 0; count < 10'000; ++count) hook({Event::info, line});  // The pipe gets full.
+
+    const std::string_view report = "lines are missing here, because the log stalled\n";
+    std::string written;
+    for (char bytes[4096]; written.find(report) == written.npos;) {
+        pollfd readable{ends[0], POLLIN, 0};
+        if (::poll(&readable, 1, 60'000) != 1) break;
+        written.append(bytes, static_cast<std::size_t>(::read(ends[0], bytes, sizeof(bytes))));
+    }
+    ::dup2(usual, STDERR_FILENO);
+    ::close(usual);
+    ::close(ends[0]);
+    CHECK(written.find(report) != written.npos);
 }

@@ -3,6 +3,7 @@
 #include "little_raft/node/operations/operator_ports.hpp"
 
 #include "nodes.hpp"
+#include "shortage.hpp"
 
 namespace {
 
@@ -239,4 +240,23 @@ TEST_CASE("operator_ports_make_a_new_report_for_a_later_request") {
         REQUIRE(eventually([&] { return !client.is_connected(); }));
         CHECK(client.received.find(term) != std::string::npos);
     }
+}
+
+TEST_CASE("operator_ports_need_their_thread_only_for_http") {
+    using node::detail::OperatorPorts;
+    const Scratch scratch;
+    node::detail::Monitor monitor("cluster");
+    std::string logged;
+    const node::Logger log{[&](const node::Event& event) { logged += event.text; }};
+    const NoThreads shortage;
+    const OperatorPorts without_http(monitor, {scratch.path, {}, {}, {}}, log);
+    CHECK(logged.starts_with("--admin will not work, because there is no thread"));
+    CHECK_THROWS_AS(Client{scratch}, std::system_error);  // It does not wait for an answer.
+    const auto http = node::Address::parse(own_address(1));
+    CHECK_THROWS_AS(OperatorPorts(monitor, {"", {}, http, {}}, log), std::system_error);
+}
+
+TEST_CASE("http_port_takes_no_host_name") {
+    CHECK_THROWS_WITH(node::detail::listen_for_http(node::Address::parse("localhost:1").value()),
+                      doctest::Contains("cannot listen on localhost:1"));
 }

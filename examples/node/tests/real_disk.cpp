@@ -1,6 +1,7 @@
 // Files and directories of the real system: which failures are reported, who may read what is
 // made, and where a backup may go.
 #include <sys/stat.h>
+#include <sys/syscall.h>
 
 #include <functional>
 
@@ -42,7 +43,17 @@ struct NoMask {
     mode_t before = umask(0);
 };
 
+thread_local int error_of_write_back = 0;
+
 }  // namespace
+
+/// Replaces the system's function in this program, because no real disk fails on request.
+extern "C" int sync_file_range(int file, off64_t offset, off64_t size, unsigned flags) {
+    if (error_of_write_back == 0)
+        return static_cast<int>(::syscall(SYS_sync_file_range, file, offset, size, flags));
+    errno = error_of_write_back;
+    return -1;
+}
 
 TEST_CASE("real_file_reads_and_writes_at_its_offsets") {
     Scratch scratch;
@@ -78,6 +89,17 @@ TEST_CASE("real_file_reports_each_call_that_the_system_refuses") {
     CHECK(error_code_of([&] {
               PosixDisk::remove_tree(scratch.path + "/" + std::string(300, 'x'));
           }) == ENAMETOOLONG);
+}
+
+TEST_CASE("real_file_reports_a_write_that_fails_on_its_way_to_the_disk") {
+    Scratch scratch;
+    File file(scratch.path + "/file", O_WRONLY | O_CREAT);
+    file.write("abc");
+    for (const int error : {EIO, ENOSPC, EDQUOT, ENOSYS, 0}) {
+        error_of_write_back = error;
+        const bool is_lost = error != ENOSYS && error != 0;
+        CHECK(error_code_of([&] { file.write_back(0, 3); }) == (is_lost ? error : -1));
+    }
 }
 
 TEST_CASE("real_file_knows_whether_its_path_still_leads_to_it") {

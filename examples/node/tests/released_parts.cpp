@@ -1,4 +1,5 @@
 // Members that earlier releases have published, and that the node itself no longer calls.
+#include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/storage/snapshot_file.hpp"
 #include "little_raft/node/transport/resolver.hpp"
@@ -44,6 +45,19 @@ TEST_CASE("released_formats_work_without_memberships") {
     REQUIRE(read.has_value());
     CHECK(read->last_included.index.value == 3);
     CHECK(std::string_view(read->data) == "state");
+}
+
+TEST_CASE("released_messages_work_without_memberships") {
+    using Request = InstallSnapshot<node::SharedBytes, Noop>;
+    using Sent = Message<node::Proposal, node::SharedBytes, Noop>;
+    Request request;
+    request.last_included = {{2}, {3}};
+    std::string bytes;
+    node::encode_message(Sent{{1}, {2}, {2}, request}, bytes);
+    const std::optional<Sent> arrived = node::decode_message<Sent>(bytes);
+    REQUIRE(arrived.has_value());
+    CHECK(node::is_within_limits(*arrived));
+    CHECK(std::get<Request>(arrived->body).last_included.index.value == 3);
 }
 
 }  // namespace

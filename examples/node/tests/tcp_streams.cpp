@@ -3,6 +3,7 @@
 
 #include "authority.hpp"
 #include "little_raft/node/transport/asio_network.hpp"
+#include "shortage.hpp"
 #include "support.hpp"
 
 namespace {
@@ -138,6 +139,38 @@ TEST_CASE("tcp_stream_reports_a_connection_that_is_refused_or_given_up") {
     }
 }
 
+TEST_CASE("tcp_stream_reports_a_connection_without_descriptors") {
+    Streams two(false);
+    AsioStream stream(tcp::socket(two.io), two.of_dialer, false);
+    Ended ended;
+    {
+        const NoDescriptors shortage;
+        stream.connect(two.port.local_endpoint(), into(ended));
+    }
+    CHECK(!ended);
+    run_until(two.io, [&] { return ended.has_value(); });
+    CHECK((*ended == asio::error::no_descriptors));
+}
+
+TEST_CASE("tcp_stream_waits_until_its_socket_has_room_for_the_tls_handshake") {
+    Streams two(false);
+    REQUIRE(!two.start());
+    const std::string filler(4096, 'x');
+    std::size_t unread = 0;
+    std::error_code is_full;
+    two.dialer.socket().set_option(tcp::socket::send_buffer_size(4096));
+    while (!is_full) unread += two.dialer.socket().write_some(asio::buffer(filler), is_full);
+    REQUIRE((is_full == asio::error::would_block));
+
+    Ended first, second;
+    two.dialer.start_tls(true, "a key", into(first));
+    for (std::string read; read.size() < unread;)
+        REQUIRE(!two.read(read, std::min(unread - read.size(), filler.size())));
+    two.acceptor.start_tls(false, "a key", into(second));
+    run_until(two.io, [&] { return first && second; });
+    CHECK((!*first && !*second));
+}
+
 TEST_CASE("tcp_stream_shows_its_bytes_only_without_tls") {
     for (const std::string_view tls : {"never", "from the start", "later"}) {
         Streams two(tls == "from the start");
@@ -258,4 +291,17 @@ TEST_CASE("resolver_answers_each_question_until_it_stops") {
     io.restart();
     io.run();
     CHECK(answers == std::vector<std::uint16_t>{1, 2});
+}
+
+TEST_CASE("resolver_fails_for_a_name_when_no_thread_can_start") {
+    asio::io_context io;
+    detail::Resolver resolver(io);
+    Ended of_name, of_address;
+    const NoThreads shortage;
+    resolver.start("localhost", 1, [&](std::error_code error, const auto&) { of_name = error; });
+    resolver.start(own_host(), 1, [&](std::error_code error, const auto&) { of_address = error; });
+    CHECK(!of_name);
+    run_until(io, [&] { return of_name && of_address; });
+    CHECK((*of_name == std::errc::resource_unavailable_try_again));
+    CHECK(!*of_address);
 }

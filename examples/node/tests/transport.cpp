@@ -309,3 +309,35 @@ TEST_CASE("parts_work_under_their_earlier_names") {
     node::MemberChanges changes(self.id, transport, machine, replica.status(), 1s);
     CHECK(!changes.advance({}));
 }
+
+TEST_CASE("wishes_reach_the_leader_through_the_transport") {
+    Scratch scratch;
+    asio::io_context io;
+    node::NodeTransport own(io, usual_options(1)), leaders(io, usual_options(2));
+    std::optional<node::Note> arrived;
+    leaders.on_note = [&](ReplicaId, std::string_view note) {
+        arrived = node::from_bytes<node::Note>(note);
+    };
+    for (node::NodeTransport* transport : {&own, &leaders}) {
+        transport->listen();
+        transport->set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
+    }
+    const Member self{{1}, own_address(1)};
+    const NodeOptions options{self.id, scratch.path, {self}, false, self.address};
+    node::Machine::Storage storage(node::storage_options(options), [] {});
+    node::Commands commands(1000, 1s);
+    node::Machine machine({}, storage, commands);
+    Status status;
+    status.id = self.id;
+    status.leader = ReplicaId{2};
+
+    node::Wishes wishes(own, machine, status, 1s);
+    wishes.add({node::Call::transfer, {}, self, never});
+    for (const Time end = Clock::now() + 60s; !arrived; io.run_for(2ms)) {
+        REQUIRE((Clock::now() < end));
+        wishes.advance(Clock::now());
+        own.flush();
+        leaders.flush();
+    }
+    CHECK(std::get<node::Wish>(*arrived).member.id == self.id);
+}

@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "little_raft/node/operations/user_metrics.hpp"
+#include "little_raft/node/util/allocator.hpp"
 #include "little_raft/node/util/log_thread.hpp"
 #include "little_raft/node/util/process.hpp"
 #include "little_raft/node/util/secret_file.hpp"
@@ -241,4 +242,18 @@ TEST_CASE("standard_stream_that_is_closed_is_opened") {
     if (before < 0) return;
     ::dup2(before, STDIN_FILENO);
     ::close(before);
+}
+
+TEST_CASE("system_host_sleeps_for_the_whole_pause") {
+    const Time began = Clock::now();
+    node::detail::SystemHost::sleep_for(5ms);
+    CHECK((Clock::now() - began >= 5ms));
+}
+
+TEST_CASE("load_of_a_large_state_reports_all_bytes_while_it_returns_free_memory") {
+    std::uint64_t reported = 0;
+    auto on_bytes =
+        node::detail::returning_free_memory([&](std::uint64_t count) { reported += count; });
+    for (int megabytes = 0; megabytes < 40; ++megabytes) on_bytes(1 << 20);
+    CHECK(reported == 40 << 20);
 }

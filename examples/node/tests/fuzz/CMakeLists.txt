@@ -3,7 +3,7 @@ add_executable(fuzz_node main.cpp)
 # The depth of the stack varies between runs, and the other two only cost time.
 target_compile_options(fuzz_node PRIVATE -fsanitize=fuzzer -fno-sanitize-coverage=stack-depth,trace-cmp,indirect-calls)
 target_link_options(fuzz_node PRIVATE -fsanitize=fuzzer)
-target_link_libraries(fuzz_node PRIVATE little_raft::node little_raft_test_settings)
+target_link_libraries(fuzz_node PRIVATE little_raft::node little_raft::testing little_raft_test_settings)
 
 function(little_raft_add_fuzz_test name runs)
     little_raft_add_test(node.fuzz_${name} fuzz fuzz_node fuzz_node --target=${name} -runs=${runs})

@@ -78,6 +78,27 @@ TEST_CASE("loop_takes_a_turn_each_second_while_it_is_idle") {
     CHECK(watch.is_open());
 }
 
+TEST_CASE("loop_refuses_a_watch_beyond_the_limit") {
+    LoopCluster cluster(1);
+    cluster.begin();
+    const Ending* last = nullptr;
+    for (int count = 0; count < 100'000; ++count) {
+        last = &cluster.ask(1, cluster.watch(1, "set"));
+        if (count % 1000 == 0) cluster.run_for(1ms);
+    }
+    CHECK(cluster.finish(1, cluster.watch(1, "set")).is("not_done", "too many watches wait"));
+    CHECK(last->is_open());
+    CHECK(cluster.finish(1, cluster.watch(1, "")).kind == "done");  // It need not wait.
+
+    cluster.finish(1, {Call::submit, "set"});
+    cluster.wait_for(*last);
+    CHECK(last->kind == "done");
+    const Ending& later = cluster.ask(1, cluster.watch(1, "again"));
+    cluster.finish(1, {Call::submit, "again"});
+    cluster.wait_for(later);
+    CHECK(later.kind == "done");
+}
+
 TEST_CASE("loop_wakes_for_timers_and_watches") {
     std::optional<WallTime> due;
     LoopCluster cluster(1);

@@ -199,6 +199,19 @@ TEST_CASE("state_job_repeats_a_load_five_seconds_after_a_shortage") {
     CHECK((!two.follower.jobs.is_busy() && two.followers.text == "the state"));
 }
 
+TEST_CASE("state_job_of_a_load_begins_once_a_thread_can_start") {
+    TwoStates two(Saves::to_stream_off_loop);
+    two.leader.save();
+    simulation::Process::current->lacks_threads = true;
+    two.follower.begin_load(two.leader);
+    two.follower.run_for(1s);
+    CHECK((two.follower.jobs.is_busy() && two.followers.text.empty()));
+    simulation::Process::current->lacks_threads = false;
+    two.follower.run_for(0s);
+    two.follower.run_for(1s);
+    CHECK((!two.follower.jobs.is_busy() && two.followers.text == "the state"));
+}
+
 TEST_CASE("state_job_passes_any_other_failure_of_a_load_on") {
     for (const Saves way : all_ways) {
         for (const bool of_disk : {false, true}) {

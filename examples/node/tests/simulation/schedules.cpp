@@ -103,7 +103,10 @@ TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
 
 // The laws about priorities kill the member whose address is claimed next.
 TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
-    const RunResult result = run_schedule(locks(), draw_option_schedule(20261228002478));
+    const Schedule schedule = draw_option_schedule(20261228002478);
+    REQUIRE(schedule.setup.uses_auto_join);
+    REQUIRE(!schedule.setup.priorities.empty());
+    const RunResult result = run_schedule(locks(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law);
 }
 

@@ -81,6 +81,7 @@ struct Process : std::enable_shared_from_this<Process> {
     bool is_alive = true;
     bool has_lost_power = false;         ///< Its connections were not closed.
     std::shared_ptr<void> async_worker;  ///< See SimulatedHost::async.
+    bool lacks_threads = false;          ///< SimulatedHost::async fails.
     bool is_in_job = false;              ///< The code that runs is one of that worker.
     std::size_t events = 0;              ///< That wait.
     std::uint64_t turns = 0;             ///< Of its loop.

@@ -85,6 +85,8 @@ struct SimulatedHost : SimulatedClock {
     /// These jobs run in order, so one may wait for an earlier one.
     template <class Job>
     static std::future<std::invoke_result_t<Job>> async(Job job) {
+        if (Process::current->lacks_threads)
+            throw std::system_error(make_error_code(std::errc::resource_unavailable_try_again));
         auto task =
             std::make_shared<std::packaged_task<std::invoke_result_t<Job>()>>(std::move(job));
         std::shared_ptr<void>& worker = Process::current->async_worker;
