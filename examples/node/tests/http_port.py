@@ -197,6 +197,14 @@ def test_http_options(c):
             assert elsewhere.connect_ex((f"{c.network}.1", port)) != 0
 
 
+def test_http_serves_what_the_status_page_loads(c):
+    start(c, 1, c.members([1])).insist("length")
+    page = get(c, 1, "/")[1]
+    for name, part in (("page.css", "color"), ("page.js", "fetch(")):
+        status, body = get(c, 1, "/" + name)
+        assert f'"{name}"' in page and status == 200 and part in body
+
+
 def test_http_bad_requests(c):
     # Threads get as little with `ulimit -s unlimited`.
     resource.setrlimit(resource.RLIMIT_STACK, (2 << 20, resource.getrlimit(resource.RLIMIT_STACK)[1]))

@@ -194,6 +194,11 @@ TEST_CASE("shape_change_finds_alternatives_that_have_moved") {
     CHECK(!misreads(before, after));
 }
 
+TEST_CASE("enumerators_of_a_boolean_enum_count_as_unknown") {
+    enum class Switch : bool { off, on };
+    CHECK(enumerators_of<Switch>() == 0);
+}
+
 TEST_CASE("enumerators_are_read_from_the_signatures_of_both_compilers") {
     const auto signature = [](std::string text, const std::string& number, std::size_t count,
                               const char* end) {
