@@ -2,6 +2,7 @@
 #include "little_raft/node/util/log_thread.hpp"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -33,14 +34,17 @@ TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
     using little_raft::node::Event;
     int ends[2];
     REQUIRE(::pipe(ends) == 0);
+    // The pipe is full, so the first line stalls, and there is only one gap.
+    const std::string filler(static_cast<std::size_t>(::fcntl(ends[1], F_GETPIPE_SZ)), '.');
+    REQUIRE(::write(ends[1], filler.data(), filler.size()) == std::ssize(filler));
     const int usual = ::dup(STDERR_FILENO);
     ::dup2(ends[1], STDERR_FILENO);
     ::close(ends[1]);
     const auto hook = little_raft::node::detail::never_stalling(little_raft::node::print_event);
     const std::string line(200, 'x');
-    for (int count = 0; count < 10'000; ++count) hook({Event::info, line});  // The pipe gets full.
+    for (int count = 0; count < 10'000; ++count) hook({Event::info, line});
 
-    const std::string_view report = "lines are missing here, because the log stalled\n";
+    const std::string_view report = "5904 lines are missing here, because the log stalled\n";
     std::string written;
     for (char bytes[4096]; written.find(report) == written.npos;) {
         pollfd readable{ends[0], POLLIN, 0};

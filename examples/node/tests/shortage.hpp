@@ -28,7 +28,8 @@ class NoThreads {
     pthread_attr_t usual_;
 };
 
-/// Sanitizers need descriptors, so they skip each test whose name ends with _without_descriptors.
+/// UndefinedBehaviorSanitizer needs descriptors, so its legs skip each test whose name ends with
+/// _without_descriptors.
 class NoDescriptors {
  public:
     NoDescriptors() {

@@ -1,7 +1,7 @@
 // Targets for the frames of a handshake, as a real listener and a real dialer take them.
 //
-// Each input runs twice. First it comes from a stranger. Then the target adds the proof of the
-// secret, which no mutation would find, so that the checks after the proof are reached too.
+// Each input first comes from a stranger. Then the target adds the proof of the secret, which no
+// mutation would find, so that the checks after the proof are reached too.
 #pragma once
 
 #include "../parts/scripted_network.hpp"
@@ -37,12 +37,23 @@ inline Seeds nonce_seeds() {
 
 // ----- The listener takes a hello ----------------------------------------------------------------
 
+inline constexpr std::uint64_t removed_id = 4;
+
+/// It lacks the proof. A request to join is addressed to replica 0.
+inline std::string make_hello(std::uint64_t from, std::uint64_t to, std::string_view nonce) {
+    std::string hello;
+    Writer(hello).bytes("node").number(from).number(to).bytes("127.0.0.2:7000").bytes(nonce);
+    return hello;
+}
+
+inline std::string hello_of_member() { return make_hello(2, 1, nonce_seeds().back()); }
+
 inline Seeds hello_seeds() {
     Seeds seeds;
     for (const std::string& nonce : nonce_seeds()) {
-        std::string hello;
-        Writer(hello).bytes("node").number(2).number(1).bytes("127.0.0.2:7000").bytes(nonce);
-        seeds.push_back(hello);
+        std::string hello = make_hello(2, 1, nonce);
+        seeds.insert(seeds.end(),
+                     {hello, make_hello(removed_id, 1, nonce), make_hello(9, 0, nonce)});
         Writer(hello).bytes(std::string(32, 'p'));
         seeds.push_back(hello);
     }
@@ -54,17 +65,26 @@ inline std::uint64_t count_refusals(const TransportCounters& counted) {
            counted.refused_garbage + counted.refused_tls;
 }
 
-inline void send_hello(std::string hello, bool knows_secret) {
+/// An established listener has an identity, and takes requests to join. True: it has admitted the
+/// dialer.
+inline bool send_hello(std::string hello, bool knows_secret, bool is_established) {
     using part_tests::three_voters;
-    constexpr std::uint64_t removed = 4;
     FirstEndpoint first;
     Roster<Address> roster;
-    roster.settle({three_voters, {part_tests::voter(removed)}});
+    roster.settle({three_voters, {part_tests::voter(removed_id)}});
     roster.settle({three_voters});
-    bool is_admitted = false;
+    bool is_admitted = false, asks_to_join = false;
     Listener<Address, ScriptedNetwork> listener(
         first.endpoint, roster,
         {[&](auto&) { is_admitted = true; }, [](auto&, auto) { return true; }, [](ReplicaId) {}});
+    if (is_established) {
+        first.endpoint.introduction.identity = std::string(identity_size, 'i');
+        first.endpoint.introduction.program = {{1, 3, 2}, 2};
+        listener.on_join_request = [&](ReplicaId, const Address&) {
+            asks_to_join = true;
+            return std::string("later");
+        };
+    }
     listener.listen();
 
     transport_tests::IncomingDial dial(2);
@@ -80,17 +100,21 @@ inline void send_hello(std::string hello, bool knows_secret) {
     first.script.pass(first.endpoint.options.handshake_timeout);
 
     EXPECT(dial.end.is_closed != is_admitted);
-    EXPECT(count_refusals(first.endpoint.counters) == (is_admitted ? 0 : 1));
-    if (is_admitted) {
-        EXPECT(knows_secret && said.cluster == "node");
-        EXPECT(said.to == 1 && said.from != 1 && said.from != removed);
-    }
+    EXPECT(count_refusals(first.endpoint.counters) == (is_admitted || asks_to_join ? 0 : 1));
+    if (is_admitted || asks_to_join) EXPECT(knows_secret && said.cluster == "node");
+    if (is_admitted) EXPECT(said.to == 1 && said.from != 1 && said.from != removed_id);
     listener.stop();
     first.script.run();
+    return is_admitted;
 }
 
 inline void run_listener(std::string_view input) {
-    for (const bool knows_secret : {false, true}) send_hello(std::string(input), knows_secret);
+    static const std::string of_member = hello_of_member();
+    const std::string hello(input);
+    send_hello(hello, /*knows_secret=*/false, /*is_established=*/true);
+    send_hello(hello, /*knows_secret=*/true, /*is_established=*/false);
+    const bool is_admitted = send_hello(hello, /*knows_secret=*/true, /*is_established=*/true);
+    EXPECT(is_admitted || hello != of_member);
 }
 
 // ----- The dialer takes a challenge and a welcome ------------------------------------------------
@@ -145,6 +169,7 @@ inline void send_challenge(const std::vector<std::string_view>& frames, bool kno
 }
 
 inline void run_dialer(std::string_view input) {
+    if (input.starts_with(internal::frames::part_magic)) return;  // The target `frames` has parts.
     for (const bool knows_secret : {false, true}) send_challenge(split(input), knows_secret);
 }
 

@@ -315,6 +315,17 @@ TEST_CASE("window_takes_a_late_measurement_for_no_pause") {
     CHECK(cluster.size() == size);
 }
 
+TEST_CASE("window_returns_to_its_resting_size_when_only_late_batches_follow") {
+    Measured cluster;
+    cluster.round_trip(100, 1ms);
+    for (int late = 0; late < 3; ++late) cluster.round_trip(100, 310ms);
+    cluster.window.prepare(cluster.now);
+    CHECK(cluster.size() == 80);
+    cluster.round_trip(100, 310ms);  // Now the last punctual batch is more than a second ago.
+    cluster.window.prepare(cluster.now);
+    CHECK(cluster.size() == 19);
+}
+
 TEST_CASE("window_holds_no_more_than_apply_does_in_time") {
     Measured cluster;
     cluster.round_trip(100, 1ms);

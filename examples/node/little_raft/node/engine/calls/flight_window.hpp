@@ -53,7 +53,7 @@ class FlightWindow {
         if (!is_empty()) return;
         if (now > measured_at_ + memory)
             rest();
-        else if (now > confirmed_at_ + memory)  // Its batches are late, but it has made no pause.
+        else if (now > confirmed_at_ + memory)  // No pause, but no recent load confirms the size.
             size_ = std::min(size_, resting_size());
     }
 
@@ -207,9 +207,9 @@ class FlightWindow {
     }
 
     /// The measured load of several replicas varies with the timing of their batches, so their
-    /// queue often seems to ignore the load. Each such error would lengthen the queue. Near the
-    /// timeout, their windows must first shrink until the cluster is nearly idle.
-    /// A lower bound would starve a slow disk, where each batch waits for two syncs.
+    /// queue often seems to ignore the load. Each such error would lengthen the queue. So that
+    /// estimate is limited to half of the timeout. A smaller limit would starve a slow disk, where
+    /// each batch waits for two syncs.
     Duration plausible_idle_latency(const Timed& timed, Duration timeout) const {
         return timed.replicas() > 1 ? std::max(idle_latency_, timeout / 2) : Duration::max();
     }
