@@ -101,6 +101,13 @@ TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
     CHECK(result.reached.contains("a transfer for a priority"));
 }
 
+// The preferred replica gets the leadership less than 5 s after its disk has stopped hanging.
+TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
+    const RunResult result = run_schedule(locks(), draw_schedule(20261228006718));
+    CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+    CHECK(result.reached.contains("a transfer for a priority"));
+}
+
 // The laws about priorities kill the member whose address is claimed next.
 TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
     const Schedule schedule = draw_option_schedule(20261228002478);

@@ -133,8 +133,12 @@ class PlacementLaws {
                                [&] { return fmt::format("replica {} got two", last.to.value); });
     }
 
+    /// A leader that hands over soon after a slow sync rightly counts as sick. Its clock may be
+    /// slower than the clock that found it healthy, so the transfer waits first.
     void transfer_by_hand() {
         Computer &preferred = *find_leader(), &chosen = *voters_.front();
+        cluster_.run_for(LeaderPlacement::steady_time);
+        if (find_leader() != &preferred) return;
         const Term next_term{preferred.status().raft.term.value + 1};
         world_.tell(fmt::format("transfer to replica {}", chosen.id.value));
         cluster_.clients.administer(preferred, Call::transfer, {chosen.status().raft.id}, 2s);
