@@ -7,6 +7,8 @@ compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 header_groups=(unit protocol simulation kit addons node_parts node_simulation) # These only compute.
 service_groups=(node kv)
 
+export LITTLE_RAFT_HUGE_PAGES=$PWD/.build/huge_pages.so # For tests/build/cached.
+
 # Runs a command; its output is shown only if it fails.
 quietly() {
     local log
@@ -20,6 +22,14 @@ quietly() {
     rm -f "$log"
 }
 
+# A compiler may have the library loaded, so a new file replaces the old file.
+build_huge_pages() {
+    local source=tests/build/huge_pages.cpp draft=$LITTLE_RAFT_HUGE_PAGES.$BASHPID
+    [[ $compiler == g++* && $source -nt $LITTLE_RAFT_HUGE_PAGES ]] || return 0
+    mkdir -p .build
+    "$compiler" -O2 -shared -fPIC "$source" -o "$draft" && mv "$draft" "$LITTLE_RAFT_HUGE_PAGES"
+}
+
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
         asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
@@ -29,6 +39,7 @@ need_for_build() {
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
     tests/build/need "${tools[@]}" || return 1
     command -v "$compiler" >/dev/null || mistake "there is no $compiler on this machine"
+    build_huge_pages
 }
 
 # Runs a build by ninja. Every ten seconds it says how far the build is; the build's own output is shown only if
