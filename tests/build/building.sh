@@ -22,12 +22,15 @@ quietly() {
     rm -f "$log"
 }
 
+# The library only saves time, so a failure to build it is no error. Other processors have another system call.
 # A compiler may have the library loaded, so a new file replaces the old file.
 build_huge_pages() {
     local source=tests/build/huge_pages.cpp draft=$LITTLE_RAFT_HUGE_PAGES.$BASHPID
     [[ $compiler == g++* && $source -nt $LITTLE_RAFT_HUGE_PAGES ]] || return 0
+    [[ $HOSTTYPE == x86_64 || $HOSTTYPE == aarch64 ]] || return 0
     mkdir -p .build
-    "$compiler" -O2 -shared -fPIC "$source" -o "$draft" && mv "$draft" "$LITTLE_RAFT_HUGE_PAGES"
+    "$compiler" -O2 -shared -fPIC "$source" -o "$draft" || return 0
+    mv "$draft" "$LITTLE_RAFT_HUGE_PAGES"
 }
 
 need_for_build() {

@@ -52,8 +52,8 @@ inline Seeds hello_seeds() {
     Seeds seeds;
     for (const std::string& nonce : nonce_seeds()) {
         std::string hello = make_hello(2, 1, nonce);
-        seeds.insert(seeds.end(),
-                     {hello, make_hello(removed_id, 1, nonce), make_hello(9, 0, nonce)});
+        seeds.insert(seeds.end(), {hello, make_hello(removed_id, 1, nonce), make_hello(9, 0, nonce),
+                                   make_hello(removed_id, 0, nonce)});
         Writer(hello).bytes(std::string(32, 'p'));
         seeds.push_back(hello);
     }
@@ -103,6 +103,7 @@ inline bool send_hello(std::string hello, bool knows_secret, bool is_established
     EXPECT(count_refusals(first.endpoint.counters) == (is_admitted || asks_to_join ? 0 : 1));
     if (is_admitted || asks_to_join) EXPECT(knows_secret && said.cluster == "node");
     if (is_admitted) EXPECT(said.to == 1 && said.from != 1 && said.from != removed_id);
+    if (asks_to_join) EXPECT(said.to == 0 && said.from != 0 && said.from != removed_id);
     listener.stop();
     first.script.run();
     return is_admitted;

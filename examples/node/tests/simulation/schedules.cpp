@@ -105,7 +105,7 @@ TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
 TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
     const RunResult result = run_schedule(locks(), draw_schedule(20261228006718));
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
-    CHECK(result.reached.contains("a transfer for a priority"));
+    CHECK(result.reached.contains("a backoff that a transfer has ended"));
 }
 
 // The laws about priorities kill the member whose address is claimed next.

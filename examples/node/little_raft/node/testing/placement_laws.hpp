@@ -133,8 +133,9 @@ class PlacementLaws {
                                [&] { return fmt::format("replica {} got two", last.to.value); });
     }
 
-    /// A leader that hands over soon after a slow sync rightly counts as sick. Its clock may be
-    /// slower than the clock that found it healthy, so the transfer waits first.
+    /// A leader that hands over soon after a slow sync rightly counts as sick. The previous
+    /// leader's clock may be faster, so this leader may still distrust its disk. The transfer waits
+    /// until that has ended.
     void transfer_by_hand() {
         Computer &preferred = *find_leader(), &chosen = *voters_.front();
         cluster_.run_for(LeaderPlacement::steady_time);
@@ -152,6 +153,7 @@ class PlacementLaws {
             [&] { return fmt::format("replica {} has handed back", chosen.id.value); });
         restart(chosen, 500ms);
         restart(preferred, 3s);
+        ++world_.reached["a backoff that a transfer has ended"];
         await_preferred_leader(half_a_backoff, "a leader that has handed over has no backoff");
     }
 

@@ -207,9 +207,9 @@ class FlightWindow {
     }
 
     /// The measured load of several replicas varies with the timing of their batches, so their
-    /// queue often seems to ignore the load. Each such error would lengthen the queue. So that
-    /// estimate is limited to half of the timeout. A smaller limit would starve a slow disk, where
-    /// each batch waits for two syncs.
+    /// queue often seems to ignore the load. Each such error would lengthen the queue. So the
+    /// estimate of the idle latency rises to at most half of the timeout. A smaller limit would
+    /// starve a slow disk, where each batch waits for two syncs.
     Duration plausible_idle_latency(const Timed& timed, Duration timeout) const {
         return timed.replicas() > 1 ? std::max(idle_latency_, timeout / 2) : Duration::max();
     }
