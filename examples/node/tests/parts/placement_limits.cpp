@@ -102,6 +102,19 @@ TEST_CASE("placement_passes_on_a_backoff_without_knowing_a_priority") {
     CHECK(replica.announced_wait(3) == 20);
 }
 
+TEST_CASE("placement_takes_backoffs_only_from_members") {
+    Placing leader;
+    const Notice notice{.backoffs = {{{2}, {1}, 60}}};
+    leader.hear(2, 1);
+    leader.rule.hear({4}, notice, leader.now);
+    SUBCASE("a removed replica") { CHECK(leader.check_when_steady() == 2); }
+    SUBCASE("a replica that has become a learner") {
+        leader.status.progress.push_back({.id = {4}});
+        leader.rule.hear({4}, notice, leader.now);
+        CHECK(leader.check_when_steady() == 0);
+    }
+}
+
 TEST_CASE("placement_needs_five_seconds_of_unbroken_health") {
     Placing leader;
     leader.hear(2, 1);

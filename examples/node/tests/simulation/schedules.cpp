@@ -3,6 +3,7 @@
 #include "little_raft/node/testing/further_schedules.hpp"
 #include "locks.hpp"
 #include "schedule_runs.hpp"
+#include "upgrade_schedules.hpp"
 
 namespace {
 
@@ -104,6 +105,15 @@ TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
 // The preferred replica gets the leadership less than 5 s after its disk has stopped hanging.
 TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
     const RunResult result = run_schedule(locks(), draw_schedule(20261228006718));
+    CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+    CHECK(result.reached.contains("a backoff that a transfer has ended"));
+}
+
+// The straggler hears the beginning of a backoff as a guest, but not its end. Then all members
+// restart, and let the straggler in again.
+TEST_CASE("a_removed_replica_does_not_bring_back_a_backoff") {
+    const Schedule schedule = accounts::draw_straggler_schedule(20261229001709);
+    const RunResult result = run_schedule(locks(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.reached.contains("a backoff that a transfer has ended"));
 }
