@@ -74,8 +74,8 @@ class LeaderPlacement {
         Peer& peer = peers_[from];
         peer.notice = *notice;
         if (notice->condition == PlacementNotice::unfit) peer.healthy_since = never;
-        // A removed replica may have missed the end of a backoff. A new member loses nothing,
-        // because a running backoff is announced again each second.
+        // A removed replica may have missed the end of a backoff. A new member still learns of
+        // every running backoff, because the announcement changes each second.
         if (!little_raft::detail::find_peer(status_.progress, from)) return;
         for (const auto& backoff : notice->backoffs) {
             is_active_ |= backoff.seconds_left > 0;
