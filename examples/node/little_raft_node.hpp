@@ -26,7 +26,6 @@
 #include "little_raft/node/api/leader_work.hpp"
 #include "little_raft/node/engine/engine.hpp"
 #include "little_raft/node/util/deadline.hpp"
-#include "little_raft/node/util/log_thread.hpp"
 #ifndef LITTLE_RAFT_NODE_COMPILED
 #include "little_raft/node/engine/engine_impl.hpp"
 #endif
@@ -285,7 +284,7 @@ class Node {
     };
 
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
-        : options_(prepared(std::move(options))),
+        : options_(node::Engine::prepare(std::move(options))),
           machine_(machine.get()),
           engine_(*options_, service_of(*machine), io, machine) {}
 
@@ -304,12 +303,6 @@ class Node {
             work->set(leadership);
         };
         return service;
-    }
-
-    static std::shared_ptr<const NodeOptions> prepared(NodeOptions options) {
-        if (!options.recovers())
-            options.on_event = node::detail::never_stalling(std::move(options.on_event));
-        return std::make_shared<const NodeOptions>(std::move(options));
     }
 
     /// The working directory may have changed by the time the file is written.

@@ -1,2 +1,5 @@
-// The node's engine, for programs that define LITTLE_RAFT_NODE_COMPILED in all their files.
+// The node's engine. Compile it once, and define LITTLE_RAFT_NODE_COMPILED for your own files.
+#ifndef LITTLE_RAFT_NODE_COMPILED
+#define LITTLE_RAFT_NODE_COMPILED
+#endif
 #include "../little_raft/node/engine/engine_impl.hpp"

@@ -8,7 +8,8 @@
 #include <map>
 #include <set>
 
-#include "../operations/admin_client.hpp"
+#include "../operations/descriptors.hpp"  // Programs get the headers for sockets from here.
+#include "../util/linkage.hpp"
 #include "../util/process.hpp"
 #include "../util/secret_file.hpp"
 #include "options.hpp"
@@ -250,40 +251,6 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     if (!also_secret_file.empty()) options.also_secret = read_secret_file(also_secret_file);
 }
 
-namespace detail {
-
-inline void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
-    for (const NodeProgramFlag& flag : own.flags) {
-        require(flag.usage.starts_with("--"), "'" + flag.usage + "' lacks its --");
-        const bool takes_text = std::holds_alternative<std::string*>(flag.value) ||
-                                std::holds_alternative<std::vector<std::string>*>(flag.value);
-        line.ignore_service_link(flag.name(), takes_text);
-        std::visit([&](auto* value) { line.take(flag.name(), *value); }, flag.value);
-        line.ignore_variable_of(flag.name());
-    }
-}
-
-/// Exits after --admin. A replica's other options have no effect then, so it can be added to that
-/// command line. Unknown ones are refused, or `add ID ADDRESS --learner` would add a voter.
-inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, NodeOptions options) {
-    std::vector<std::string> words;
-    line.take("--admin", words);
-    if (words.empty()) return;
-    bool as_json = false;
-    line.take("--json", as_json);
-    line.use_environment(own.environment_prefix);
-    line.take("--dir", options.directory);
-    line.use_environment({});
-    take_own_flags(line, own);
-    std::string unread;
-    line.take("--secret-file", unread);
-    line.take("--also-secret-file", unread);
-    take_options(std::move(line), options);
-    std::exit(AdminClient(options.program, as_json).run(options.directory, words));
-}
-
-}  // namespace detail
-
 [[noreturn]] inline void exit_for_mistake(const std::string& program, const char* mistake) {
     fmt::print(stderr, "{0}: {1} (see {0} --help)\n", program, mistake);
     std::exit(2);
@@ -294,42 +261,17 @@ inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, Nod
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
 /// own. Exits after --help and --version, with status 2 after a mistake, and with status 1 if a
 /// file is missing, unreadable or empty.
-inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options,
-                                const NodeProgramOptions& own) {
-    node::detail::end_at_signals_as_process_one();
-    options.program = argc > 0 ? argv[0] : "node";
-    std::vector<std::string> words;
-    for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
-        words.emplace_back(argv[i]);
-        if (node::detail::has_flag(own, words.back())) continue;
-        if (words.back() == "--version") {
-            fmt::print("little_raft {}\n", LITTLE_RAFT_VERSION);
-            std::exit(0);
-        }
-        if (words.back() != "--help" && words.back() != "-h") continue;
-        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(),
-                   node::detail::usage_with(options));
-        std::exit(0);
-    }
-    try {
-        node::CommandLine line(words, own);
-        if (!node::detail::has_flag(own, "--admin"))
-            node::detail::maybe_run_admin(line, own, options);
-        line.use_environment(own.environment_prefix);
-        node::detail::take_own_flags(line, own);
-        node::take_options(std::move(line), options);
-    } catch (const std::invalid_argument& mistake) {
-        if (!node::detail::is_about_unavailable_file(mistake))
-            node::exit_for_mistake(options.program, mistake.what());
-        fmt::print(stderr, "{}: {}\n", options.program, mistake.what());
-        std::exit(1);
-    }
-    return options;
-}
+LITTLE_RAFT_NODE_INLINE NodeOptions node_options(int argc, const char* const* argv,
+                                                 NodeOptions options,
+                                                 const NodeProgramOptions& own);
 inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
     return node_options(argc, argv, std::move(options), {});
 }
 
 }  // namespace little_raft
+
+#ifndef LITTLE_RAFT_NODE_COMPILED
+#include "command_line_impl.hpp"
+#endif
 
 #endif  // LITTLE_RAFT_NODE_COMMAND_LINE_HPP

@@ -8,12 +8,7 @@
 
 #include "../api/options.hpp"
 #include "../api/request.hpp"
-
-#ifdef LITTLE_RAFT_NODE_COMPILED
-#define LITTLE_RAFT_NODE_INLINE
-#else
-#define LITTLE_RAFT_NODE_INLINE inline
-#endif
+#include "../util/linkage.hpp"
 
 namespace asio {
 class io_context;
@@ -23,6 +18,9 @@ namespace little_raft::node {
 
 class Engine {
  public:
+    /// The options as a Node keeps them: the default hook gets a thread for its lines.
+    LITTLE_RAFT_NODE_INLINE static std::shared_ptr<const NodeOptions> prepare(NodeOptions options);
+
     /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive for the loop.
     LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
                                    asio::io_context* io, std::shared_ptr<void> machine = {});

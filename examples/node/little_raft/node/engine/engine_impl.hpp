@@ -6,7 +6,8 @@
 #include <asio/signal_set.hpp>
 #include <csignal>
 
-#include "../api/command_line.hpp"
+#include "../api/command_line_impl.hpp"
+#include "../util/log_thread.hpp"
 #include "../util/mailbox.hpp"  // Programs written for version 0.1.0b get it from here.
 #include "../util/process.hpp"
 #include "engine.hpp"
@@ -101,6 +102,11 @@ struct Engine::Parts {
 };
 
 // NOLINTBEGIN(misc-definitions-in-headers): they are inline, or engine.cpp alone includes them.
+LITTLE_RAFT_NODE_INLINE std::shared_ptr<const NodeOptions> Engine::prepare(NodeOptions options) {
+    if (!options.recovers()) options.on_event = detail::never_stalling(std::move(options.on_event));
+    return std::make_shared<const NodeOptions>(std::move(options));
+}
+
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
                                        asio::io_context* io, std::shared_ptr<void> machine) {
     const bool is_program = !options.program.empty();

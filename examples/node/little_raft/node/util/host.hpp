@@ -6,6 +6,7 @@
 #include <future>
 
 #include "crypto.hpp"
+#include "deadline.hpp"
 #include "limits.hpp"
 #include "little_raft.hpp"
 #include "watchdog.hpp"
@@ -38,11 +39,7 @@ struct SystemHost {
     using Watchdog = detail::Watchdog;
 
     static Time now() { return Clock::now(); }
-    static Time coarse_now() {
-        timespec time{};
-        ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
-        return Time(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
-    }
+    static Time coarse_now() { return read_coarse_clock(); }
     static std::chrono::system_clock::time_point wall_time() {
         return std::chrono::system_clock::now();
     }
