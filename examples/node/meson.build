@@ -40,7 +40,9 @@ little_raft_node_testing_dep = declare_dependency(
     compile_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
     link_with: static_library(
         'little_raft_node_testing',
-        'little_raft_node/simulation.cpp',
+        'little_raft_node/simulation/clusters.cpp',
+        'little_raft_node/simulation/loop.cpp',
+        'little_raft_node/simulation/records.cpp',
         cpp_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
         dependencies: little_raft_node_dep,
         build_by_default: false,

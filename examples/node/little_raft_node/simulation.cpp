@@ -1,6 +1,5 @@
-// With LITTLE_RAFT_NODE_TESTING_COMPILED, the simulation is compiled here, once.
-#include "../little_raft/node/testing/idleness_impl.hpp"
-#include "../little_raft/node/testing/record_files_impl.hpp"
-#include "../little_raft/node/testing/scenario_impl.hpp"
-#include "../little_raft/node/testing/scripted_cluster_impl.hpp"
-#include "../little_raft/node/testing/search_impl.hpp"
+// With LITTLE_RAFT_NODE_TESTING_COMPILED, the simulation is compiled once. Compile either this
+// file, or the three files below, which can be compiled in parallel.
+#include "simulation/clusters.cpp"
+#include "simulation/loop.cpp"
+#include "simulation/records.cpp"

@@ -5,11 +5,11 @@
 
 #include <numeric>
 
-#include "../engine/loop.hpp"
-#include "../engine/offline.hpp"
+#include "../engine/state/replicated_state.hpp"
 #include "durability_laws.hpp"
 #include "observed_machine.hpp"
 #include "release_machine.hpp"
+#include "simulated_loop.hpp"
 #include "simulated_network.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -28,8 +28,7 @@ struct Run {
     const Deployment deployment;
     const std::unique_ptr<WatchedMachine> owned_machine;
     WatchedMachine& machine = *owned_machine;
-    SimulatedExecutor context;
-    std::optional<BasicLoop<SimulatedEnvironment>> loop;
+    std::optional<SimulatedLoop> loop;
     Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
     bool has_ended = false;
     bool has_lost_directory = false;
@@ -142,9 +141,8 @@ class Computer {
         std::pair<bool, std::string> result;
         try {
             const std::unique_ptr<WatchedMachine> machine = make_machine(false);
-            const OfflineResult said =
-                detail::run_offline<SimulatedEnvironment>(options, machine->service());
-            result = {!said.found_damage && offline_->is_alive, said.text};
+            result = run_simulated_offline(options, machine->service());
+            result.first = result.first && offline_->is_alive;
         } catch (const std::exception& failure) {
             result = {false, failure.what()};
         }
@@ -167,8 +165,7 @@ class Computer {
         run_->machine.save_time = [this] { return std::exchange(next_save_takes, {}); };
         const InProcess in_process(run_->process.get());
         try {
-            run_->loop.emplace(run_->context, checked(options(repeats_first_command_line)),
-                               run_->machine.service(),
+            run_->loop.emplace(options(repeats_first_command_line), run_->machine.service(),
                                [run = run_.get()] { run->has_ended = true; });
             on_started();
             return {};

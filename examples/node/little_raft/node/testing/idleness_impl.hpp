@@ -167,7 +167,7 @@ class IdleRun {
     IdleFigures figures_;
 };
 
-// NOLINTNEXTLINE(misc-definitions-in-headers): it is inline, or simulation.cpp alone includes it.
+// NOLINTNEXTLINE(misc-definitions-in-headers): it is inline, or one source file includes it.
 LITTLE_RAFT_NODE_TESTING_INLINE IdleFigures run_idle_cluster(Setup setup) {
     setup.uses_time = true;
     return IdleRun(setup).run();

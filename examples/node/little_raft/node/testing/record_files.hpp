@@ -1,5 +1,4 @@
-// Writes and checks the record of a release. record_files_impl.hpp defines these functions: inline,
-// or with LITTLE_RAFT_NODE_TESTING_COMPILED once, in simulation.cpp.
+// Writes and checks the record of a release. record_files_impl.hpp defines these functions.
 #ifndef LITTLE_RAFT_NODE_TESTING_RECORD_FILES_HPP
 #define LITTLE_RAFT_NODE_TESTING_RECORD_FILES_HPP
 

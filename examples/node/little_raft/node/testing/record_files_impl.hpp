@@ -49,7 +49,7 @@ inline std::string record_and_write(const Subject& subject, const std::filesyste
         "a new name, or delete the file if that release was never deployed");
 }
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
     const Subject& subject, const std::filesystem::path& file,
     const testing::NodeRecordSettings& settings) {

@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_ROLLBACK_LAWS_HPP
 #define LITTLE_RAFT_NODE_ROLLBACK_LAWS_HPP
 
+#include "../storage/origin.hpp"
+#include "../util/acknowledgement.hpp"
 #include "computer.hpp"
 
 namespace little_raft::node::detail::simulation {

@@ -153,7 +153,7 @@ inline std::string to_text(const LoadFigures& load) {
         fmt::join(load.answered_by_second, " "), fmt::join(slowest, " "));
 }
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE Figures run_scenario(const Scenario& scenario) {
     return ScenarioRun(scenario).run();
 }

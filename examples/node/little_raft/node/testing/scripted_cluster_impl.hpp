@@ -25,7 +25,7 @@ struct ScriptedCluster::Parts {
     std::deque<SteadyClients> loads;
 };
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE ScriptedCluster::ScriptedCluster(const Setup& setup,
                                                                  std::uint64_t seed)
     : parts_(std::make_unique<Parts>(setup, seed)) {}

@@ -1,16 +1,10 @@
-// Runs schedules until one breaks a law. search_impl.hpp defines it: inline, or with
-// LITTLE_RAFT_NODE_TESTING_COMPILED once, in simulation.cpp.
+// Runs schedules until one breaks a law. search_impl.hpp defines it.
 #ifndef LITTLE_RAFT_NODE_SEARCH_HPP
 #define LITTLE_RAFT_NODE_SEARCH_HPP
 
+#include "linkage.hpp"
 #include "schedule.hpp"
 #include "subject.hpp"
-
-#ifdef LITTLE_RAFT_NODE_TESTING_COMPILED
-#define LITTLE_RAFT_NODE_TESTING_INLINE
-#else
-#define LITTLE_RAFT_NODE_TESTING_INLINE inline
-#endif
 
 namespace little_raft::node::detail::simulation {
 

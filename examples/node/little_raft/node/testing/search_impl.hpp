@@ -44,7 +44,7 @@ inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
     return by_template ? by_template->finish() : Finale(cluster).run();
 }
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or simulation.cpp alone includes them.
+// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
                                                        const Schedule& schedule, bool is_verbose) {
     SimulatedCluster cluster(subject, schedule, is_verbose);
