@@ -2,18 +2,18 @@
 set(arguments_of_counter "+3" "-1" "*2" "+10")
 foreach(name IN ITEMS bring_your_own_test counter exactly_once)
     set(target little_raft_example_${name})
-    little_raft_add_test(example_${name} addons ${target} ${target} ${arguments_of_${name}})
+    little_raft_add_test(example_${name} addons ${target} ../examples/${name}.cpp ${target} ${arguments_of_${name}})
     set_tests_properties(example_${name} PROPERTIES TIMEOUT 120 RUN_SERIAL TRUE)
 endforeach()
 
 # That the bug is found is the test.
 set(target little_raft_example_bring_your_own_test)
-little_raft_add_test(example_bring_your_own_test_bug addons ${target} ${target} --bug)
+little_raft_add_test(example_bring_your_own_test_bug addons ${target} ../examples/bring_your_own_test.cpp ${target} --bug)
 set_tests_properties(example_bring_your_own_test_bug PROPERTIES
                      TIMEOUT 120 PASS_REGULAR_EXPRESSION "State Machine Safety is broken")
 
 set(target little_raft_example_replicated_sqlite)
 if(TARGET ${target} AND Python3_FOUND)
-    little_raft_add_test(example_replicated_sqlite addons ${target}
+    little_raft_add_test(example_replicated_sqlite addons ${target} addons/replicated_sqlite.py
                          Python3::Interpreter "${CMAKE_CURRENT_LIST_DIR}/replicated_sqlite.py" $<TARGET_FILE:${target}>)
 endif()

@@ -73,11 +73,12 @@ show_progress() {
     done
 }
 
-# Sets build_dir.
-configure() {
+# Sets build_dir. The tests, files and folders that are named get programs without the other files.
+configure() { # [NAME...]
     need_for_build || return 1
     build_dir=.build/$compiler-$stdlib-cxx$std-$build_type${sanitize:+-$sanitize}
-    local flags=() rapidcheck=ON python
+    local flags=() rapidcheck=ON python chosen
+    chosen=$(IFS=";" && echo "$*")
     if [[ $stdlib == libc++ ]]; then
         flags+=(-stdlib=libc++)
         rapidcheck=OFF
@@ -91,13 +92,16 @@ configure() {
     quietly cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
         -DCMAKE_CXX_FLAGS="${flags[*]}" -DCMAKE_BUILD_TYPE="$build_type" -DCMAKE_CXX_FLAGS_QUICK=-O0 \
         -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -DPython3_EXECUTABLE="$python" \
-        -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON
+        -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON \
+        -DLITTLE_RAFT_CHOSEN="$chosen"
 }
 
-# Of the tests with these names or in these groups: 1 their names, 2 their groups, 3 their targets.
+# Of the tests with these names, or in these groups, files or folders: 1 their names, 2 their groups, 3 their targets.
 look_up() { # COLUMN NAME...
-    awk -v column="$1" -v names=" ${*:2} " 'index(names, " " $1 " ") || index(names, " " $2 " ") { print $column }' \
-        "$build_dir/tests.txt" | sort -u
+    awk -v column="$1" -v names="${*:2}" '
+        BEGIN { split(names, wanted) }
+        { for (i in wanted) if ($1 == wanted[i] || $2 == wanted[i] || index($4 "/", wanted[i] "/") == 1) print $column }
+    ' "$build_dir/tests.txt" | sort -u
 }
 
 build_targets() {
@@ -120,7 +124,7 @@ need_for_groups() { # GROUP...
     local group
     for group; do
         case $group in
-            clients) quietly examples/kv/tests/clients/install .build/kv-clients ;;
+            clients) quietly tests/kv/clients/install .build/kv-clients ;;
             docs) tests/build/need clang++ cloc deb:curl deb:libprotobuf-dev deb:nlohmann-json3-dev deb:systemd ;;
             monitoring) tests/build/need deb:chromium deb:prometheus ;;
             packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file deb:git ;;

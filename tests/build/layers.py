@@ -30,8 +30,6 @@ def layer_of(header: Path) -> Path:
 
 def mistakes_in(root: Path, layers: list[Path]) -> Iterator[str]:
     for header in sorted(root.rglob("*.hpp")):
-        if header.is_relative_to(root / "tests"):
-            continue
         if layer_of(header) not in layers:
             yield f"{header} is in no layer"
             continue

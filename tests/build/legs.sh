@@ -93,7 +93,7 @@ leg_compat() {
 leg_kubernetes() {
     configure
     build_targets node_service
-    tests/kubernetes/run "$build_dir/tests/node/node_service"
+    tests/kubernetes/run "$build_dir/tests/node/processes/node_service"
 }
 
 leg_workloads() {

@@ -14,17 +14,17 @@ function(read_together unit)
 endfunction()
 
 set(node examples/node)
-set(simulation examples/node/tests/simulation)
+set(simulation tests/node/simulation)
 read_together(simulation
               ${node}/little_raft_node/engine ${node}/little_raft_node/simulation ${simulation}/checks ${simulation}/databases
               ${simulation}/idle ${simulation}/load ${simulation}/overload ${simulation}/priorities ${simulation}/records
               ${simulation}/schedules ${simulation}/soak ${simulation}/terms ${simulation}/upgrades)
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
-              examples/sqlite_store/tests/check)
+              tests/examples/sqlite_store/check)
 read_together(node_benchmarks
               tests/bench/node/idle tests/bench/node/node tests/bench/node/overload_node tests/bench/node/large
-              examples/rocks_store/main examples/rocks_store/tests/check)
+              examples/rocks_store/main tests/examples/rocks_store/check)
 read_together(kit
               tests/simulation/soak tests/simulation/cluster_properties tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability

@@ -5,7 +5,7 @@ add_custom_target(little_raft_documented DEPENDS little_raft_kv_server little_ra
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"
      "${PROJECT_SOURCE_DIR}/examples/*.md" "${PROJECT_SOURCE_DIR}/tests/*.md")
 foreach(page IN ITEMS README.md ${pages})
-    little_raft_add_test(docs.${page} docs little_raft_documented
+    little_raft_add_test(docs.${page} docs little_raft_documented run
                          Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}" ${page})
 endforeach()
 
@@ -14,6 +14,6 @@ target_link_libraries(little_raft_registry PRIVATE little_raft_test_settings)
 set(script "${PROJECT_SOURCE_DIR}/tests/addons/registry.py")
 little_raft_find_cases(cases "${script}")
 foreach(name IN LISTS cases)
-    little_raft_add_test(registry.${name} registry little_raft_registry
+    little_raft_add_test(registry.${name} registry little_raft_registry "${script}"
                          Python3::Interpreter "${script}" $<TARGET_FILE:little_raft_registry> ${name})
 endforeach()

@@ -53,7 +53,7 @@ def without_apt_get(block: str) -> str:
 
 
 def check_unit(text: str) -> None:
-    """No service manager runs. examples/node/tests/deployment.py runs ExecStart, and stops the program with SIGTERM."""
+    """No service manager runs. tests/node/processes/deployment.py runs ExecStart, and stops the program with SIGTERM."""
     [unit] = re.findall(r"^```ini\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     [name] = re.findall(r"^sudo systemctl enable --now (\S+)$", text, re.MULTILINE)
     [program] = re.findall(r"^ExecStart=/(\S+)", unit, re.MULTILINE)

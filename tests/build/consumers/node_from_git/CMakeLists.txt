@@ -1,4 +1,4 @@
-# The project in examples/guide/building.md. examples/node/tests/consumers builds it.
+# The project in examples/guide/building.md. tests/node/consumers builds it.
 cmake_minimum_required(VERSION 3.21)
 project(locks LANGUAGES CXX)
 

@@ -1,1 +1,0 @@
-little_raft_add_store_tests(rocks_store little_raft_rocksdb)

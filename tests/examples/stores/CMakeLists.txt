@@ -1,0 +1,30 @@
+# Adds the tests of an example store as the group STORE: STORE.NAME for each test of crashes.py, and STORE.check_node for
+# STORE_check.cpp. The last arguments are the libraries of its database.
+function(little_raft_add_store_tests store)
+    set(program little_raft_${store})
+    set(script "${CMAKE_CURRENT_SOURCE_DIR}/crashes.py")
+    target_link_libraries(${program} PRIVATE little_raft_test_settings)
+    little_raft_find_cases(cases "${script}")
+    foreach(name IN LISTS cases)
+        little_raft_add_test(${store}.${name} ${store} ${program} crashes.py
+                             Python3::Interpreter "${script}" $<TARGET_FILE:${program}> ${name})
+        set_tests_properties(${store}.${name} PROPERTIES SKIP_RETURN_CODE 77)
+    endforeach()
+
+    add_executable(${store}_check ${store}_check.cpp)
+    target_link_libraries(${store}_check PRIVATE little_raft::node_testing little_raft_test_main ${ARGN})
+    little_raft_add_test(${store}.check_node ${store} ${store}_check ${store}_check.cpp ${store}_check)
+endfunction()
+
+if(TARGET little_raft_rocks_store)
+    little_raft_add_store_tests(rocks_store little_raft_rocksdb)
+endif()
+if(TARGET little_raft_sqlite_store)
+    find_package(SQLite3 REQUIRED)
+    little_raft_add_store_tests(sqlite_store SQLite::SQLite3 little_raft_test_paths)
+    target_link_libraries(little_raft_sqlite_store_v2 PRIVATE little_raft_test_settings)
+    add_custom_target(little_raft_sqlite_stores DEPENDS little_raft_sqlite_store little_raft_sqlite_store_v2)
+    little_raft_add_test(sqlite_store.upgrade sqlite_store little_raft_sqlite_stores sqlite_upgrade.py
+                         Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/sqlite_upgrade.py"
+                         $<TARGET_FILE:little_raft_sqlite_store> $<TARGET_FILE:little_raft_sqlite_store_v2>)
+endif()

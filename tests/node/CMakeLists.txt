@@ -1,0 +1,83 @@
+# The folders api to util mirror the node's folders, and have a file for each part. Such a file NAME.cpp is the CTest test
+# node_parts.NAME, which starts no thread and does not wait for real time. If it has the line "// Group: node", each of its
+# test cases is a CTest test node.CASE instead, and runs in a process of its own. So do all test cases in nodes/.
+find_path(little_raft_boost_dir boost/container/string.hpp)
+find_path(little_raft_msgpack_dir msgpack.hpp) # An independent reader and writer of the node's format.
+mark_as_advanced(little_raft_boost_dir little_raft_msgpack_dir)
+if(NOT little_raft_boost_dir OR NOT little_raft_msgpack_dir)
+    message(STATUS "The node's tests are left out: they need Boost's headers and msgpack-cxx "
+                   "(Debian, Ubuntu: libboost-dev libmsgpack-cxx-dev)")
+    return()
+endif()
+
+foreach(target IN ITEMS little_raft_node_compiled little_raft_task_queue)
+    if(TARGET ${target})
+        target_link_libraries(${target} PRIVATE little_raft_test_settings)
+    endif()
+endforeach()
+
+add_library(node_test_settings INTERFACE)
+target_include_directories(node_test_settings SYSTEM INTERFACE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
+target_compile_definitions(node_test_settings INTERFACE LITTLE_RAFT_NODE_COMPILED LITTLE_RAFT_NODE_TESTING_COMPILED)
+target_link_libraries(node_test_settings INTERFACE little_raft::node little_raft::testing little_raft_test_settings)
+
+include(fixtures/fixtures.cmake)
+
+function(little_raft_order_exceptions target)
+    if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread" AND NOT CMAKE_CXX_FLAGS MATCHES "-stdlib=libc")
+        target_sources(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests/support/ordered_exceptions.cpp")
+        target_link_options(${target} PRIVATE LINKER:--wrap=__cxa_end_catch
+                            LINKER:--wrap=_ZNSt15__exception_ptr13exception_ptr10_M_releaseEv)
+    endif()
+endfunction()
+
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER sources EXCLUDE REGEX "/tests/node/(fixtures|fuzz|power|processes|simulation)/[^/]+$")
+foreach(source IN LISTS sources)
+    file(STRINGS "${source}" is_in_group_node REGEX "^// Group: node$")
+    if(is_in_group_node OR source MATCHES "/nodes/[^/]+$")
+        little_raft_find_cases(cases "${source}")
+        list(TRANSFORM cases PREPEND node. OUTPUT_VARIABLE names)
+        little_raft_share_program(program node_tests "${source}" ${names})
+        foreach(case IN LISTS cases)
+            little_raft_add_test(node.${case} node ${program} "${source}" ${program} --test-case=${case})
+        endforeach()
+    else()
+        cmake_path(GET source STEM name)
+        file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${source}")
+        little_raft_share_program(program node_parts "${source}" node_parts.${name})
+        little_raft_add_test(node_parts.${name} node_parts ${program} "${source}" ${program} "--source-file=*${path}")
+    endif()
+endforeach()
+
+foreach(program IN LISTS little_raft_shared_programs)
+    set(sources ${sources_of_${program}})
+    add_executable(${program})
+    target_link_libraries(${program} PRIVATE little_raft_test_main)
+    little_raft_link_what_is_included(${program} ${sources})
+    little_raft_order_exceptions(${program})
+    # This file specializes a template of the node and checks the names of types, so it needs its own namespaces.
+    set(two_programs "${CMAKE_CURRENT_SOURCE_DIR}/nodes/two_programs.cpp")
+    if(two_programs IN_LIST sources)
+        list(REMOVE_ITEM sources "${two_programs}")
+        target_sources(${program} PRIVATE "${two_programs}")
+    endif()
+    little_raft_add_unit(${program} ${program} tests ${sources})
+endforeach()
+unset(little_raft_shared_programs)
+
+if(LITTLE_RAFT_EXTENDED_TESTS)
+    foreach(way IN ITEMS cmake meson missing)
+        little_raft_add_test(node.consumer_${way} packaging little_raft_node_compiled consumers
+                             "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} $<TARGET_FILE:little_raft_node_compiled>)
+    endforeach()
+endif()
+
+add_subdirectory(processes)
+add_subdirectory(simulation)
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # Its disk replaces functions that sanitizers replace, too.
+    add_subdirectory(power)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    add_subdirectory(fuzz)
+endif()

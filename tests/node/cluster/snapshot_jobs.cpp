@@ -1,0 +1,194 @@
+// The thread that saves or loads a state, and the adapter that tells a Replica what became of it.
+#include "little_raft/node/cluster/snapshot_adapter.hpp"
+#include "little_raft/node/cluster/snapshot_job.hpp"
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace part_tests;
+using Job = SnapshotJob<SimulatedDisk>;
+
+/// Notes the adapter's calls. The test decides how a save ends.
+struct NotingMachine : SnapshotAdapter<NotingMachine, Proposal, SimulatedDisk> {
+    NotingMachine(Storage& storage, const LoopSignals& signals)
+        : SnapshotAdapter(storage, signals, {},
+                          [](StreamReader& in) { return std::string(in.raw(2)); }) {}
+    using SnapshotAdapter::add_replay_steps;
+    using SnapshotAdapter::stop_transfers;
+
+    void begin_save(std::shared_ptr<Storage::Draft> draft,
+                    const std::function<void(Storage::Draft&)>& install) {
+        if (failure) std::rethrow_exception(failure);
+        draft->write(0, "own state");
+        draft->finish();
+        install(*draft);
+    }
+    std::optional<std::uint64_t> take_saved_size() {
+        if (failure) std::rethrow_exception(failure);
+        return std::exchange(saved_size, std::nullopt);
+    }
+    void give_up_save() { calls += "gives up, "; }
+    void load_stored(const Storage::OpenSnapshot& snapshot) {
+        calls += fmt::format("has {} bytes", snapshot->size());
+    }
+    void begin_load(const Storage::OpenSnapshot& snapshot, std::string_view front) {
+        if (failure) std::rethrow_exception(failure);
+        calls += fmt::format("loads {} bytes from {}", snapshot->size(), front);
+    }
+
+    std::string calls;
+    std::optional<std::uint64_t> saved_size;
+    std::exception_ptr failure;
+};
+
+struct Adapting {
+    void begin_save() { machine.create_snapshot({7}, {2}, {three_voters}); }
+    bool offer() {
+        return machine.append_raft_chunk(
+            received, {{{3}, {9}}, 0, StreamedSnapshot::of_chunk("leader's state"), true});
+    }
+    void receive() {
+        offer();
+        process.run_for(1s);
+        REQUIRE(offer());
+    }
+    std::uint64_t stored_index() {
+        storage.sync_and_wait();
+        const auto stored = storage.snapshots().latest();
+        return stored ? stored->head().last_included.index.value : 0;
+    }
+
+    SimulatedProcess process;
+    NotingMachine::Storage storage{{.directory = "/data", .id = {1}, .on_event = {}}, [] {}};
+    std::string fault;
+    NotingMachine machine{storage, {[] {}, [this](const std::string& why) { fault = why; }}};
+    StreamedSnapshot received;
+};
+
+}  // namespace
+
+TEST_CASE("snapshot_job_frees_its_work_and_cleans_up_before_it_ends_and_wakes") {
+    for (const bool throws : {false, true}) {
+        SimulatedProcess process;
+        std::string steps;
+        std::shared_ptr<void> held(nullptr, [&](void*) { steps += "free "; });
+        std::optional<Job> job;
+        const auto note = [&](const char* step) {
+            steps += std::string(job->has_ended() ? "end " : "") + step;
+        };
+        job.emplace(
+            "works", 0,
+            [&, kept = std::move(held)](JobProgress&) {
+                note("work ");
+                if (throws) throw 7;
+            },
+            [&] { note("clean "); }, [&] { note("wake"); });
+        CHECK(!job->has_ended());
+        process.run_for(1s);
+        CHECK(steps == "work free clean end wake");
+        if (throws) CHECK_THROWS_AS(job->rethrow_failure(), int);
+        if (!throws) CHECK_NOTHROW(job->rethrow_failure());
+    }
+}
+
+TEST_CASE("snapshot_job_that_is_cancelled_ends_after_its_next_block") {
+    SimulatedProcess process;
+    int blocks = 0, expected = 1;
+    const auto work = [&](JobProgress& progress) {
+        while (blocks < 3) progress.counter()(static_cast<std::uint64_t>(++blocks));
+    };
+    const auto nothing = [] {};
+    std::optional<Job> job(std::in_place, "works", 0u, work, nothing, nothing);
+    SUBCASE("by a call") { job->cancel(); }
+    SUBCASE("by its destructor") { job.reset(); }
+    SUBCASE("but not otherwise") { expected = 3; }
+    process.run_for(1s);
+    CHECK(blocks == expected);
+}
+
+TEST_CASE("snapshot_job_reports_each_step_of_progress_once") {
+    SimulatedProcess process;
+    RecordedLog log;
+    const auto nothing = [] {};
+    Job job(
+        "works", 9'000'000, [](JobProgress& progress) { progress.counter()(2'000'000); }, nothing,
+        nothing);
+    CHECK(!job.report(process.now(), log.logger()));
+    process.run_for(1s);
+    CHECK((job.report(process.now(), log.logger()) && job.bytes_done() == 2'000'000));
+    CHECK(log.lines.empty());
+    CHECK(!job.report(process.now() + 5s, log.logger()));
+    CHECK(log.count("works: 2 MB of 9 MB") == 1);
+}
+
+TEST_CASE("adapter_reports_a_save_with_its_size_and_the_work_since_its_beginning") {
+    Adapting replica;
+    NotingMachine& machine = replica.machine;
+    machine.add_replay_steps(100);
+    replica.begin_save();
+    machine.add_replay_steps(20);
+    machine.add_replay_steps(3);
+    CHECK((!machine.sync_snapshot() && machine.snapshot_facts().replay_steps == 123));
+    CHECK(machine.snapshot_failures().hangs(replica.process.now() + 1min));
+    machine.saved_size = 9;
+    CHECK(machine.sync_snapshot().value() == 9);
+    CHECK((machine.snapshot_facts().size == 9 && machine.snapshot_facts().replay_steps == 23));
+    CHECK(!machine.sync_snapshot());
+
+    const auto saved = machine.get_snapshot().value();
+    CHECK((saved.last_included.term.value == 2 && saved.last_included.index.value == 7));
+    CHECK(describe_members(saved.membership.members) == "1 2 3");
+    CHECK(!machine.read_raft_chunk(saved.data, 4, 3));
+    replica.process.run_for(1s);
+    CHECK(machine.read_raft_chunk(saved.data, 4, 3).value().chunk == "sta");
+}
+
+TEST_CASE("adapter_stops_the_replica_only_for_a_save_that_cannot_succeed_later") {
+    for (const bool at_beginning : {false, true}) {
+        for (const int code : {0, ENOSPC, EIO}) {
+            Adapting replica;
+            NotingMachine& machine = replica.machine;
+            if (!at_beginning) replica.begin_save();
+            machine.failure = code == 0 ? std::make_exception_ptr(std::runtime_error("machine"))
+                                        : std::make_exception_ptr(DiskError::of_code("disk", code));
+            if (at_beginning) replica.begin_save();
+            if (!at_beginning) CHECK(!machine.sync_snapshot());
+            CHECK(machine.has_raft_snapshot_failed() == (code != EIO));
+            CHECK(replica.fault.empty() == (code != EIO));
+            CHECK(!machine.snapshot_failures().hangs(replica.process.now() + 1h));
+        }
+    }
+}
+
+TEST_CASE("adapter_loads_the_stored_snapshot_at_the_start_and_a_leaders_afterwards") {
+    Adapting replica;
+    NotingMachine& machine = replica.machine;
+    replica.begin_save();
+    machine.set_snapshot(machine.get_snapshot().value());
+    CHECK(std::exchange(machine.calls, {}) == "has 9 bytes");
+    CHECK(machine.snapshot_facts().size == 9);
+    machine.started();
+    replica.receive();
+    SUBCASE("that is stored") {
+        machine.set_snapshot({{{3}, {9}}, replica.received});
+        CHECK(machine.calls == "gives up, loads 14 bytes from le");
+        CHECK((replica.stored_index() == 9 && machine.snapshot_facts().size == 14));
+    }
+    SUBCASE("that is not stored if the machine refuses it") {
+        machine.failure = std::make_exception_ptr(std::runtime_error("of another program"));
+        CHECK_THROWS(machine.set_snapshot({{{3}, {9}}, replica.received}));
+        CHECK(replica.stored_index() == 7);
+    }
+}
+
+TEST_CASE("adapter_stops_the_transfers_in_both_directions") {
+    Adapting replica;
+    replica.begin_save();
+    const auto sent = replica.machine.get_snapshot().value();
+    replica.machine.read_raft_chunk(sent.data, 0, 100);
+    replica.offer();
+    replica.machine.stop_transfers();
+    replica.process.run_for(1s);
+    CHECK(!replica.offer());
+    CHECK(!replica.machine.read_raft_chunk(sent.data, 0, 100));
+}

@@ -1,0 +1,194 @@
+// StreamWriter and StreamReader at their edges: the ends of blocks, of structs and of the input,
+// and the standard streams on top of them.
+#include "little_raft/node/codec/codec.hpp"
+#include "little_raft/node/codec/iostreams.hpp"
+#include "tests/node/fixtures/parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+using namespace std::string_literals;
+
+struct Written {
+    explicit Written(StreamLimits limits)
+        : out(
+              [this](std::uint64_t at, std::string_view piece) {
+                  bytes.resize(std::max<std::size_t>(bytes.size(), at + piece.size()));
+                  bytes.replace(at, piece.size(), piece);
+                  ++writes;
+              },
+              limits) {}
+
+    std::string bytes;
+    int writes = 0;
+    StreamWriter out;
+};
+
+const std::string huge(huge_struct_begin);
+
+void take_nothing(StreamReader&) {}
+
+}  // namespace
+
+TEST_CASE("stream_writer_holds_less_than_a_block") {
+    const std::function<void(StreamWriter&)> steps[] = {
+        [](StreamWriter& out) { out.number(1); }, [](StreamWriter& out) { out.raw("x"); },
+        [](StreamWriter& out) { out.bytes("x"); }, [](StreamWriter& out) { out.nested([] {}); },
+        [](StreamWriter& out) { out.raw(std::string(19, 'x')); }};
+    for (const auto& step : steps) {
+        Written written({.block_bytes = 8});
+        for (int count = 0; count < 20; ++count) {
+            step(written.out);
+            CHECK(written.out.size() - written.bytes.size() < 8);
+        }
+        CHECK(written.writes <= static_cast<int>(written.out.size() / 8));
+        written.out.flush();
+        CHECK(written.bytes.size() == written.out.size());
+        const int writes = written.writes;
+        written.out.flush();
+        CHECK(written.writes == writes);
+    }
+}
+
+TEST_CASE("stream_writer_marks_a_struct_as_huge_from_its_limit_on") {
+    const auto struct_of = [](const std::string& body, std::size_t block_bytes) {
+        Written written({block_bytes, true, /*huge_from=*/4});
+        written.out.number(7).nested([&] { written.out.raw(body); }).flush();
+        return written.bytes;
+    };
+    CHECK(struct_of("abc", 100) == "\7\xc4\3abc");
+    CHECK(struct_of("abc", 1) == "\7\xc6\0\0\0\3abc"s);
+    CHECK(struct_of("abcd", 100) == "\7" + huge + "abcd\xc0");
+    CHECK(struct_of("abcd", 1) == "\7" + huge + "abcd\xc0");
+}
+
+TEST_CASE("stream_reader_fails_for_good") {
+    const std::pair<std::string, std::function<void(StreamReader&)>> wrongs[] = {
+        {"\3", [](StreamReader& in) { in.number_below(3); }},
+        {"\xc4\1a", [](StreamReader& in) { in.number(); }},
+        {"\1", [](StreamReader& in) { in.bytes(); }},
+        {"\xc4\2ab", [](StreamReader& in) { CHECK(in.bytes(1).empty()); }},
+        {"\xc4\3", [](StreamReader& in) { CHECK(in.bytes().empty()); }},
+        {"\xc4\1\xcc", [](StreamReader& in) { in.nested(take_nothing); }},
+        {"\xc4\2\xc4\1", [](StreamReader& in) { in.nested(take_nothing); }},
+        {"\xc4\0"s,
+         [](StreamReader& in) { in.nested([](StreamReader& inner) { inner.number(); }); }},
+        {huge + "\1", [](StreamReader& in) { in.nested(take_nothing); }}};
+    for (const auto& [head, take] : wrongs) {
+        const std::string bytes = head + "\5\5";
+        StreamReader in(bytes);
+        take(in);
+        CHECK((in.failed() && !in.complete() && !in.has_more()));
+        CHECK((in.remaining() == 0 && in.number() == 0 && in.raw(1).empty()));
+    }
+    StreamReader in("\2\xc4\2ab\5");
+    CHECK(in.number_below(3) == 2);
+    CHECK(in.bytes(2) == "ab");
+    CHECK((in.offset() == 5 && in.remaining() == 1 && !in.complete()));
+    CHECK((in.number() == 5 && in.complete()));
+}
+
+TEST_CASE("stream_reader_takes_the_end_of_a_huge_struct_only_within_one") {
+    const std::string bytes = huge + "\xc4\1\1\2" + huge + "\3\xc0\xc0\4";
+    StreamReader in(bytes);
+    in.nested([](StreamReader& inner) {
+        inner.nested(take_nothing);
+        CHECK(inner.number() == 2);
+    });
+    CHECK((in.number() == 4 && in.complete()));
+
+    const std::string within_small = huge + "\xc4\1\xc0\xc0", behind = huge + "\xc0\xc0";
+    StreamReader entering(within_small), skipping(behind);
+    entering.nested([](StreamReader& inner) { inner.nested(take_nothing); });
+    skipping.skip_rest();
+    CHECK((entering.failed() && skipping.failed()));
+}
+
+TEST_CASE("stream_reader_limits_the_depth_of_structs_but_not_their_number") {
+    const auto skips = [](const std::string& bytes) {
+        StreamReader in(bytes);
+        in.skip_rest();
+        return in.complete();
+    };
+    std::string deep, many;
+    for (int depth = 0; depth < 256; ++depth) {
+        deep = huge + deep + huge_struct_end;
+        many += huge + huge_struct_end;
+    }
+    CHECK(skips(deep));
+    CHECK(!skips(huge + deep + huge_struct_end));
+    CHECK(skips(many + many));
+}
+
+TEST_CASE("stream_reader_reads_its_range_in_blocks_and_skips_without_reading") {
+    const std::string bytes = "before" + std::string(40, '\1') + to_bytes(std::string(200, 'x'));
+    std::size_t reads = 0, bytes_read = 0;
+    StreamReader in(
+        [&](std::uint64_t at, std::span<char> into) {
+            REQUIRE((at >= 6 && at + into.size() <= bytes.size()));
+            ++reads;
+            bytes_read += bytes.copy(into.data(), into.size(), at);
+        },
+        6, bytes.size(), /*block_bytes=*/32);
+    CHECK(in.number() == 1);
+    in.skip_rest();
+    CHECK(in.complete());
+    CHECK((reads == 2 && bytes_read == 64));
+}
+
+TEST_CASE("stream_of_a_save_passes_on_each_byte_and_each_failure") {
+    std::string text;
+    for (int count = 0; count < 40'000; ++count) text += static_cast<char>(count % 3 - 1);
+    Written written({});
+    write_as_ostream(written.out, [&](std::ostream& stream) { stream << text << 1234567; });
+    written.out.flush();
+    CHECK((written.bytes == text + "1234567"));
+
+    std::string read;
+    StreamReader in(written.bytes);
+    read_as_istream(in, [&](std::istream& stream) {
+        for (char next = 0; stream.get(next);) read += next;
+    });
+    CHECK((read == written.bytes));
+
+    const auto give_up = [](std::ios& stream) { stream.setstate(std::ios::failbit); };
+    const auto throw_own = [](std::ios&) { throw std::domain_error("of the user"); };
+    CHECK_THROWS_WITH(write_as_ostream(written.out, give_up), doctest::Contains("failed state"));
+    CHECK_THROWS_AS(write_as_ostream(written.out, throw_own), std::domain_error);
+    CHECK_THROWS_AS(read_as_istream(in, throw_own), std::domain_error);
+}
+
+TEST_CASE("stream_of_a_load_reports_the_first_failure_of_the_disk") {
+    int failures = 0;
+    StreamReader in(
+        [&](std::uint64_t, std::span<char>) { throw std::range_error(std::to_string(++failures)); },
+        0, 1 << 20, /*block_bytes=*/8);
+    const auto load = [](std::istream& stream) {
+        CHECK_THROWS_AS(stream.get(), std::range_error);
+        throw std::domain_error("of the user");
+    };
+    CHECK_THROWS_WITH(read_as_istream(in, load), "1");
+}
+
+TEST_CASE("stream_of_a_load_takes_back_64_characters_at_the_end_of_a_block") {
+    std::string text(16 << 10, 'a');
+    text.replace(text.size() - 64, 1, "b") += "c";
+    StreamReader in(text);
+    read_as_istream(in, [&](std::istream& stream) {
+        CHECK(stream.ignore(16 << 10).peek() == 'c');
+        for (int count = 0; count < 64; ++count) stream.unget();
+        CHECK(stream.get() == 'b');
+    });
+}
+
+TEST_CASE("stream_of_a_save_ignores_the_locale_of_the_program") {
+    struct Commas : std::numpunct<char> {
+        char do_decimal_point() const override { return ','; }
+    };
+    Written written({});
+    const std::locale before = std::locale::global({std::locale::classic(), new Commas});
+    write_as_ostream(written.out, [](std::ostream& stream) { stream << 0.5; });
+    std::locale::global(before);
+    written.out.flush();
+    CHECK(written.bytes == "0.5");
+}

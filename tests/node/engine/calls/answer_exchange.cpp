@@ -1,0 +1,204 @@
+// Whom a replica asks for the answers that it lacks, how long it waits, and when it asks again.
+#include "little_raft/node/engine/calls/answer_exchange.hpp"
+
+#include "tests/node/fixtures/parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+KeptAnswer answer_for(const std::string& key, std::size_t size = 1) {
+    return {{{}, key}, {std::string(size, 'a')}};
+}
+
+/// Replica 1 of three. The others have a second to reply.
+struct Exchanging {
+    Exchanging() { view.establish({three_voters}); }
+
+    /// Returns the answer that a retry would get.
+    Answer lose(const std::string& key) {
+        keys.add(key, {.bytes = {}, .is_gone = true});
+        return keys.answer_to_retry(key);
+    }
+    bool advance(Duration later = {}) { return exchange.advance(now += later, view, connects); }
+    /// To the last request.
+    void reply(std::uint64_t from, std::vector<KeptAnswer> answers = {}, bool has_more = false) {
+        exchange.on({from}, {last.number, std::move(answers), has_more});
+    }
+    /// Such as "2:ab 3:ab ", since the last call.
+    std::string asked() { return std::exchange(sent, {}); }
+    void note_sent(ReplicaId to, const AnswerRequest& request) {
+        last = request;
+        sent += std::to_string(to.value) + ":";
+        for (const KeyUse& use : request.uses) sent += use.key;
+        sent += " ";
+    }
+
+    /// Sleeps until each deadline, and lets all reply in vain. Returns the pauses in milliseconds.
+    std::string pauses(int count_max) {
+        std::string text;
+        for (advance(); count_max > 0 && exchange.next_deadline() != never; --count_max) {
+            const Duration pause = exchange.next_deadline() - now;
+            text += fmt::format("{} ", pause / 1ms);
+            asked();
+            CHECK((!advance(pause - 1ms) && asked().empty() && !advance(1ms)));
+            for (const std::uint64_t id : {2u, 3u}) reply(id);
+            CHECK(!advance());
+        }
+        return text;
+    }
+
+    KeyTable keys{Tuning{}};
+    ScriptedView view;
+    Time now = Time(1h);
+    std::uint64_t connects = 0;
+    std::string sent;
+    AnswerRequest last;
+    AnswerExchange exchange{keys, {1}, 1s, std::bind_front(&Exchanging::note_sent, this)};
+};
+
+}  // namespace
+
+TEST_CASE("exchange_asks_only_for_answers_that_are_missing") {
+    Exchanging site;
+    const Answer gone = site.lose("a"), without_key{.bytes = {}, .is_gone = true};
+    CHECK((!site.exchange.ask_for(without_key) && !site.exchange.find(without_key)));
+    site.reply(2, {answer_for("a")});
+    CHECK(!site.exchange.ask_for(gone));
+    CHECK(site.exchange.find(gone)->bytes == "a");
+    CHECK(site.pauses(10) == "250 ");
+    CHECK(site.last.uses.empty());
+}
+
+TEST_CASE("exchange_waits_for_each_connected_member") {
+    Exchanging site;
+    CHECK(site.exchange.ask_for(site.lose("a")));
+    SUBCASE("both") {
+        CHECK((!site.advance() && site.asked() == "2:a 3:a "));
+        CHECK((site.exchange.next_deadline() == site.now + 1s));
+        site.reply(2);
+        site.exchange.on({3}, {site.last.number - 1});  // To an earlier request.
+        CHECK(!site.advance());
+    }
+    SUBCASE("one") {
+        site.view.disconnected = {2};
+        CHECK((!site.advance() && site.asked() == "3:a "));
+    }
+    site.reply(3);
+    CHECK((site.advance() && !site.advance() && site.asked() == ""));
+}
+
+TEST_CASE("exchange_waits_again_for_a_silent_member_that_has_replied") {
+    Exchanging site;
+    const Answer gone = site.lose("a");
+    const auto waits_for_third = [&] {
+        site.exchange.ask_for(gone);
+        site.advance();
+        site.reply(2);
+        return !site.advance();
+    };
+    CHECK(waits_for_third());
+    CHECK(site.advance(1s));
+    site.reply(2);
+    CHECK(!waits_for_third());
+    site.reply(3);
+    CHECK(waits_for_third());
+}
+
+TEST_CASE("exchange_ends_a_look_up_only_when_all_was_asked_for") {
+    Exchanging site;
+    site.view.disconnected = {3};
+    const Answer first = site.lose("a"), second = site.lose("b");
+    SUBCASE("a retry comes during a pass") {
+        site.advance();
+        site.advance(250ms);
+        CHECK(site.asked() == "2:ab ");
+        site.exchange.ask_for(second);
+        CHECK((!site.advance() && site.asked() == ""));
+        site.reply(2);
+    }
+    SUBCASE("a retry comes during the look-up for another") {
+        site.exchange.ask_for(first);
+        site.advance();
+        site.exchange.ask_for(second);
+        CHECK((!site.advance() && site.asked() == "2:a "));
+        site.reply(2);
+    }
+    SUBCASE("a reply was full") {
+        for (const Answer& gone : {first, second}) site.exchange.ask_for(gone);
+        CHECK((!site.advance() && site.asked() == "2:ab "));
+        site.reply(2, {answer_for("a")}, /*has_more=*/true);
+    }
+    CHECK((!site.advance() && site.asked() == "2:b "));
+    site.reply(2);
+    CHECK(site.advance());
+}
+
+TEST_CASE("exchange_repeats_a_request_only_if_more_can_come") {
+    const std::pair<std::string, bool> replies[] = {{"a", false}, {"", true}, {"ab", true}};
+    for (const auto& each : replies) {
+        Exchanging site;
+        for (const char* key : {"a", "b"}) site.exchange.ask_for(site.lose(key));
+        site.advance();
+        site.asked();
+        std::vector<KeptAnswer> answers;
+        for (const char key : each.first) answers.push_back(answer_for({key}));
+        site.reply(2, answers, each.second);
+        site.reply(3);
+        CHECK((site.advance() && site.asked() == ""));
+    }
+}
+
+TEST_CASE("exchange_passes_over_its_gaps_less_and_less_often") {
+    Exchanging site;
+    CHECK(site.pauses(20) == "");
+    site.lose("a");
+    CHECK(site.pauses(20) == "250 250 500 1000 2000 4000 8000 16000 32000 ");
+    ++site.connects;
+    CHECK(site.pauses(4) == "250 250 500 1000 ");
+    site.lose("b");
+    CHECK(site.pauses(3) == "250 250 500 ");
+
+    // Further news does not postpone a pass.
+    site.lose("c");
+    site.advance();
+    site.lose("d");
+    site.advance(200ms);
+    CHECK((site.exchange.next_deadline() == site.now + 50ms));
+}
+
+TEST_CASE("exchange_asks_for_many_gaps_in_several_requests") {
+    Exchanging site;
+    site.view.disconnected = {3};
+    for (int key = 0; key < 1025; ++key) site.lose(std::to_string(key));
+    site.advance();
+    site.advance(250ms);
+    CHECK(site.last.uses.size() == 1024);
+    SUBCASE("the rest follows at once") {
+        site.reply(2);
+        site.advance();
+        CHECK(site.last.uses == std::vector{KeyUse{{}, "1024"}});
+        site.reply(2);
+    }
+    SUBCASE("the rest has come meanwhile") { site.reply(2, {answer_for("1024")}); }
+    site.advance();
+    site.asked();
+    site.advance(250ms);
+    CHECK(site.asked().starts_with("2:012"));
+}
+
+TEST_CASE("exchange_replies_with_what_it_has_up_to_a_bound") {
+    Exchanging site;
+    site.lose("gone");
+    for (const char* key : {"a", "b", "c"}) site.keys.add(key, answer_for(key, 128 << 10).answer);
+    const auto reply_to = [&](std::initializer_list<const char*> keys) {
+        AnswerRequest request{7};
+        for (const char* key : keys) request.uses.push_back({{}, key});
+        const AnswerReply reply = site.exchange.reply_to(request);
+        std::string text = std::to_string(reply.number);
+        for (const KeptAnswer& kept : reply.answers) text += kept.use.key;
+        return text + (reply.has_more ? "..." : "");
+    };
+    CHECK(reply_to({"gone", "a", "unknown", "b", "gone"}) == "7ab");
+    CHECK(reply_to({"a", "b", "c"}) == "7ab...");
+}

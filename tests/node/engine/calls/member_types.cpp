@@ -1,0 +1,262 @@
+// What a replica knows of the other members' types, and which commands it therefore keeps out of
+// the log.
+#include "little_raft/node/engine/calls/member_types.hpp"
+
+#include <variant>
+
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+using Earlier = std::variant<int>;
+using Present = std::variant<int, std::string>;
+using Later = std::variant<int, std::string, bool>;
+
+template <class Command>
+std::string shape_with(bool has_timers = true) {
+    const DescribedType type = ShapeBuilder::type_of<Command>();
+    return to_bytes(MachineShape{type.shape, type.shape, type.details, type.details, has_timers});
+}
+
+/// Empty if the gate lets it pass. Only the present program reads the default command.
+std::string refusal_by(const CommandGate& gate, const Conditions& conditions = {},
+                       const Present& command = "text") {
+    if (!gate.is_active()) return {};
+    return gate.refusal_of({to_bytes(conditions) + to_bytes(command), true}).value_or("");
+}
+
+/// Replica 1 of three. It runs the present program, and has run the earlier one before.
+struct Typed {
+    explicit Typed(std::uint64_t cluster_version = version_of_programs,
+                   const std::function<void(Service&)>& adapt = {})
+        : replica(process, "/data", [&adapt](Service& service) {
+              service.shape = shape_with<Present>();
+              service.type_history.previous_command = ShapeBuilder::type_of<Earlier>();
+              service.next_timer = [] { return std::optional<WallTime>(); };
+              service.on_timer = [](const NodeApplyContext&) { return Answer{}; };
+              if (adapt) adapt(service);
+          }) {
+        view.establish({three_voters});
+        replica.machine.note_members(view.membership());
+        replica.begin_cluster(cluster_version);
+    }
+
+    /// Returns whom it has asked ("2?") and answered ("2!") since the last call.
+    std::string advance(Duration later = {}) {
+        process.run_for(later);
+        types.advance();
+        return std::exchange(sent, {});
+    }
+    void note_sent(ReplicaId to, const PeerMessage& message) {
+        const ShapeNotice& notice = std::get<ShapeNotice>(message);
+        CHECK(notice.shape == shape_with<Present>());
+        sent += std::to_string(to.value) + (notice.wants_reply ? "?" : "!");
+    }
+    template <class Command>
+    void hear(std::uint64_t from) {
+        types.on({from}, {shape_with<Command>()});
+    }
+    std::string refusal() {
+        types.advance();
+        return refusal_by(gate);
+    }
+
+    SimulatedProcess process;
+    DrivenMachine replica;
+    ClusterState& cluster = replica.machine.state().cluster;
+    TypeGuard& guard = replica.machine.state().runner().types;
+    NodeOptions options;
+    ScriptedView view;
+    TransportCounters counters;
+    std::string sent;
+    EngineContext<SimulatedEnvironment> context{options,
+                                                replica.status,
+                                                view,
+                                                counters,
+                                                replica.machine,
+                                                replica.log.logger(),
+                                                std::bind_front(&Typed::note_sent, this)};
+    CommandGate gate{replica.machine.state().runner().keys};
+    MemberTypes<SimulatedEnvironment> types{context, gate};
+};
+
+CommandGate::OtherProgram earlier_program(std::vector<std::uint64_t> members) {
+    return {{ShapeBuilder::type_of<Present>(), ShapeBuilder::type_of<Earlier>()},
+            std::move(members)};
+}
+
+}  // namespace
+
+TEST_CASE("member_types_are_asked_for_once_after_each_connect") {
+    Typed site;
+    site.view.disconnected = {3};
+    CHECK(site.advance() == "2?");
+    CHECK(site.advance(1min) == "");
+    site.view.disconnected = {};
+    ++site.counters.connects;
+    CHECK(site.advance() == "2?3?");
+    site.hear<Present>(2);
+    site.types.on({3}, {shape_with<Present>(), /*wants_reply=*/true});
+    CHECK(site.advance(1min) == "3!");
+}
+
+TEST_CASE("member_types_do_not_matter_to_a_program_without_a_shape") {
+    Typed site(version_of_services, [](Service& service) { service.shape.clear(); });
+    site.types.on({2}, {shape_with<Earlier>(false), /*wants_reply=*/true});
+    CHECK(site.advance() == "");
+    CHECK((!site.gate.is_active() && !site.guard.has_member_without_timers));
+}
+
+TEST_CASE("member_types_keep_out_what_a_member_cannot_read") {
+    Typed site;
+    site.hear<Later>(3);
+    CHECK((site.refusal() == "" && !site.gate.is_active()));
+    site.hear<Earlier>(2);
+    CHECK(contains(refusal_by(site.gate), "the program of replica 2 cannot read"));
+    CHECK(refusal_by(site.gate, {}, 1) == "");
+    site.hear<Earlier>(3);
+    CHECK(contains(site.refusal(), "the program of replicas 2, 3 cannot read"));
+    site.hear<Present>(2);
+    site.view.disconnected = {3};
+    CHECK(contains(site.refusal(), "the program of replica 3 cannot read"));
+    site.view.change_to({voter(1), voter(2)});
+    CHECK(site.refusal() == "");
+}
+
+TEST_CASE("member_types_come_from_the_register_unless_a_connection_says_otherwise") {
+    Typed site;
+    site.cluster.programs[{2}].shape = shape_with<Earlier>();
+    CHECK(contains(site.refusal(), "replica 2"));
+    site.hear<Present>(2);
+    CHECK(site.refusal() == "");
+    SUBCASE("it is down") { site.view.disconnected = {2}; }
+    SUBCASE("it may be another process") { ++site.counters.connects; }
+    CHECK(contains(site.refusal(), "replica 2"));
+    site.view.disconnected = {};
+    site.hear<Present>(2);
+    CHECK(site.refusal() == "");
+}
+
+TEST_CASE("member_types_are_presumed_of_a_member_that_does_not_answer") {
+    Typed site(version_of_services);
+    CHECK(contains(site.refusal(), "replicas 2, 3 presumably cannot"));
+    site.hear<Present>(2);
+    CHECK(contains(site.refusal(), "replica 3 presumably cannot"));
+    site.hear<Present>(3);
+    site.advance(1min);
+    CHECK(site.refusal() == "");
+
+    // Each has two election timeouts to answer again, however many connects follow.
+    for (int count = 0; count < 2; ++count) {
+        ++site.counters.connects;
+        CHECK(site.advance() == "2?3?");
+        site.hear<Present>(3);
+        CHECK(site.advance(499ms) == "");
+        CHECK(site.refusal() == "");
+    }
+    CHECK(site.advance(3ms) == "2?");
+    CHECK(contains(site.refusal(), "replica 2 presumably cannot"));
+    CHECK(site.advance(999ms) == "");
+    CHECK(site.advance(2ms) == "2?");
+    site.hear<Present>(2);
+    CHECK(site.refusal() == "");
+}
+
+TEST_CASE("member_types_include_the_program_to_which_a_member_may_go_back") {
+    Typed site(version_of_programs, [](Service& service) { service.version_max = 3; });
+    CHECK(contains(site.refusal(), "a program of version 1 cannot read"));
+    site.cluster.shape_in_force = shape_with<Present>();
+    CHECK(site.refusal() == "");
+    site.cluster.node_version = 2;
+    site.cluster.shape_in_force.clear();
+    CHECK(site.refusal() == "");
+    site.cluster.shape_in_force = shape_with<Earlier>();
+    CHECK(contains(site.refusal(), "a program of version 2 cannot read"));
+    site.hear<Earlier>(2);
+    CHECK((contains(site.refusal(), "replica 2") && !contains(site.refusal(), "version 2")));
+    site.hear<Present>(2);
+    site.cluster.node_version = 3;
+    CHECK(site.refusal() == "");
+}
+
+TEST_CASE("member_types_tell_the_gate_whether_the_log_checks_versions") {
+    for (const std::uint64_t version : {version_of_services, version_of_programs}) {
+        Typed site(version, [](Service& service) {
+            service.shape.clear();
+            service.version_max = 2;
+        });
+        site.advance();
+        CHECK(refusal_by(site.gate, {.needs_version = 1}) == "");
+        CHECK(refusal_by(site.gate, {.needs_version = 2}).empty() ==
+              (version == version_of_programs));
+    }
+}
+
+TEST_CASE("member_types_hold_timers_for_a_member_that_has_none") {
+    Typed site;
+    site.hear<Earlier>(3);
+    CHECK(!site.guard.has_member_without_timers);
+    site.types.on({3}, {});  // Its types are unknown.
+    CHECK(!site.guard.has_member_without_timers);
+    for (int round = 1; round <= 2; ++round) {
+        site.types.on({2}, {shape_with<Present>(/*has_timers=*/false)});
+        site.hear<Later>(3);
+        CHECK(site.guard.has_member_without_timers);
+        CHECK(site.replica.log.count("replica 2 has no on_timer") == round);
+        site.hear<Present>(2);
+        site.hear<Present>(3);
+        CHECK(!site.guard.has_member_without_timers);
+    }
+}
+
+TEST_CASE("member_types_do_not_warn_a_program_that_has_no_timers_itself") {
+    Typed without(version_of_programs, [](Service& service) { service.on_timer = {}; });
+    without.types.on({2}, {shape_with<Present>(/*has_timers=*/false)});
+    CHECK(without.replica.log.count("on_timer") == 0);
+}
+
+TEST_CASE("member_types_make_the_guard_watch_for_a_later_program") {
+    Typed site;
+    const auto watches = [&] {
+        site.advance();
+        site.guard.begin_entry({10});
+        return site.guard.watches_commands();
+    };
+    CHECK(!watches());
+    site.hear<Later>(4);  // This replica may not know yet that it is a member.
+    CHECK(watches());
+    site.view.change_to({voter(1), voter(4)});
+    site.replica.machine.note_members(site.view.membership());
+    CHECK(watches());
+    site.view.change_to({voter(1)});
+    CHECK(!watches());
+}
+
+TEST_CASE("command_gate_lets_a_retry_pass") {
+    KeyTable keys({});
+    keys.add("used", {});
+    CommandGate gate(keys);
+    gate.set_programs({earlier_program({2})});
+    CHECK(refusal_by(gate, {.key = "used"}) == "");
+    CHECK(refusal_by(gate, {.key = "new"}).starts_with("not done: "));
+    CHECK(gate.refusal_of({to_bytes(Present("without conditions"))}));
+    CHECK(!gate.refusal_of({to_bytes(Present(1))}));
+}
+
+TEST_CASE("command_gate_leaves_an_early_command_to_the_log_if_all_can_read_it") {
+    const KeyTable keys({});
+    CommandGate gate(keys);
+    gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = true});
+    gate.set_programs({earlier_program({})});
+    CHECK(refusal_by(gate, {.needs_version = 3}) == "");
+    CHECK(contains(refusal_by(gate, {.needs_version = 2}), "that version is still in force"));
+    gate.set_programs({earlier_program({2})});
+    const std::string needs = "not done: " + describe_needed_version(3, 2);
+    CHECK(refusal_by(gate, {.needs_version = 3}).starts_with(needs + "; the command holds"));
+    CHECK(refusal_by(gate, {.needs_version = 2}).starts_with("not done: the command holds"));
+    CHECK(refusal_by(gate, {.needs_version = 3}, 1) == "");
+    gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = false});
+    CHECK(refusal_by(gate, {.needs_version = 3}, 1) == needs);
+}

@@ -1,0 +1,157 @@
+// When leader work begins, and exactly when a leader asks its machine for the next timer, wakes up,
+// and proposes it.
+#include "little_raft/node/engine/leadership.hpp"
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+/// The test moves the loop's clock and the wall clock separately.
+struct TimingLeader {
+    explicit TimingLeader(bool with_hooks = true) : has_hooks(with_hooks) {}
+
+    void add_hooks(Service& service) {
+        if (!has_hooks) return;
+        service.next_timer = [this] { return ++looks, due; };
+        service.on_timer = [](const NodeApplyContext&) { return Answer{}; };
+        service.on_leadership = [this](const std::optional<NodeLeadership>& begun) {
+            told.push_back(begun);
+        };
+    }
+
+    void set_timer(std::optional<std::chrono::microseconds> delay) {
+        replica.apply_command("set");
+        due.reset();
+        if (delay) due = SimulatedEnvironment::wall_time() + *delay;
+    }
+    /// Returns in how many milliseconds it wants the next poll; -1: never.
+    std::int64_t advance(Duration later = {}, bool is_stopping = false) {
+        const Time wake_at = leadership.advance(now += later, is_stopping);
+        return wake_at == never ? -1 : (wake_at - now) / 1ms;
+    }
+    bool has_proposed() { return !replica.machine.get_pending_transitions().empty(); }
+
+    bool has_hooks;
+    SimulatedProcess process;
+    Time now = Time(1h);
+    std::optional<WallTime> due;
+    int looks = 0;
+    std::vector<std::optional<NodeLeadership>> told;
+    DrivenMachine replica{process, "/data", std::bind_front(&TimingLeader::add_hooks, this)};
+    Leadership<SimulatedEnvironment> leadership{replica.machine, replica.status,
+                                                replica.log.logger()};
+};
+
+}  // namespace
+
+TEST_CASE("leadership_begins_once_the_cluster_has_its_identity") {
+    TimingLeader leader;
+    CHECK((leader.advance() == -1 && leader.told.empty()));
+    leader.replica.begin_cluster();
+    leader.advance();
+    leader.advance();
+    REQUIRE(leader.told.size() == 1);
+    CHECK((leader.told[0] == NodeLeadership{{1}, to_hex(std::string(identity_size, 'i'))}));
+    CHECK(leader.replica.log.count("skipped a timer") == 0);
+}
+
+TEST_CASE("leadership_waits_until_its_first_entry_is_applied_and_for_no_later_one") {
+    TimingLeader leader;
+    Status& status = leader.replica.status;
+    leader.replica.begin_cluster();
+    status.commit_index = status.last_log_index = status.last_applied + 1;
+    leader.advance();
+    CHECK(leader.told.empty());
+    status.last_log_index = status.last_log_index + 5;
+    leader.replica.apply_command("own");
+    leader.advance();
+    CHECK(leader.told.size() == 1);
+}
+
+TEST_CASE("leadership_of_a_replica_that_does_not_lead_does_nothing") {
+    TimingLeader replica;
+    replica.replica.begin_cluster();
+    replica.set_timer(0s);
+    bool is_stopping = false;
+    SUBCASE("a follower") { replica.replica.status.role = Role::follower; }
+    SUBCASE("a candidate") { replica.replica.status.role = Role::candidate; }
+    SUBCASE("a leader that stops") { is_stopping = true; }
+    CHECK(replica.advance(1s, is_stopping) == -1);
+    replica.leadership.end();
+    CHECK((replica.told.empty() && replica.looks == 0 && !replica.has_proposed()));
+}
+
+TEST_CASE("leadership_ends_as_soon_as_the_leader_begins_to_stop") {
+    TimingLeader leader;
+    leader.replica.begin_cluster();
+    leader.advance();
+    leader.advance(0s, /*is_stopping=*/true);
+    CHECK((leader.told.size() == 2 && !leader.told.back()));
+}
+
+TEST_CASE("leadership_of_a_machine_without_hooks_never_wakes") {
+    TimingLeader leader(/*with_hooks=*/false);
+    leader.replica.begin_cluster();
+    CHECK(leader.advance() == -1);
+    leader.replica.apply_command("a");
+    CHECK(leader.advance() == -1);
+    leader.leadership.end();
+    CHECK(leader.replica.machine.error() == "");
+}
+
+TEST_CASE("leadership_sleeps_until_its_timer_for_10_to_1000_milliseconds") {
+    const std::pair<std::chrono::microseconds, std::int64_t> rows[] = {
+        {1us, 10}, {300ms, 300}, {1h, 1000}, {0s, 0}, {-1h, 0}};
+    for (const auto& row : rows) {
+        TimingLeader leader;
+        leader.replica.begin_cluster(version_of_services);
+        leader.set_timer(row.first);
+        CHECK(leader.advance() == row.second);
+        CHECK(leader.has_proposed() == (row.second == 0));
+        CHECK(leader.advance(1ms) == std::max<std::int64_t>(row.second, 10) - 1);
+        CHECK(!leader.has_proposed());
+    }
+}
+
+TEST_CASE("leadership_asks_for_the_next_timer_only_after_a_change_and_a_pause") {
+    TimingLeader leader;
+    leader.replica.begin_cluster();
+    leader.set_timer(1h);
+    leader.advance();
+    leader.advance(1s);
+    CHECK(leader.looks == 1);
+    leader.set_timer(std::nullopt);
+    CHECK((leader.advance(9ms) == 1 && leader.looks == 1));
+    CHECK((leader.advance(1ms) == -1 && leader.looks == 2));
+    CHECK(leader.advance(1ms) == -1);
+}
+
+TEST_CASE("leadership_follows_a_wall_clock_that_is_set") {
+    TimingLeader leader;
+    leader.replica.begin_cluster();
+    leader.set_timer(1h);
+    leader.advance();
+    leader.advance(2h);
+    CHECK(!leader.has_proposed());
+    simulation::Process::current->wall_offset = 1h;
+    leader.advance(1s);
+    CHECK(leader.has_proposed());
+}
+
+TEST_CASE("leadership_warns_once_of_a_skipped_timer_and_fires_an_earlier_one") {
+    TimingLeader leader;
+    leader.replica.begin_cluster();
+    leader.set_timer(0s);
+    leader.replica.machine.state().cluster.skipped_timers = {*leader.due};
+    ++leader.replica.status.last_log_index;
+    leader.advance();
+    CHECK(leader.replica.log.count("skipped a timer") == 0);
+    leader.replica.apply_command("own");
+    CHECK((leader.advance(1s) == -1 && leader.advance(1s) == -1));
+    CHECK(leader.replica.log.count("skipped a timer") == 1);
+    *leader.due -= 1s;
+    leader.replica.apply_command("earlier");
+    leader.advance(1s);
+    CHECK(leader.has_proposed());
+}

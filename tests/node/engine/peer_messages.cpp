@@ -1,0 +1,32 @@
+// What nodes tell each other is a format on the wire: programs of different versions read it.
+#include "little_raft/node/engine/peer_messages.hpp"
+
+#include "little_raft/node/util/printable.hpp"
+#include "tests/node/fixtures/parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+}  // namespace
+
+TEST_CASE("peer_messages_keep_their_bytes") {
+    const KeyUse use{5us, "k"};
+    const std::pair<PeerMessage, std::string> messages[] = {
+        {Proposal{{1}, 2, 3, RaiseClusterVersion{4}}, "00c409c40101020303c40104"},
+        {AdminRequest{1, Call::add, {{2}, "a", true}}, "01c40b0102c407c40102c4016101"},
+        {AdminRequest{1, Call::remove, {}}, "01c40a0103c406c40100c40000"},
+        {AdminRequest{1, Call::transfer, {}}, "01c40a0104c406c40100c40000"},
+        {AdminReply{1, {Outcome::try_again, "w", "o"}}, "02c40a01c40702c40177c4016f"},
+        {AnswerReport{1, {2}, {3}, 4, 5}, "03c40901c40102c401030405"},
+        {StateReport{1, {2}, StateDigest{3, true}, "w", true, 4},
+         "04c40e01c4010201c4020301c401770104"},
+        {SaveNotice{1}, "05c40101"},
+        {MissedEntries{{1}}, "06c403c40101"},
+        {AnswerRequest{1, {use}}, "07c4080101c4040ac4016b"},
+        {AnswerReply{1, {{use, {"a"}}}, true}, "08c4140101c40fc4040ac4016bc407c401610000000001"},
+        {MemberProgram{{1, 2, 3}, "s"}, "09c408c403010203c40173"},
+        {VersionRelease{1}, "0ac40101"},
+        {ShapeNotice{"s", true}, "0bc404c4017301"}};
+    for (const auto& each : messages) CHECK(to_hex(to_bytes(each.first)) == each.second);
+}

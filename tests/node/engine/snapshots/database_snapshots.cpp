@@ -1,0 +1,408 @@
+// Snapshots of a machine that keeps its state in a database: which commands the database gets after
+// a start or a leader's snapshot, when it must not be trusted, and which checkpoints stay on disk.
+#include "tests/node/fixtures/state_with_files.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+std::string read_file(const std::string& path) {
+    return SimulatedDisk::exists(path) ? SimulatedDisk::File(path, O_RDONLY).read_all() : "";
+}
+void write_file(const std::string& path, std::string_view bytes) {
+    SimulatedDisk::File(path, O_WRONLY | O_CREAT | O_TRUNC).write(bytes);
+}
+
+/// A replica whose database is two files: its position, and a text with all its commands.
+struct OnDisk {
+    OnDisk(SimulatedProcess& its_process, std::string its_directory)
+        : process(its_process), directory(std::move(its_directory)) {
+        service.database = DatabaseCalls{[this](const std::string& path) { open(path); },
+                                         [this](const std::string& path) { checkpoint(path); },
+                                         [this] { return read_file(opened + "/position"); }, [] {}};
+        service.apply_in_context = [this](std::string_view command, const NodeApplyContext& at) {
+            write_file(opened + "/position", at.position());
+            return append(command);
+        };
+    }
+
+    /// Ends the last process, if there is one.
+    StateWithFiles& launch() { return run.emplace(process, directory, service); }
+    void start() { launch().start(); }
+    /// Each letter is a command.
+    void apply(std::string_view letters) {
+        for (const char letter : letters) run->apply_command({letter});
+    }
+    void start_cluster(std::string_view letters, char cluster = 'i') {
+        start();
+        run->begin_cluster(cluster);
+        apply(letters);
+    }
+    StateWithFiles* operator->() { return &*run; }
+
+    std::string text() const { return read_file(opened + "/text"); }
+    std::size_t checkpoints() const {
+        std::size_t count = 0;
+        for (const std::string& name : SimulatedDisk::list_directories(directory))
+            count += name.starts_with("checkpoint-");
+        return count;
+    }
+    /// Of an empty database, as the disk has it.
+    std::uint64_t recorded_version() const {
+        return Origin::read_from<SimulatedDisk>(directory).value().empty_database_version;
+    }
+
+    void open(const std::string& path) {
+        opened = path;
+        versions_at_open += std::to_string(recorded_version());
+    }
+    void checkpoint(const std::string& path) {
+        SimulatedDisk::make_directories(last_checkpoint = path);
+        for (const char* name : {"/position", "/text"})
+            write_file(path + name, read_file(opened + name));
+    }
+    Answer append(std::string_view command) {
+        write_file(opened + "/text", text().append(command));
+        return {text()};
+    }
+
+    SimulatedProcess& process;
+    std::string directory, opened, last_checkpoint, versions_at_open;
+    Service service;
+    std::optional<StateWithFiles> run;
+};
+
+struct Databases {
+    SimulatedProcess process;
+    OnDisk leader{process, "/leader"}, follower{process, "/follower"};
+};
+
+Proposal command_with_key(const std::string& key) {
+    std::string bytes;
+    Writer out(bytes);
+    BatchItem{to_bytes(Conditions{key}) + "k", true}.put(out);
+    return {.command = Batch{SharedBytes(std::move(bytes))}};
+}
+
+}  // namespace
+
+TEST_CASE("stored_database_gets_each_command_once_after_a_start") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("ab");
+    replica.start_cluster("abc");
+    CHECK(replica.text() == "abc");
+    replica->save();
+    replica.apply("d");
+    std::string found = "abcd";
+    SUBCASE("it is ahead of the snapshot") {}
+    SUBCASE("it is gone") {
+        SimulatedDisk::remove_tree("/leader/state");
+        found = "abc";
+    }
+    replica.start();
+    CHECK((replica.text() == found && !replica->files.is_in_doubt()));
+    replica.apply("de");
+    CHECK(replica.text() == "abcde");
+}
+
+TEST_CASE("stored_database_is_replaced_by_a_leaders_snapshot") {
+    Databases two;
+    two.leader.start_cluster("ab");
+    two.leader->save();
+    SUBCASE("one that is behind, with a checkpoint") {
+        two.follower.start_cluster("a");
+        two.follower->save();
+    }
+    SUBCASE("one that is ahead") { two.follower.start_cluster("abcd"); }
+    SUBCASE("one of another cluster") { two.follower.start_cluster("xyz", 'o'); }
+    two.follower.start();
+    two.follower->load(*two.leader.run);
+    CHECK((two.follower.text() == "ab" && two.follower.checkpoints() == 0));
+    CHECK(two.follower->state.runner().is_behind_database({3}));
+    two.follower.apply("c");
+    CHECK(two.follower.text() == "abc");
+}
+
+TEST_CASE("stored_database_of_a_recovered_cluster_takes_that_clusters_commands") {
+    Databases two;
+    two.leader.start_cluster("ab");
+    two.leader->state.force_new_cluster(std::string(identity_size, 'n'), {1});
+    two.leader->save();
+    two.leader.start();
+    two.follower.start();
+    two.follower->load(*two.leader.run);
+    for (OnDisk* replica : {&two.leader, &two.follower}) {
+        replica->apply("c");
+        CHECK(replica->text() == "abc");
+    }
+}
+
+TEST_CASE("stored_database_is_in_doubt_until_its_cluster_is_known") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start();
+    CHECK(!replica->files.is_in_doubt());
+    replica.start_cluster("a");
+    replica.start();
+    CHECK(replica->files.is_in_doubt());
+    CHECK_THROWS_WITH(replica->begin_save(), doctest::Contains("identity is not known"));
+    CHECK(!replica->jobs.is_busy());
+    SUBCASE("from the log") { replica->begin_cluster(); }
+    SUBCASE("from the directory") {
+        replica->storage.save_identity(std::string(identity_size, 'i'));
+    }
+    SUBCASE("and is refused in another cluster") {
+        CHECK_THROWS_WITH(replica->begin_cluster('o'), doctest::Contains("another cluster"));
+        return;
+    }
+    CHECK(!replica->files.is_in_doubt());
+}
+
+TEST_CASE("stored_database_of_a_newer_program_is_in_doubt_until_the_log_has_reached_it") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->save();
+    replica.apply("bc");
+    replica.service.shape = shape_with<NarrowValue>();
+    replica.service.type_history.commands = {{ShapeBuilder::type_of<WideValue>(), 100}};
+    replica.start();
+    replica.apply("b");
+    CHECK(replica->files.is_in_doubt());
+    CHECK_THROWS_WITH(replica->begin_save(), doctest::Contains("has yet to reach"));
+    replica.apply("c");
+    CHECK(!replica->files.is_in_doubt());
+    replica->save();
+    replica.start();  // The snapshot has it all now.
+    CHECK(!replica->files.is_in_doubt());
+}
+
+TEST_CASE("stored_database_stays_if_a_leaders_snapshot_has_commands_of_a_newer_program") {
+    Databases two;
+    two.leader.service.command_usage =
+        std::make_shared<TypeUsage>(ShapeBuilder::type_of<WideValue>());
+    two.follower.service.command_usage =
+        std::make_shared<TypeUsage>(ShapeBuilder::type_of<NarrowValue>());
+    two.leader.start_cluster("ab");
+    two.leader.service.command_usage->add(to_bytes(WideValue{1, 5}));
+    two.leader->save();
+    two.follower.start_cluster("a");
+    CHECK_THROWS_AS(two.follower->load(*two.leader.run), Unreadable);
+    CHECK(two.follower.text() == "a");
+}
+
+TEST_CASE("stored_database_and_a_state_in_memory_refuse_each_others_snapshots") {
+    Databases two;
+    std::string text;
+    StateWithFiles in_memory(two.process, "/memory", appending_to(text));
+    in_memory.save();
+    two.leader.start_cluster("a");
+    two.leader->save();
+    CHECK_THROWS_WITH(in_memory.load(*two.leader.run), doctest::Contains("keeps its state"));
+    CHECK_THROWS_WITH(two.leader->load(in_memory), doctest::Contains("keeps no state"));
+    CHECK((text == "" && two.leader.text() == "a"));
+}
+
+TEST_CASE("stored_database_keeps_only_the_checkpoint_of_its_last_snapshot") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->save();
+    replica.apply("b");
+    replica->save();
+    const std::string kept = replica.last_checkpoint;
+    SUBCASE("after a snapshot") {}
+    SUBCASE("after a backup") { replica->back_up(); }
+    SUBCASE("after a save that fails") {
+        replica->begin_save();
+        replica->job->cancel();
+        CHECK_THROWS(replica->end_job());
+    }
+    CHECK((replica.checkpoints() == 1 && read_file(kept + "/text") == "ab"));
+}
+
+TEST_CASE("stored_database_is_given_back_as_soon_as_its_checkpoint_is_made") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->begin_save();
+    CHECK((replica->jobs.is_busy() && replica.checkpoints() == 0));
+    std::string wakes;
+    replica->on_wake = [&] {
+        CHECK(read_file(replica.last_checkpoint + "/text") == "a");
+        wakes +=
+            two.process.volume.find(replica.last_checkpoint)->is_durable() ? "durable" : "made ";
+    };
+    replica->end_job();
+    CHECK(wakes == "made durable");
+}
+
+TEST_CASE("stored_database_is_whole_in_a_backup") {
+    Databases two;
+    two.leader.start_cluster("ab");
+    const auto backup = two.leader->back_up();
+    CHECK((two.leader.checkpoints() == 0 && backup->head().checkpoint.files.empty()));
+    two.follower.launch().files.load(backup, ignore_bytes);
+    CHECK(two.follower.text() == "ab");
+}
+
+TEST_CASE("stored_database_files_of_a_leader_are_checked_on_arrival") {
+    Databases two;
+    two.leader.start_cluster("ab");
+    two.leader->save();
+    std::string data(std::string_view(two.leader->storage.snapshot().value().data));
+    CHECK((data.ends_with("ab") && !data.ends_with("abab")));
+    data.back() = 'x';
+    StreamReader in(data);
+    CHECK_THROWS_WITH(StateWithFiles::Files::read_front(in), doctest::Contains("wrong bytes"));
+}
+
+TEST_CASE("stored_database_is_untouched_by_a_recovery_that_is_given_up") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->save();
+    replica.launch().files.use_scratch_database();
+    replica->start();
+    replica->apply(command_with_key("key"));
+    CHECK((replica.text() == "ak" && replica.checkpoints() == 2));
+    const std::string marker = replica.opened + ".incomplete";
+    write_file(marker, "");
+    replica.run.reset();
+    CHECK((read_file("/leader/state/text") == "a" && replica.checkpoints() == 1));
+    CHECK((!SimulatedDisk::exists("/leader/answers") && !SimulatedDisk::exists(marker)));
+}
+
+TEST_CASE("stored_database_of_a_recovery_is_read_twice_before_it_is_saved") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.launch().files.use_scratch_database();
+    replica->start();
+    replica->begin_cluster();
+    replica.apply("a");
+    auto save = replica->files.begin_save(StateWithFiles::Target::snapshot);
+    const OnBytes spoil = [&](std::uint64_t) {
+        two.process.volume.find(replica.last_checkpoint + "/position")->visible.at(0) = '!';
+    };
+    const auto draft = replica->storage.snapshots().begin_own({});
+    const std::function<void()> release = [] {};
+    CHECK_THROWS_WITH(save.write(*draft, spoil, release), doctest::Contains("reads differently"));
+}
+
+TEST_CASE("stored_database_has_the_answers_of_its_keys_after_a_start") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    for (int starts = 0; starts < 2; ++starts) {
+        replica.start_cluster("a");
+        replica->apply(command_with_key("key"));
+        CHECK(replica->state.runner().keys.answer_to_retry("key").bytes == "ak");
+    }
+}
+
+TEST_CASE("stored_database_without_commands_is_made_anew_for_another_minimum_version") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.service.version_min = replica.service.version_max = 2;
+    replica.start();
+    CHECK((replica.versions_at_open == "0" && replica.recorded_version() == 2));
+    replica.append("schema");
+    replica.start();
+    CHECK((replica.versions_at_open == "02" && replica.text() == "schema"));
+    replica.service.version_min = replica.service.version_max = 3;
+    replica.launch().files.use_scratch_database();
+    replica->start();
+    CHECK((replica.versions_at_open == "022" && replica.recorded_version() == 2));
+    replica.start();
+    CHECK((replica.versions_at_open == "02200" && replica.recorded_version() == 3));
+    CHECK((replica.text() == "" && !replica->files.is_in_doubt()));
+    CHECK(replica->log.count("is replaced by an empty database") == 1);
+}
+
+TEST_CASE("stored_database_with_commands_stays_in_doubt_for_another_minimum_version") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->storage.save_identity(std::string(identity_size, 'i'));
+    replica.service.version_min = replica.service.version_max = 2;
+    replica.start();
+    CHECK((replica.text() == "a" && replica.recorded_version() == 0));
+    CHECK(replica->files.is_in_doubt());
+    replica->begin_cluster();
+    CHECK(!replica->files.is_in_doubt());
+}
+
+TEST_CASE("stored_database_that_is_discarded_gets_all_commands_again") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica.start_cluster("");
+    replica->state.discard_database();
+    CHECK(replica.text() == "");
+    replica.apply("a");
+    CHECK(replica.text() == "a");
+}
+
+TEST_CASE("stored_database_without_commands_from_a_leader_may_have_another_version") {
+    const auto version_at_open = [](std::uint64_t leaders_version, std::string_view commands) {
+        Databases two;
+        two.leader.service.version_min = two.leader.service.version_max = leaders_version;
+        two.leader.start_cluster(commands);
+        two.leader->save();
+        two.follower.service.version_max = 2;
+        two.follower.start();
+        const std::string front = two.follower->receive(two.leader->storage.open_snapshot());
+        two.follower->files.begin_load(two.follower->received->finished(), front)
+            .read(ignore_bytes);
+        return two.follower.versions_at_open.back();
+    };
+    CHECK(version_at_open(2, "") == '0');
+    CHECK(version_at_open(1, "") == '1');
+    CHECK(version_at_open(2, "a") == '1');
+}
+
+TEST_CASE("stored_database_that_stopped_among_the_first_migrations_is_restored") {
+    const auto text_after_start = [](std::string_view commands, std::uint64_t entry) {
+        Databases two;
+        OnDisk& replica = two.leader;
+        replica.start_cluster(commands);
+        replica->applied = {3};
+        replica->save();
+        const NodeApplyContext at{
+            entry * numbers_per_entry + 1, {1}, replica->state.runner().cluster()};
+        replica.service.apply_in_context("+", at);
+        replica.start();
+        return replica.text();
+    };
+    CHECK(text_after_start("", 3) == "");
+    CHECK(text_after_start("", 4) == "+");
+    CHECK(text_after_start("a", 3) == "a+");
+}
+
+TEST_CASE("stored_database_is_rebuilt_and_warned_of_if_its_timers_store_no_position") {
+    for (const bool stores_position : {false, true}) {
+        Databases two;
+        OnDisk& replica = two.leader;
+        replica.service.next_timer = [] { return WallTime{}; };
+        replica.service.on_timer = [&](const NodeApplyContext& at) {
+            return stores_position ? replica.service.apply_in_context("t", at)
+                                   : replica.append("t");
+        };
+        for (int starts = 0; starts < 2; ++starts) {
+            replica.start_cluster("a");
+            for (int timers = 0; timers < 2; ++timers) replica->apply({.command = TimerTick{}});
+            CHECK(replica.text() == "att");
+            CHECK(replica->log.count("on_timer has not stored") == (stores_position ? 0 : 1));
+        }
+        CHECK(replica->state.runner().call_timer({}).bytes == "attt");
+    }
+}
+
+TEST_CASE("stored_database_has_a_mark_of_its_timers_only_if_the_machine_has_timers") {
+    Databases two;
+    two.leader.service.on_timer = [](const NodeApplyContext&) { return Answer{}; };
+    two.leader.start();
+    two.follower.start();
+    CHECK(SimulatedDisk::exists("/leader/state.timers"));
+    CHECK(!SimulatedDisk::exists("/follower/state.timers"));
+}

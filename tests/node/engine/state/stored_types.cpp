@@ -1,0 +1,240 @@
+// What a directory remembers of the types of earlier programs, and which commands and snapshots a
+// program then refuses.
+#include "little_raft/node/engine/state/stored_types.hpp"
+
+#include "little_raft/node/engine/versions/directory_check.hpp"
+#include "tests/node/fixtures/scripted_state.hpp"
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace state_tests;
+
+template <class T>
+DescribedType described() {
+    return ShapeBuilder::type_of<T>();
+}
+const DescribedType narrow = described<std::uint8_t>(), wide = described<std::uint32_t>(),
+                    textual = described<std::string>();
+/// Only `wide` holds the second.
+const std::string small_value = to_bytes(1u), large_value = to_bytes(1000u);
+
+std::string shape_with(const DescribedType& command, const DescribedType& state = narrow) {
+    return to_bytes(MachineShape{command.shape, state.shape, command.details, state.details});
+}
+
+struct Directory : SimulatedProcess {
+    Directory() {
+        options.on_event = log.logger().hook;
+        reopen();
+    }
+    void reopen() {
+        storage.emplace(StorageOptions{.directory = "/data",
+                                       .id = {1},
+                                       .on_event = {},
+                                       .cluster_version_max = latest_cluster_version},
+                        [] {});
+    }
+    void append(const Proposal& entry = {.command = Batch{batch_of({"a"})}}) {
+        storage->load();
+        storage->save_vote({1}, {});
+        storage->append(++last, {{{1}, entry}});
+        storage->sync_and_wait();
+        reopen();
+    }
+    void save_snapshot() {
+        storage->write_snapshot({{{1}, last}, SharedBytes(), {three_voters}});
+        reopen();
+    }
+    /// Returns why the program is refused.
+    std::string start(const std::string& shape, bool accepts = false) {
+        options.accept_changed_types = accepts;
+        return exception_text([&] {
+            const StoredTypes<SimulatedDisk> types(*storage, options, shape);
+            history = types.with_history({}).type_history;
+            types.record();
+        });
+    }
+
+    RecordedLog log;
+    NodeOptions options;
+    Index last;
+    std::optional<DrivenMachine::Machine::Storage> storage;
+    TypeHistory history;
+};
+
+/// Of a program with narrow types.
+struct Guarded {
+    explicit Guarded(const TypeHistory& history = {})
+        : service{.apply = {},
+                  .save = {},
+                  .load = {},
+                  .shape = shape_with(narrow),
+                  .type_history = history} {}
+
+    bool refuses(std::uint64_t index, const std::string& command = large_value) {
+        guard.begin_entry({index});
+        return guard.watches_commands() &&
+               !exception_text([&] { guard.on_command(command, false); }).empty();
+    }
+    bool refuses_snapshot(const std::string& description, std::uint64_t index, bool is_own) {
+        const auto check = guard.on_snapshot(description, {index}, is_own);
+        const auto read = [](const std::function<void(StreamReader&)>& use) {
+            StreamReader in(large_value);
+            use(in);
+        };
+        return !exception_text([&] { check(read); }).empty();
+    }
+
+    Service service;
+    TypeGuard guard{service};
+};
+
+}  // namespace
+
+TEST_CASE("stored_types_refuse_a_misreading_only_of_what_is_stored") {
+    Directory site;
+    CHECK(site.start(shape_with(textual, textual)) == "");
+    site.append({.command = TimerTick{}});
+    CHECK((site.start(shape_with(narrow)) == "" && site.log.count("None is stored") == 2));
+    CHECK((site.history.commands.empty() && site.history.states.empty()));
+    site.append();
+    site.append({.command = TimerTick{}});
+    CHECK(contains(site.start(shape_with(textual)), "the command"));
+    site.save_snapshot();
+    CHECK(contains(site.start(shape_with(narrow, textual)), "the state"));
+    CHECK(site.start(shape_with(textual)) == "");
+}
+
+TEST_CASE("stored_types_stay_until_a_snapshot_has_replaced_what_they_wrote") {
+    Directory site;
+    site.start(shape_with(wide, wide));
+    site.append();
+    site.save_snapshot();
+    site.append();
+    for (int starts = 0; starts < 2; ++starts) {
+        CHECK(site.start(shape_with(narrow)) == "");
+        REQUIRE((site.history.commands.size() == 1 && site.history.states.size() == 1));
+        CHECK(site.history.commands[0].last_index == 2);
+        if (starts == 0) site.save_snapshot();
+        site.append();
+    }
+    site.save_snapshot();
+    site.append();
+    site.start(shape_with(narrow));
+    CHECK((site.history.commands.empty() && site.history.states.empty()));
+    CHECK(site.history.previous_command.shape.empty());
+    for (int starts = 0; starts < 2; ++starts) {
+        site.start(shape_with(wide));
+        CHECK(site.history.previous_command.details_of(0).bits == 8);
+    }
+}
+
+TEST_CASE("stored_types_of_commands_stay_for_a_database_that_is_ahead_of_its_log") {
+    for (const bool has_database : {false, true}) {
+        Directory site;
+        if (has_database) SimulatedDisk::make_directories("/data/state");
+        site.start(shape_with(wide));
+        site.start(shape_with(narrow));
+        CHECK(site.history.commands.empty() != has_database);
+    }
+}
+
+TEST_CASE("stored_types_accept_a_change_only_for_the_data_so_far") {
+    Directory site;
+    site.start(shape_with(narrow));
+    site.append();
+    CHECK((site.start(shape_with(textual), true) == "" && site.history.accepts_snapshots));
+    CHECK(site.history.accepted_up_to == 1);
+    site.append();
+    CHECK((site.start(shape_with(textual)) == "" && !site.history.accepts_snapshots));
+    CHECK(site.history.accepted_up_to == 1);
+}
+
+TEST_CASE("stored_types_of_a_backup_are_checked_at_a_restore") {
+    Directory site;
+    site.options.restore = "/data/backup";
+    CHECK(site.start(shape_with(narrow, textual)) == "");
+    StoredTypes<SimulatedDisk>::record_backup(site.options.restore, shape_with(wide, wide));
+    CHECK((site.start(shape_with(textual, narrow)) == "" && site.history.states.size() == 1));
+    CHECK(contains(site.start(shape_with(wide, textual)), "the state"));
+    CHECK(site.start(shape_with(wide, textual), true) == "");
+}
+
+TEST_CASE("directory_needs_the_version_of_its_state_and_of_its_first_entry") {
+    Directory site;
+    const auto refusal = [&](const ProgramVersions& program) {
+        return exception_text([&] { check_node_version(*site.storage, program); });
+    };
+    CHECK(refusal({3, 3}) == "");
+    const std::string identity(identity_size, 'i');
+    site.storage->save_identity(identity);
+    site.storage->save_node_version(3);
+    site.append({.command = BeginAtNodeVersion{2, identity}});
+    site.append();
+    CHECK(contains(refusal({1, 2}), "is at version 3"));
+    CHECK((refusal({2, 3}) == "" && contains(refusal({3, 3}), "beginning of the log")));
+    site.save_snapshot();
+    CHECK(refusal({3, 3}) == "");
+}
+
+TEST_CASE("type_guard_checks_commands_while_a_member_has_a_later_type") {
+    Guarded site;
+    const std::string later = shape_with(wide), unrelated = shape_with(textual);
+    CHECK((!site.refuses(1) && !site.guard.follows_newer_program()));
+    site.guard.set_announced({later, unrelated});
+    CHECK((site.refuses(2) && !site.refuses(2, small_value)));
+    site.guard.set_announced({unrelated});
+    CHECK(!site.refuses(3));
+    site.guard.set_registered({{{2}, {{}, later}}});
+    CHECK(site.refuses(4));
+    site.guard.set_registered({});
+    CHECK(!site.refuses(5));
+}
+
+TEST_CASE("type_guard_checks_what_an_earlier_program_wrote_unless_it_was_accepted") {
+    Guarded site({.commands = {{wide, 5}}, .accepted_up_to = 2});
+    CHECK((site.guard.follows_newer_program() && !site.refuses(2) && site.refuses(3)));
+    SUBCASE("others may still run that program") {
+        site.guard.set_registered({});
+        CHECK(site.refuses(6));
+    }
+    SUBCASE("the register says that nobody does") {
+        site.guard.set_registered({{{1}, {{}, site.service.shape}}});
+        CHECK((site.refuses(5) && !site.refuses(6)));
+    }
+}
+
+TEST_CASE("type_guard_follows_the_register_of_a_replicated_state") {
+    const ScriptedSetup setup{.adapt = [](Service& made) { made.shape = shape_with(narrow); }};
+    ScriptedState replica(setup), loaded(setup), shrunk(setup);
+    for (ScriptedState* each : {&replica, &shrunk}) {
+        each->begin_cluster();
+        each->apply({.command = RecordPrograms{{{{2}, {{}, shape_with(wide)}}}}});
+    }
+    loaded.state.load_own(replica.state.save_own());
+    for (ScriptedState* each : {&replica, &loaded})
+        CHECK(contains(exception_text([&] { each->submit({{large_value}}); }), "was not applied"));
+    shrunk.state.note_members({{voter(1)}});
+    CHECK(shrunk.submit({{large_value}}) != "");
+}
+
+TEST_CASE("type_guard_stops_at_an_unknown_command_that_the_database_has") {
+    ScriptedState replica({.has_database = true, .adapt = [](Service& made) {
+                               made.decodes = [](std::string_view bytes) { return bytes == "a"; };
+                               made.type_history.accepted_up_to = 4;
+                           }});
+    replica.begin_cluster();
+    replica.set_database_at(9'000'001);
+    CHECK((replica.submit({{"b"}}) == "" && replica.submit({{"a"}}) == ""));
+    CHECK(contains(exception_text([&] { replica.submit({{"b"}}); }), "cannot read a command"));
+}
+
+TEST_CASE("type_guard_checks_a_snapshot_against_the_type_that_may_have_written_it") {
+    const std::string of_wide = to_bytes(SnapshotTypes{wide});
+    Guarded site({.states = {wide}, .accepted_up_to = 2});
+    CHECK((!site.refuses_snapshot(of_wide, 2, false) && site.refuses_snapshot(of_wide, 3, false)));
+    CHECK((site.refuses_snapshot("", 3, true) && !site.refuses_snapshot("", 3, false)));
+    CHECK(!site.refuses_snapshot(site.guard.describe_snapshot(), 3, true));
+    CHECK(!Guarded({.accepts_snapshots = true}).refuses_snapshot(of_wide, 3, false));
+}

@@ -1,0 +1,168 @@
+// When the version of the user's machine may rise, who holds it back, and what a new replica's
+// calls wait for.
+#include "little_raft/node/engine/versions/stored_programs.hpp"
+#include "little_raft/node/engine/versions/upgrades.hpp"
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+struct Introductions {
+    const Introduction* introduction_of(ReplicaId id) const {
+        return said.contains(id.value) ? &said.at(id.value) : nullptr;
+    }
+    void announce_program(const ProgramNotice& notice) { said[1].program = notice; }
+    void start(std::uint64_t id, const ProgramVersions& versions) {
+        said[id] = {.version_max = latest_cluster_version, .program = ProgramNotice{versions}};
+    }
+
+    std::map<std::uint64_t, Introduction> said;
+};
+
+/// Replica 1 is new, and leads. All three programs have version 2.
+struct Rising {
+    Rising() {
+        options.election_timeout = 1s;
+        view.establish({three_voters});
+        for (std::uint64_t id = 1; id <= 3; ++id) members.start(id, {1, 2});
+    }
+    bool raises(Duration later = {}) {
+        const bool has_news = upgrades.advance(now += later);
+        const std::vector<Proposal> taken = replica.machine.get_pending_transitions();
+        CHECK(has_news == !taken.empty());
+        return std::any_of(taken.begin(), taken.end(),
+                           [](const Proposal& one) { return one.holds<RaiseNodeVersion>(); });
+    }
+    bool admits(Duration later = {}) {
+        raises(later);
+        return upgrades.admits_calls();
+    }
+
+    SimulatedProcess process;
+    DrivenMachine replica{process, "/data", [](Service& made) { made.version_max = 2; }};
+    NodeOptions options;
+    ScriptedView view;
+    TransportCounters counters;
+    Introductions members;
+    Time now = Time(1h);
+    Ending release;
+    std::uint64_t published_version = 0;
+    std::vector<NodeMemberVersion> published;
+    EngineContext<SimulatedEnvironment> context{
+        options, replica.status, view, counters, replica.machine, {}, [](ReplicaId, auto&) {}};
+    Upgrades<SimulatedEnvironment, Introductions> upgrades{
+        context, members, replica.storage, [this](std::uint64_t version, const auto& all) {
+            published_version = version;
+            published = all;
+        }};
+};
+
+}  // namespace
+
+TEST_CASE("upgrade_is_proposed_only_by_the_leader_of_a_cluster_that_knows_versions") {
+    Rising site;
+    CHECK(!site.raises());
+    CHECK(site.members.said[1].program->in_force == 0);
+    site.replica.begin_cluster(version_of_programs - 1);
+    CHECK(!site.upgrades.advance(site.now));
+    site.replica.apply({.command = RaiseClusterVersion{version_of_programs}});
+    site.replica.status.leader = ReplicaId{2};
+    CHECK(!site.raises());
+    site.replica.status.leader = ReplicaId{1};
+    CHECK(site.raises());
+    site.replica.apply({.command = RecordPrograms{{{{1}, {{1, 2}}}}}});
+    CHECK(site.raises());
+    site.replica.apply({.command = RaiseNodeVersion{2}});
+    CHECK((!site.raises() && site.published_version == 2));
+    CHECK((site.members.said[1].program->in_force == 2 && site.published[1].holds_back.empty()));
+}
+
+TEST_CASE("upgrade_names_the_member_that_holds_it_back") {
+    Rising site;
+    site.replica.begin_cluster();
+    site.raises();
+    NodeMemberVersion expected{{3}, 2};
+    SUBCASE("an old program") {
+        site.members.start(3, {1, 1});
+        expected = {{3}, 1, {}, "runs a program of version 1"};
+    }
+    SUBCASE("a hold") {
+        site.members.start(3, {1, 2, 1});
+        expected = {{3}, 2, 1, "runs with --hold-version 1"};
+    }
+    SUBCASE("a low cluster version") {
+        site.members.said[3].version_max = version_of_programs - 1;
+        expected.holds_back = "runs with --cluster-version-max";
+    }
+    SUBCASE("it is down") {
+        site.members.said.erase(3);
+        expected.holds_back = "is not connected";
+        SUBCASE("with a record") {
+            site.replica.apply({.command = RecordPrograms{{{{3}, {{1, 2}}}}}});
+        }
+        SUBCASE("without a record") { expected.node_version = 0; }
+    }
+    CHECK(!site.raises());
+    CHECK((site.published.at(2) == expected && site.published.at(1) == NodeMemberVersion{{2}, 2}));
+}
+
+TEST_CASE("upgrade_keeps_the_calls_of_a_new_replica_waiting_for_a_limited_time") {
+    Rising site;
+    CHECK((!site.admits() && !site.admits(1h)));
+    site.replica.begin_cluster();
+    CHECK((!site.admits() && !site.admits(1h)));  // A leader knows that the upgrade comes.
+    site.replica.status.leader = ReplicaId{2};
+    SUBCASE("the version rises") { site.replica.apply({.command = RaiseNodeVersion{2}}); }
+    SUBCASE("a member holds it") { site.members.start(3, {1, 2, 1}); }
+    SUBCASE("four election timeouts pass") {
+        CHECK((!site.admits() && !site.admits(3999ms)));
+        site.now += 1ms;
+    }
+    SUBCASE("three seconds pass") {
+        site.options.election_timeout = 100ms;
+        CHECK((!site.admits() && !site.admits(2999ms)));
+        site.now += 1ms;
+    }
+    CHECK(site.admits());
+    site.replica.status.leader = ReplicaId{1};
+    site.members.start(3, {1, 2});
+    CHECK(site.admits());
+}
+
+TEST_CASE("release_on_a_leader_stays_open_until_the_version_has_risen") {
+    Rising site;
+    site.replica.begin_cluster();
+    site.members.start(3, {1, 2, 1});
+    site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
+    site.replica.status.leader.reset();
+    CHECK(!site.raises());
+    site.replica.status.leader = ReplicaId{1};
+    CHECK((site.raises() && !site.upgrades.is_idle()));
+    site.members.start(3, {1, 1});
+    CHECK((!site.raises() && site.release.is_open()));  // The entry may be in the log.
+    site.members.start(3, {1, 3});
+    site.replica.apply({.command = RaiseNodeVersion{2}});
+    site.raises();
+    CHECK((site.release.kind == "done" && site.upgrades.is_idle()));
+}
+
+TEST_CASE("stored_programs_show_the_latest_record_of_each_member") {
+    SimulatedProcess process;
+    DrivenMachine replica(process, "/data");
+    replica.begin_cluster();
+    replica.apply({.command = RecordPrograms{{{{1}, {{1, 1}}}, {{2}, {{1, 1}}}}}});
+    replica.machine.create_snapshot(replica.status.last_applied, {1}, {three_voters});
+    replica.run_for(5s);
+    StoredPrograms<SimulatedDisk> programs(/*has_database=*/false);
+    const auto observer = programs.observer();
+    observer.on_snapshot(nullptr);
+    observer.on_snapshot(replica.storage.open_snapshot());
+    CHECK(programs.text(1, three_voters) == "");
+    observer.on_transition({.command = TimerTick{}});
+    observer.on_transition({.command = RecordPrograms{{{{2}, {{1, 2, 1}}}, {{4}, {{1, 2}}}}}});
+    CHECK(programs.text(1, {voter(4), voter(1), voter(2), voter(3)}) ==
+          "node version: 1\nmember versions: 4=2 1=1 2=2 (holds 1) 3=unknown\n"
+          "upgrade waits for: 1 2 3\n");
+    CHECK(programs.text(2, {voter(4)}) == "node version: 2\nmember versions: 4=2\n");
+}

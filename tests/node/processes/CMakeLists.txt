@@ -1,0 +1,38 @@
+# Each test of a script in this folder is a CTest test node.NAME. It runs service.cpp in processes.
+add_executable(node_service service.cpp)
+target_link_libraries(node_service PRIVATE little_raft::node_compiled little_raft_test_settings ${CMAKE_DL_LIBS})
+little_raft_order_exceptions(node_service)
+add_dependencies(node_service broken_disk)
+
+file(GLOB scripts CONFIGURE_DEPENDS *.py)
+if(NOT Python3_FOUND)
+    message(STATUS "The node's tests with processes are left out: they need Python 3.11")
+    set(scripts "")
+endif()
+if(TARGET little_raft::node_http)
+    target_link_libraries(node_service PRIVATE little_raft::node_http)
+    target_compile_definitions(node_service PRIVATE SERVICE_WITH_HTTP)
+else()
+    list(FILTER scripts EXCLUDE REGEX "/(deployment|http_port|monitoring).py$")
+endif()
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    list(FILTER scripts EXCLUDE REGEX "/(containers|deployment).py$") # They add many starts, and no thread.
+endif()
+if(NOT LITTLE_RAFT_EXTENDED_TESTS)
+    list(FILTER scripts EXCLUDE REGEX "/monitoring.py$") # It needs Chromium and promtool.
+endif()
+foreach(script IN LISTS scripts)
+    set(group node)
+    if(script MATCHES "/monitoring.py$")
+        set(group monitoring)
+    elseif(script MATCHES "/maintenance.py$")
+        set(group docs) # It runs the commands of a page.
+    endif()
+    little_raft_find_cases(cases "${script}")
+    foreach(name IN LISTS cases)
+        little_raft_add_test(node.${name} ${group} node_service "${script}" Python3::Interpreter "${script}" ${name})
+        set_property(TEST node.${name} APPEND PROPERTY ENVIRONMENT
+                     NODE_SERVICE=$<TARGET_FILE:node_service> BROKEN_DISK=$<TARGET_FILE:broken_disk>)
+        set_tests_properties(node.${name} PROPERTIES COST 10)
+    endforeach()
+endforeach()

@@ -1,0 +1,40 @@
+# Each test case of node_checks is a CTest test node_simulation.NAME.
+foreach(target IN ITEMS little_raft_node_testing little_raft_node_simulated_loop)
+    target_link_libraries(${target} PRIVATE little_raft_test_settings)
+    # Depending on what it inlines, g++ 12 takes a comparison with an empty std::optional for a read of its value.
+    target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
+    if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # With sanitizers, optimizing takes longer than it saves.
+        target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
+    endif()
+endforeach()
+
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER sources EXCLUDE REGEX "/(load|soak).cpp$")
+foreach(source IN LISTS sources)
+    little_raft_find_cases(cases "${source}")
+    list(TRANSFORM cases PREPEND node_simulation. OUTPUT_VARIABLE names)
+    little_raft_share_program(program node_checks "${source}" ${names})
+    foreach(name IN LISTS cases)
+        little_raft_add_test(node_simulation.${name} node_simulation ${program} "${source}" ${program} --test-case=${name})
+    endforeach()
+endforeach()
+foreach(program IN LISTS little_raft_shared_programs)
+    add_executable(${program} ${sources_of_${program}})
+    target_link_libraries(${program} PRIVATE little_raft::node_testing little_raft_test_main little_raft_test_paths)
+    # The linker keeps the first copy of an inline function. That must be the simulation's optimized copy.
+    target_link_options(${program} PRIVATE "$<TARGET_OBJECTS:little_raft_node_simulated_loop>"
+                        "$<TARGET_OBJECTS:little_raft_node_testing>")
+    if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=|coverage" OR NOT CMAKE_BUILD_TYPE MATCHES "^(Quick|Rel)")
+        target_compile_definitions(${program} PRIVATE LITTLE_RAFT_FEW_SCHEDULES)
+    endif()
+    if(rapidcheck_FOUND)
+        target_compile_definitions(${program} PRIVATE LITTLE_RAFT_RAPIDCHECK)
+        target_link_libraries(${program} PRIVATE rapidcheck)
+    endif()
+endforeach()
+
+add_executable(node_soak EXCLUDE_FROM_ALL soak.cpp)
+target_link_libraries(node_soak PRIVATE little_raft::node_testing little_raft_test_settings)
+
+add_executable(node_load EXCLUDE_FROM_ALL load.cpp)
+target_link_libraries(node_load PRIVATE little_raft::node_testing little_raft_test_settings)

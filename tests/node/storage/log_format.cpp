@@ -1,0 +1,399 @@
+// The log's second format on a real disk: its checksum, reused and packed segments, direct appends.
+//
+// Group: node
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/uio.h>
+
+#include <thread>
+
+#include "little_raft/node/storage/storage.hpp"
+#include "tests/node/fixtures/scratch.hpp"
+#include "tests/node/fixtures/subject.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace little_raft::node;
+namespace fs = std::filesystem;
+using Storage = DiskStorage<Put>;
+using Files = std::map<std::string, std::string>;
+
+constexpr std::uint64_t block = node::detail::Tuning().log_block_bytes;
+
+/// A log that takes the second format with cluster version 2.
+struct Log {
+    explicit Log(const std::string& directory, std::uint64_t segment_bytes = 4 * block)
+        : storage({.directory = directory,
+                   .id = {1},
+                   .on_event = [this](const Event& event) { note(event); },
+                   .segment_bytes = segment_bytes,
+                   .cluster_version_max = 2,
+                   .cluster_version_of_log_blocks = 2},
+                  [] {}),
+          found(storage.load()),
+          last(found.last_included.index.value + found.entries.size()) {}
+
+    void note(const Event& event) {
+        if (event.level >= Event::warning) warnings += event.text;
+    }
+    void add(std::size_t bytes) {
+        ++last;
+        storage.append({last}, {{{1}, Put{last, std::string(bytes, 'x')}}});
+    }
+    void append(std::uint64_t count, std::size_t bytes) {
+        for (std::uint64_t i = 0; i < count; ++i) {
+            add(bytes);
+            storage.sync_and_wait();
+        }
+    }
+
+    std::string warnings;
+    Storage storage;
+    StoredState<Put, Membership> found;
+    std::uint64_t last;
+};
+
+/// A batch with so many bytes fills most of a block, so its segment is not packed.
+constexpr std::size_t large = 3500;
+
+Files files_in(const std::string& directory, std::string_view prefix = "") {
+    Files files;
+    for (const auto& file : fs::directory_iterator(directory))
+        if (const std::string name = file.path().filename(); name.starts_with(prefix))
+            files[name] = File(file.path(), O_RDONLY).read_all();
+    return files;
+}
+
+std::uint64_t bytes_in(const Files& files) {
+    std::uint64_t sum = 0;
+    for (const auto& [name, bytes] : files) sum += bytes.size();
+    return sum;
+}
+
+/// The last index and the warnings of a start on these files, or "refused".
+std::string start_on(const Files& files) {
+    Scratch scratch;
+    for (const auto& [name, bytes] : files)
+        File(scratch.path + "/" + name, O_WRONLY | O_CREAT).write(bytes);
+    try {
+        const Log log(scratch.path);
+        return std::to_string(log.last) + (log.warnings.empty() ? "" : " with a warning");
+    } catch (const DiskError& error) {
+        CHECK(std::string(error.what()).find(scratch.path) != std::string::npos);
+        CHECK((files_in(scratch.path) == files));
+        return "refused";
+    }
+}
+
+Files flipped(Files files, const std::string& name, std::size_t at) {
+    files.at(name).at(at) ^= 1;
+    return files;
+}
+
+/// Entries 9 to 12 are in raft.4. Entries 13 and 14 are in raft.5, which has been raft.3 before.
+Files crashed_in_reused_segment() {
+    Scratch scratch;
+    Log log(scratch.path);
+    log.storage.raise_cluster_version(2);
+    log.append(11, large);
+    log.storage.compact({{1}, {8}});
+    log.append(1, large);
+    const Files before = files_in(scratch.path);
+    log.append(2, large);
+    Files files = files_in(scratch.path);
+    REQUIRE((files.at("raft.5").substr(2 * block) == before.at("spare.3").substr(2 * block)));
+    REQUIRE(!files.contains("spare.3"));
+    return files;
+}
+
+/// Not in memory, because such a file system takes no direct appends.
+struct ScratchOnDisk {
+    std::string path = fs::temp_directory_path() / "node_XXXXXX";
+
+    ScratchOnDisk() { REQUIRE(mkdtemp(path.data()) != nullptr); }
+    ScratchOnDisk(const ScratchOnDisk&) = delete;
+    ~ScratchOnDisk() {
+        std::error_code ignored;
+        fs::remove_all(path, ignored);
+    }
+};
+
+/// Asks the kernel itself. Some file systems decline a write that changes the file's time.
+bool has_direct_writes(const std::string& directory) {
+    alignas(block) static const std::array<char, block> zeros{};
+    const int fd = ::open((directory + "/probe").c_str(), O_WRONLY | O_CREAT | O_DIRECT, 0600);
+    iovec range{const_cast<char*>(zeros.data()), block};
+    bool works = ::pwritev2(fd, &range, 1, 0, RWF_DSYNC) > 0;
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    works = works && ::pwritev2(fd, &range, 1, 0, RWF_DSYNC | RWF_NOWAIT) > 0;
+    ::close(fd);
+    unsigned long context = 0;
+    constexpr int tmpfs = 0x01021994;
+    struct statfs system {};
+    works = works && ::statfs(directory.c_str(), &system) == 0 && system.f_type != tmpfs;
+    works = works && ::syscall(SYS_io_setup, 1L, &context) == 0;
+    if (works) ::syscall(SYS_io_destroy, context);
+    works = works && node::detail::MappedPage(File(directory + "/probe", O_RDWR)).is_usable();
+    if (!works) MESSAGE("this system takes no direct appends in ", directory);
+    return works;
+}
+
+/// Afterwards the last segment has written blocks ahead.
+void warm_up(Log& log) {
+    log.storage.raise_cluster_version(2);
+    log.append(40, 10);
+}
+
+/// From now on, this call fails in this thread and in the threads that it starts.
+bool forbid(std::uint32_t call, std::uint32_t error) {
+    sock_filter rules[] = {{BPF_LD | BPF_W | BPF_ABS, 0, 0, offsetof(seccomp_data, nr)},
+                           {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, call},
+                           {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ERRNO | error},
+                           {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ALLOW}};
+    const sock_fprog filter{std::size(rules), rules};
+    return ::prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
+           ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
+}
+
+}  // namespace
+
+TEST_CASE("log_crc32c") {
+    namespace crc = node::detail::crc;
+    using node::detail::crc32c;
+    CHECK(crc32c("123456789") == 0xe3069283);
+    CHECK(crc32c(std::string(32, '\0')) == 0x8a9136aa);
+    CHECK(crc32c("6789", crc32c("12345")) == 0xe3069283);
+    testing::Random random(1);
+    std::string bytes(7 * crc::lane_bytes, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random.next());
+    std::uint32_t bit_by_bit = UINT32_MAX;
+    for (std::size_t size = 0; size + 1 < bytes.size(); ++size) {
+        const std::string_view unaligned = std::string_view(bytes).substr(1, size);
+        REQUIRE(crc32c(unaligned) == ~bit_by_bit);
+        REQUIRE(crc::update_by_tables(UINT32_MAX, unaligned) == bit_by_bit);
+        bit_by_bit ^= static_cast<unsigned char>(bytes[1 + size]);
+        for (int bit = 0; bit < 8; ++bit)
+            bit_by_bit = bit_by_bit >> 1 ^ (bit_by_bit & 1) * 0x82f63b78;
+    }
+}
+
+TEST_CASE("log_second_format_keeps_the_contract") {
+    for (const std::uint64_t segment_bytes : {std::uint64_t{1}, 3 * block, 1000 * block}) {
+        Scratch scratch;
+        auto open = [&](const fs::path& place) {
+            StorageOptions options{place, {1}, "test", {}, {}, segment_bytes};
+            options.cluster_version_of_log_blocks = 1;
+            return std::make_unique<Storage>(options, [] {});
+        };
+        auto check = testing::check_storage<TextTest<Membership>>(
+            open, {{.seed = segment_bytes, .rounds = 3, .length = 12}, scratch.path});
+        CHECK_MESSAGE(check.passed, check.text);
+    }
+}
+
+TEST_CASE("log_second_format_waits_for_its_cluster_version") {
+    Scratch scratch;
+    Log log(scratch.path);
+    log.append(3, 10);
+    CHECK(files_in(scratch.path).at("raft.index").starts_with("little_raft log 1\n"));
+    log.storage.raise_cluster_version(2);
+    log.append(2, 10);
+    const Files both = files_in(scratch.path);
+    CHECK(both.at("raft.index").starts_with("little_raft log 2\n"));
+    CHECK(both.at("raft.1").size() < block);
+    CHECK(both.at("raft.2").size() % block == 0);
+    CHECK(start_on(both) == "5");
+    for (const char* name : {"raft.1", "raft.2"})
+        CHECK(start_on(flipped(both, name, 30)) == "refused");
+}
+
+TEST_CASE("log_reused_segment_tells_torn_writes_from_damage") {
+    const Files crashed = crashed_in_reused_segment();
+    CHECK(start_on(crashed) == "14");
+    Files without_hint = crashed;
+    without_hint.erase("synced");
+    for (std::size_t at = 0; at < block; at += at < 40 ? 1 : 97) {
+        CAPTURE(at);
+        CHECK(start_on(flipped(crashed, "raft.4", 3 * block + at)) == "refused");
+        CHECK(start_on(flipped(without_hint, "raft.5", at)) == "refused");
+        const bool keeps_marker = at >= node::detail::log_marker_size;
+        CHECK(start_on(flipped(crashed, "raft.5", block + at)) ==
+              (keeps_marker ? "13 with a warning" : "13"));
+        CHECK(start_on(flipped(crashed, "raft.5", 2 * block + at)) == "14");
+    }
+    Files lost_tail = crashed;
+    lost_tail["raft.5"] = crashed.at("spare.2");
+    CHECK(start_on(lost_tail) == "refused");
+}
+
+TEST_CASE("log_outdated_index_is_no_unfinished_reuse") {
+    Files unfinished = crashed_in_reused_segment();
+    unfinished["raft.6"] = unfinished.at("spare.2");
+    CHECK(start_on(unfinished) == "14");
+
+    Scratch scratch;
+    Log log(scratch.path);
+    log.storage.raise_cluster_version(2);
+    log.append(4, large);
+    const std::string index = files_in(scratch.path).at("raft.index");
+    for (const char* newer : {"raft.3", "raft.3.packed"}) {
+        log.append(4, 10);
+        Files outdated = files_in(scratch.path);
+        REQUIRE(outdated.contains(newer));
+        outdated["raft.index"] = index;
+        CHECK(start_on(outdated) == "refused");
+    }
+}
+
+TEST_CASE("log_spare_files_are_bounded") {
+    const std::uint64_t bound = node::detail::Tuning().spare_segments_max * 4 * block;
+    Scratch scratch;
+    Log log(scratch.path);
+    log.storage.raise_cluster_version(2);
+    log.append(200, large);
+    log.storage.compact({{1}, {199}});
+    log.append(1, large);
+    const Files spares = files_in(scratch.path, "spare.");
+    CHECK(bytes_in(spares) > bound / 2);
+    CHECK(bytes_in(spares) <= bound);
+    fs::remove(scratch.path + "/" + spares.rbegin()->first);
+    log.append(8, large);
+    CHECK(files_in(scratch.path, "spare.").size() < spares.size() - 1);
+    log.storage.close();
+    CHECK(files_in(scratch.path, "spare.").empty());
+}
+
+TEST_CASE("log_packs_small_batches_again_after_large_batches") {
+    Scratch scratch;
+    Log log(scratch.path, 32 * block);
+    log.storage.raise_cluster_version(2);
+    log.append(32, large);
+    for (int segment = 0; segment < 3; ++segment) {
+        log.append(1, large);
+        log.append(31, 10);
+    }
+    log.append(1, 10);
+    // raft.3 follows large batches, so its first large batch has ended the copy.
+    for (const char* name : {"raft.2", "raft.3", "raft.4.packed", "raft.5.packed"})
+        CHECK_MESSAGE(fs::exists(scratch.path + "/" + name), std::string(name));
+}
+
+TEST_CASE("log_of_small_batches_is_packed") {
+    constexpr std::uint64_t count = 1000, segment_bytes = 32 * block;
+    Scratch scratch;
+    for (int start = 0; start < 4; ++start) {
+        Log log(scratch.path, segment_bytes);
+        log.storage.raise_cluster_version(2);
+        log.append(count / 4, 10);
+        // The last segment and a spare file, each with its zeros.
+        CHECK(bytes_in(files_in(scratch.path)) < 64 * count + 4 * segment_bytes);
+    }
+    const Files stopped = files_in(scratch.path);
+    CHECK(start_on(stopped) == std::to_string(count));
+    CHECK(start_on(flipped(stopped, "raft.9.packed", 500)) == "refused");
+    Log log(scratch.path, segment_bytes);
+    log.storage.compact({{1}, {count}});
+    log.append(1, 10);
+    CHECK(files_in(scratch.path, "raft.").size() == 2);
+}
+
+TEST_CASE("log_appends_directly_where_the_system_can") {
+    ScratchOnDisk scratch;
+    const bool is_available = has_direct_writes(scratch.path);
+    std::uint64_t last = 0;
+    {
+        Log log(scratch.path, segment_bytes_default);
+        const auto& writer = log.storage.enable_direct_appends();
+        warm_up(log);
+        CHECK((log.storage.figures().direct_appends > 0 || !is_available));
+        // The end of a write is announced, and a stop waits for a write that is under way.
+        pollfd event{writer.event_descriptor(), POLLIN, 0};
+        CHECK((::poll(&event, 1, 0) == 1 || !is_available));
+        log.add(10);
+        log.storage.sync();
+        last = log.last;
+    }
+    const Log log(scratch.path);
+    CHECK(log.last == last);
+    CHECK(log.warnings.empty());
+}
+
+TEST_CASE("log_direct_append_notices_a_missing_file") {
+    for (const std::string how : {"deleted", "moved", "replaced by a copy"}) {
+        ScratchOnDisk scratch;
+        const std::string directory = scratch.path + "/data", away = scratch.path + "/away";
+        Log log(directory, segment_bytes_default);
+        log.storage.enable_direct_appends();
+        warm_up(log);
+        if (how == "deleted") fs::remove(directory + "/raft.2");
+        if (how != "deleted") fs::rename(directory, away);
+        if (how == "replaced by a copy") fs::copy(away, directory);
+        CHECK_THROWS_AS(log.append(1, 10), DiskError);
+        CHECK(log.storage.error().find("was deleted, moved or replaced") != std::string::npos);
+    }
+}
+
+TEST_CASE("log_direct_append_notices_a_changed_symbolic_link") {
+    ScratchOnDisk scratch;
+    const std::string link = scratch.path + "/link";
+    fs::create_directory(scratch.path + "/data");
+    fs::create_directory_symlink("data", link);
+    Log log(link, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    fs::create_directory(scratch.path + "/other");
+    fs::remove(link);
+    fs::create_directory_symlink("other", link);
+    CHECK_THROWS_AS(log.append(1, 10), DiskError);
+}
+
+TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {
+    ScratchOnDisk scratch;
+    Log log(scratch.path, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    for (int round = 0; round < 8; ++round) {
+        log.append(2, 10);
+        Files killed = files_in(scratch.path);
+        killed.at("raft.2").resize((log.last - 1) * block);
+        CHECK(start_on(killed) == std::to_string(log.last - 1));
+        killed.at("raft.2").resize((log.last - 2) * block);
+        CHECK(start_on(killed) == "refused");
+    }
+}
+
+TEST_CASE("log_goes_on_when_its_hint_is_emptied") {
+    ScratchOnDisk scratch;
+    Log log(scratch.path, segment_bytes_default);
+    log.storage.enable_direct_appends();
+    warm_up(log);
+    fs::resize_file(scratch.path + "/synced", 0);
+    log.append(3, 10);
+    CHECK(fs::file_size(scratch.path + "/synced") > 0);
+    CHECK(start_on(files_in(scratch.path)) == "43");
+    const std::uint64_t before = log.storage.figures().direct_appends;
+    log.append(1, segment_bytes_default);
+    log.append(40, 10);
+    CHECK((log.storage.figures().direct_appends > before || before == 0));
+}
+
+TEST_CASE("log_falls_back_on_its_thread") {
+    const std::pair<std::uint32_t, std::uint32_t> refusals[] = {
+        {SYS_io_setup, ENOSYS},  {SYS_io_setup, EAGAIN},    {SYS_io_submit, EPERM},
+        {SYS_io_submit, EAGAIN}, {SYS_io_getevents, EPERM}, {SYS_eventfd2, EMFILE},
+        {SYS_madvise, EINVAL}};
+    for (const auto& refusal : refusals) {
+        ScratchOnDisk scratch;
+        std::thread([&] {
+            const bool is_forbidden = forbid(refusal.first, refusal.second);
+            Log log(scratch.path, segment_bytes_default);
+            log.storage.enable_direct_appends();
+            CHECK_NOTHROW(warm_up(log));
+            CHECK((log.storage.figures().direct_appends == 0 || !is_forbidden));
+        }).join();
+        CHECK(Log(scratch.path).last == 40);
+    }
+}

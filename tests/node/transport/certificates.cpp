@@ -1,0 +1,287 @@
+// The files of a TLS context, the authorities that a certificate is traced to, and what is said of
+// its expiry.
+//
+// Group: node
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include <fstream>
+
+#include "little_raft/node/transport/endpoint.hpp"
+#include "tests/node/fixtures/scratch.hpp"
+#include "tests/node/fixtures/shortage.hpp"
+
+namespace {
+
+using namespace little_raft::node;
+using detail::CertificateFacts, detail::CertificateFiles, detail::CertificateWatcher;
+
+constexpr long day = 24 * 60 * 60;
+
+/// A key and its certificate. Those of authorities have no key identifiers.
+struct Issued {
+    struct Terms {
+        const Issued* by = nullptr;  ///< Null: it signs itself.
+        bool is_authority = false;
+        long from_day = -1, until_day = 400;
+        const char* purposes = "serverAuth,clientAuth";
+    };
+
+    Issued(const std::string& name, const Terms& terms)
+        : from(std::time(nullptr) + terms.from_day * day),
+          until(from + (terms.until_day - terms.from_day) * day) {
+        X509* made = certificate.get();
+        X509_set_version(made, 2);
+        ASN1_TIME_set(X509_getm_notBefore(made), from);
+        ASN1_TIME_set(X509_getm_notAfter(made), until);
+        X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_ASC,
+                                   reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+        X509_set_pubkey(made, key.get());
+        X509_EXTENSION* extension = X509V3_EXT_conf_nid(
+            nullptr, nullptr, terms.is_authority ? NID_basic_constraints : NID_ext_key_usage,
+            terms.is_authority ? "critical,CA:TRUE" : terms.purposes);
+        X509_add_ext(made, extension, -1);
+        X509_EXTENSION_free(extension);
+        const Issued& issuer = terms.by ? *terms.by : *this;
+        X509_set_issuer_name(made, X509_get_subject_name(issuer.certificate.get()));
+        REQUIRE(X509_sign(made, issuer.key.get(), EVP_sha256()) > 0);
+    }
+
+    std::time_t from, until;
+    std::shared_ptr<EVP_PKEY> key{EVP_EC_gen("P-256"), EVP_PKEY_free};
+    std::shared_ptr<X509> certificate{X509_new(), X509_free};
+};
+using Chain = std::vector<const Issued*>;
+
+struct WrittenFiles {
+    /// The chain begins with the replica's own certificate.
+    WrittenFiles(const Chain& authorities, const Chain& chain) { write(authorities, chain); }
+
+    void write(const Chain& authorities, const Chain& chain) const {
+        const auto ca = create(files.ca), own = create(files.certificate);
+        for (const Issued* each : authorities)
+            PEM_write_bio_X509(ca.get(), each->certificate.get());
+        for (const Issued* each : chain) PEM_write_bio_X509(own.get(), each->certificate.get());
+        PEM_write_bio_PrivateKey(create(files.key).get(), chain.front()->key.get(), nullptr,
+                                 nullptr, 0, nullptr, nullptr);
+    }
+    static std::shared_ptr<BIO> create(const std::string& path) {
+        return {BIO_new_file(path.c_str(), "w"), BIO_free};
+    }
+
+    asio::ssl::context load() const {
+        asio::ssl::context context = detail::make_context_for_certificates();
+        files.load_into(context);
+        return context;
+    }
+    CertificateFacts facts() const {
+        asio::ssl::context context = load();
+        return CertificateFacts(context);
+    }
+
+    Scratch scratch;
+    CertificateFiles files{scratch.path + "/ca", scratch.path + "/certificate",
+                           scratch.path + "/key"};
+};
+
+bool is_accepted(const Chain& authorities, const Chain& chain) {
+    return WrittenFiles(authorities, chain).facts().refusal.empty();
+}
+
+}  // namespace
+
+TEST_CASE("certificate_is_traced_to_any_authority_of_the_file") {
+    const Issued root("root", {.is_authority = true}), ours("ours", {&root, true}),
+        neighbours("neighbours", {&root, true});
+    const Issued own("replica", {&ours}), of_root("replica", {&root}),
+        of_neighbours("replica", {&neighbours}), unsigned_by_any("replica", {});
+    CHECK(is_accepted({&ours}, {&own}));
+    CHECK(is_accepted({&root}, {&own, &ours}));
+    CHECK(!is_accepted({&root}, {&own}));
+    CHECK(!is_accepted({&ours}, {&of_root, &root}));
+    CHECK(!is_accepted({&ours}, {&of_neighbours, &neighbours, &root}));
+    CHECK(!is_accepted({&ours}, {&unsigned_by_any}));
+    for (const char* purposes : {"serverAuth", "clientAuth"}) {
+        const Issued one_sided("replica", {.by = &ours, .purposes = purposes});
+        CHECK(!is_accepted({&ours}, {&one_sided}));
+    }
+}
+
+TEST_CASE("certificate_of_an_expired_authority_is_refused") {
+    const Issued root("root", {.is_authority = true}), old_root("old", {nullptr, true, -9, -2});
+    const Issued expired("expired", {&root, true, -9, -2}), below_old("below", {&old_root, true});
+    const Issued of_expired("replica", {&expired}), of_below_old("replica", {&below_old});
+    CHECK(!is_accepted({&expired}, {&of_expired}));
+    CHECK(!is_accepted({&below_old, &old_root}, {&of_below_old}));
+    CHECK(is_accepted({&below_old}, {&of_below_old}));
+}
+
+TEST_CASE("certificate_finds_its_authority_among_namesakes") {
+    const Issued first("same", {nullptr, true, -1, 300}), second("same", {nullptr, true, -1, 100}),
+        third("same", {nullptr, true, -1, 200}), unknown("same", {nullptr, true});
+    for (const Issued* issuer : {&first, &second, &third, &unknown}) {
+        const Issued own("replica", {issuer});
+        const CertificateFacts facts = WrittenFiles({&first, &second, &third}, {&own}).facts();
+        CHECK(facts.refusal.empty() == (issuer != &unknown));
+        if (issuer == &unknown) continue;
+        CHECK(facts.valid_until == issuer->until);
+        CHECK(ERR_peek_error() == 0);
+    }
+    ERR_clear_error();
+}
+
+TEST_CASE("certificate_lasts_as_long_as_the_first_of_its_chain_to_expire") {
+    for (const long days_of_authority : {10, 1000}) {
+        const Issued authority("authority", {nullptr, true, -7, days_of_authority});
+        const Issued own("replica", {&authority});
+        const Issued& first = days_of_authority == 10 ? authority : own;
+        const CertificateFacts facts = WrittenFiles({&authority}, {&own}).facts();
+        CHECK((facts.valid_from == first.from && facts.valid_until == first.until));
+        CHECK(facts.is_valid_now);
+        for (const long from_day : {-3, 1}) {
+            const Issued untimely("replica", {&authority, false, from_day, from_day + 2});
+            CHECK(!WrittenFiles({&authority}, {&untimely}).facts().is_valid_now);
+        }
+    }
+}
+
+TEST_CASE("certificate_files_name_the_one_that_is_at_fault") {
+    const Issued authority("authority", {.is_authority = true}), own("replica", {&authority});
+    for (const auto file :
+         {&CertificateFiles::ca, &CertificateFiles::certificate, &CertificateFiles::key})
+        for (const std::string_view fault : {"missing", "empty", "garbage"}) {
+            const WrittenFiles written({&authority}, {&own});
+            const std::string& path = written.files.*file;
+            std::filesystem::remove(path);
+            if (fault != "missing") std::ofstream(path) << (fault == "empty" ? "" : "no PEM");
+            try {
+                written.load();
+                FAIL("it was loaded");
+            } catch (const std::runtime_error& error) {
+                CHECK(std::string_view(error.what()).starts_with(path + ": "));
+                CHECK(detail::is_about_unavailable_file(error) == (fault != "garbage"));
+            }
+        }
+}
+
+TEST_CASE("certificate_is_demanded_of_the_other_side_only_with_an_authority") {
+    const Issued authority("authority", {.is_authority = true}), own("replica", {&authority});
+    WrittenFiles written({&authority}, {&own});
+    asio::ssl::context context = written.load();
+    CHECK(SSL_CTX_get_verify_mode(context.native_handle()) ==
+          (SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT));
+    const std::uint64_t old_versions = SSL_OP_NO_TLSv1 | SSL_OP_NO_TLSv1_1;
+    CHECK((SSL_CTX_get_options(context.native_handle()) & old_versions) == old_versions);
+    written.files.ca.clear();
+    CHECK(SSL_CTX_get_verify_mode(written.load().native_handle()) == SSL_VERIFY_NONE);
+}
+
+TEST_CASE("certificate_files_show_a_change_of_each_of_them") {
+    const Issued authority("authority", {.is_authority = true}), own("replica", {&authority});
+    const WrittenFiles written({&authority}, {&own});
+    const CertificateFiles& files = written.files;
+    for (const std::string& path : {files.ca, files.certificate, files.key}) {
+        auto before = files.stamp();
+        CHECK(files.stamp() == before);
+        std::filesystem::copy_file(path, path + ".1");
+        std::filesystem::remove(path);
+        std::filesystem::create_symlink(path + ".1", path);
+        CHECK(files.stamp() != before);
+        before = files.stamp();
+        std::ofstream(path + ".1", std::ios::app) << "\n";
+        CHECK(files.stamp() != before);
+    }
+    const std::string pipe_path = written.scratch.path + "/pipe";
+    REQUIRE(mkfifo(pipe_path.c_str(), 0600) == 0);
+    CHECK(CertificateFiles{{}, {}, pipe_path}.stamp() == CertificateFiles{}.stamp());
+
+    const CertificateFiles absolute = CertificateFiles{"", "relative", files.key}.absolute();
+    CHECK((absolute.ca.empty() && absolute.key == files.key));
+    CHECK(absolute.certificate == (std::filesystem::current_path() / "relative").string());
+}
+
+TEST_CASE("certificate_watcher_warns_in_the_last_fifth_of_a_life_but_for_thirty_days_at_most") {
+    struct Case {
+        long from_day, until_day;
+        std::optional<Event::Level> level;
+    };
+    const Case cases[] = {{-79, 21, {}},
+                          {-81, 19, Event::warning},
+                          {-900, 31, {}},
+                          {-900, 29, Event::warning},
+                          {-9, -1, Event::error}};
+    const Issued authority("authority", {nullptr, true, -1000, 1000});
+    for (const Case& each : cases) {
+        const Issued own("replica", {&authority, false, each.from_day, each.until_day});
+        const WrittenFiles written({&authority}, {&own});
+        std::vector<Event::Level> levels, expected{Event::info};
+        if (each.level) expected.push_back(*each.level);
+        TransportOptions<> options{.tls_ca = written.files.ca,
+                                   .tls_certificate = written.files.certificate,
+                                   .tls_key = written.files.key};
+        options.on_event = [&](const Event& event) { levels.push_back(event.level); };
+        asio::io_context io;
+        asio::ssl::context context = make_tls_context(options);
+        CertificateWatcher watcher = detail::AsioNetwork::watch_tls(options);
+        CHECK(!watcher.valid_until());
+        watcher.start(io.get_executor(), context);
+        CHECK(watcher.valid_until().value() == own.until);
+        watcher.stop();
+        io.run();
+        CHECK(levels == expected);
+    }
+}
+
+TEST_CASE("certificate_watcher_tries_refused_files_again_although_they_have_not_changed") {
+    static std::atomic<int> attempts = 0;
+    const auto fail_twice = [] {
+        if (++attempts <= 2) throw std::runtime_error("no memory");
+        return detail::make_context_for_certificates();
+    };
+    const Issued authority("authority", {nullptr, true, -1000, 1000});
+    const Issued first("replica", {&authority}), renewed("replica", {&authority, false, -1, 800});
+    const WrittenFiles written({&authority}, {&first});
+    std::vector<Event::Level> levels;
+    const auto on_event = [&](const Event& event) { levels.push_back(event.level); };
+    asio::io_context io;
+    CertificateWatcher watcher({written.files, fail_twice, true, {on_event}});
+    asio::ssl::context context = written.load();
+    written.write({&authority, &authority}, {&renewed});  // The size shows the change.
+    watcher.start(io.get_executor(), context);
+    for (int seconds = 0; seconds < 60 && watcher.valid_until() == first.until; ++seconds)
+        io.run_one();
+    CHECK(CertificateFacts(context).valid_until == renewed.until);
+    CHECK(attempts == 3);
+    CHECK(levels == std::vector{Event::info, Event::warning, Event::info});
+}
+
+TEST_CASE("certificate_watcher_goes_on_after_a_shortage_of_threads") {
+    const Issued authority("authority", {nullptr, true, -1000, 1000});
+    const Issued first("replica", {&authority}), renewed("replica", {&authority, false, -1, 800});
+    const WrittenFiles written({&authority}, {&first});
+    std::vector<Event::Level> levels;
+    const auto on_event = [&](const Event& event) { levels.push_back(event.level); };
+    asio::io_context io;
+    CertificateWatcher watcher(
+        {written.files, detail::make_context_for_certificates, true, {on_event}});
+    asio::ssl::context context = written.load();
+    written.write({&authority, &authority}, {&renewed});  // The size shows the change.
+    {
+        const NoThreads shortage;
+        watcher.start(io.get_executor(), context);
+    }
+    CHECK(levels == std::vector{Event::info, Event::warning});
+    for (int seconds = 0; seconds < 60 && watcher.valid_until() == first.until; ++seconds)
+        io.run_one();
+    CHECK(CertificateFacts(context).valid_until == renewed.until);
+}
+
+TEST_CASE("certificate_watcher_has_nothing_to_do_without_a_certificate") {
+    const TransportOptions<> options;
+    asio::io_context io;
+    asio::ssl::context context = make_tls_context(options);
+    CertificateWatcher watcher = detail::AsioNetwork::watch_tls(options);
+    watcher.start(io.get_executor(), context);
+    CHECK(!watcher.valid_until());
+    CHECK(io.run() == 0);
+}

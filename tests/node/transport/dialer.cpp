@@ -1,0 +1,457 @@
+// The connection that a replica dials: its handshake, when it is given up and dialled again, and
+// what the operator is told.
+#include "little_raft/node/transport/dialer.hpp"
+
+#include "tests/node/fixtures/scripted_network.hpp"
+
+namespace {
+
+using namespace transport_tests;
+
+/// Replica 1 dials replica 2.
+struct Dialling {
+    explicit Dialling(const std::function<void(TransportOptions<>&)>& change = {})
+        : endpoint{io, options_of_first(log, change)} {
+        dialer->on_frame = [this](std::uint64_t process, std::string_view frame) {
+            taken.push_back(std::to_string(process) + " " + std::string(frame));
+            return frame != "bad";
+        };
+    }
+    ~Dialling() {
+        dialer->stop();
+        script.run();
+    }
+
+    /// The latest connection. The first call dials.
+    FarEnd& end() {
+        if (script.lookups.empty()) dialer->dial();
+        script.run();
+        return script.ends.back();
+    }
+    AcceptedDial challenge(const std::optional<Introduction>& said = Introduction{}) {
+        AcceptedDial dial{end()};
+        dial.challenge(said);
+        return dial;
+    }
+    FarEnd& welcome(const std::optional<Introduction>& said = Introduction{}) {
+        challenge(said).welcome();
+        REQUIRE(dialer->is_welcomed());
+        return end();
+    }
+    /// Waits for the next dial, and returns the milliseconds until then.
+    long await_dial() {
+        const Time began = script.now;
+        for (const std::size_t before = script.lookups.size(); script.lookups.size() == before;) {
+            REQUIRE(script.expire_next_timer(began + 10s));
+            script.run();
+        }
+        return (script.now - began) / 1ms;
+    }
+    long refuse_and_await_dial() {
+        end().answer(refused_error());
+        return await_dial();
+    }
+
+    NetworkScript script;
+    RecordedLog log;
+    ScriptedExecutor io;
+    Endpoint<Address, ScriptedNetwork> endpoint;
+    int welcomes = 0;
+    Texts taken;
+    std::shared_ptr<Dialer<Address, ScriptedNetwork>> dialer =
+        std::make_shared<Dialer<Address, ScriptedNetwork>>(
+            endpoint, ReplicaId{2}, address_of(2), [this] { return endpoint.introduction; },
+            [this] { welcomes += dialer->is_welcomed(); });
+};
+
+const std::string usual_protocol = TransportOptions<>{}.protocol;
+
+}  // namespace
+
+TEST_CASE("dialer_proves_who_it_is_with_its_own_secret_and_a_new_nonce") {
+    Dialling one([](TransportOptions<>& options) {
+        options.cluster = "ours";
+        options.also_secret = "only for those that dial this replica";
+    });
+    one.endpoint.introduction.next_id = 9;
+    AcceptedDial first = one.challenge();
+    CHECK(first.end.dialled == "127.0.0.2:7000");
+    CHECK((first.end.has_tls && first.end.is_tls_client));
+    CHECK(first.said.cluster == "ours");
+    CHECK((first.said.from == 1 && first.said.to == 2));
+    CHECK(first.said.address == "127.0.0.1:7000");
+    CHECK(Introduction::parse_nonce(first.said.dialer_nonce).value().next_id == 9);
+    CHECK(first.proof == first.said.proof(shared_secret, "dialer"));
+    CHECK(!one.dialer->is_welcomed());
+    first.welcome();
+    CHECK((one.welcomes == 1 && one.endpoint.counters.connects == 1));
+
+    first.end.hang_up();
+    CHECK(!one.dialer->is_welcomed());
+    one.await_dial();
+    AcceptedDial second = one.challenge();
+    CHECK(second.said.dialer_nonce != first.said.dialer_nonce);
+    second.end.send(two_fields(first.said.proof(shared_secret, "acceptor"), {}));
+    CHECK(second.end.is_closed);
+    CHECK((one.welcomes == 1 && one.endpoint.counters.connects == 1));
+    CHECK(one.log.count("it does not know the secret") == 1);
+}
+
+TEST_CASE("dialer_says_nothing_after_a_wrong_challenge") {
+    const std::pair<std::string, const char*> challenges[] = {
+        {two_fields("another protocol", "nonce"), "another program listens there"},
+        {two_fields(usual_protocol, ""), "was closed"},
+        {two_fields(usual_protocol, "nonce") + "x", "was closed"},
+        {two_fields(usual_protocol, std::string(handshake_frame_max, 'n')), "was closed"},
+        {two_fields(usual_protocol, std::string(32, 'n') + Introduction{}.text()), "too old"}};
+    for (const auto& [challenge, complaint] : challenges) {
+        Dialling one;
+        one.endpoint.introduction.version_min = contains(complaint, "too old") ? 2 : 1;
+        FarEnd& end = one.end();
+        end.answer();
+        end.send(challenge);
+        CHECK(end.is_closed);
+        CHECK(end.take().empty());
+        CHECK(one.log.count(complaint) == 1);
+        CHECK(one.log.lines.size() == 1);
+        CHECK(one.await_dial() == 50);
+    }
+}
+
+TEST_CASE("dialer_takes_only_a_complete_welcome_with_the_right_proof") {
+    for (const std::string_view fault : {"more bytes", "its own proof", "second secret"}) {
+        Dialling one([](TransportOptions<>& options) { options.also_secret = "second"; });
+        AcceptedDial dial = one.challenge();
+        const std::string proof =
+            dial.said.proof(fault == "second secret" ? "second" : shared_secret,
+                            fault == "its own proof" ? "dialer" : "acceptor");
+        dial.end.send(two_fields(proof, {}) + (fault == "more bytes" ? "x" : ""));
+        CHECK(dial.end.is_closed);
+        CHECK(one.endpoint.counters.connects == 0);
+    }
+}
+
+TEST_CASE("dialer_believes_in_its_removal_until_the_next_reply") {
+    Dialling one;
+    const std::pair<std::string, bool> replies[] = {{refusal_of_removed(2), false},
+                                                    {refusal_of_removed(1), true},
+                                                    {"line\nbreak", false},
+                                                    {refusal_of_removed(1), true}};
+    for (const auto& [refusal, says_removed] : replies) {
+        one.challenge().refuse(refusal);
+        CHECK(one.dialer->says_removed() == says_removed);
+        one.await_dial();
+        one.refuse_and_await_dial();
+        CHECK(one.dialer->says_removed() == says_removed);
+    }
+    CHECK(one.log.count("it says: line\\x0abreak") == 1);
+    one.welcome();
+    CHECK(!one.dialer->says_removed());
+}
+
+TEST_CASE("dialer_doubles_its_pause_until_it_is_welcomed") {
+    Dialling one;
+    for (const long pause : {50, 100, 200, 400, 800, 1000, 1000})
+        CHECK(one.refuse_and_await_dial() == pause);
+    one.script.random_number = 0;
+    CHECK(one.refuse_and_await_dial() == 500);
+    one.script.random_number = 50;
+    one.challenge().refuse("no");
+    CHECK(one.await_dial() == 1000);
+    one.welcome().hang_up();
+    CHECK(one.await_dial() == 50);
+    CHECK(one.refuse_and_await_dial() == 100);
+}
+
+TEST_CASE("dialer_logs_a_failure_once_until_it_is_welcomed") {
+    Dialling one;
+    for (int round = 1; round <= 2; ++round) {
+        for (int i = 0; i < 3; ++i) one.refuse_and_await_dial();
+        CHECK(one.log.count(refused_error().message()) == 1);
+        for (int i = 0; i < 3; ++i) {
+            one.challenge().refuse("not now");
+            one.await_dial();
+        }
+        CHECK(one.log.count("not now") == round);
+        CHECK(one.log.count("was closed") == round - 1);
+        one.welcome().hang_up();
+        CHECK(one.log.count("connected to replica 2 at 127.0.0.2:7000") == round);
+        CHECK(one.log.count("was closed") == round);
+        one.await_dial();
+    }
+    one.welcome().hang_up();
+    CHECK(one.log.count("was closed") == 3);
+    CHECK(one.log.count("not encrypted") == 0);
+}
+
+TEST_CASE("dialer_passes_each_refusal_to_whoever_asks_for_it") {
+    Dialling one;
+    Texts heard;
+    one.dialer->on_complaint = [&](const std::string& text) { heard.push_back(text); };
+    for (int i = 0; i < 2; ++i) {
+        one.challenge().refuse("wait");
+        one.await_dial();
+    }
+    CHECK(heard == Texts(2, "it says: wait"));
+    CHECK(one.log.lines.empty());
+}
+
+TEST_CASE("dialer_explains_a_failure_of_tls") {
+    for (const std::string ca : {"", "ca.pem"}) {
+        Dialling one([&](TransportOptions<>& options) { options.tls_ca = ca; });
+        one.end().complaint = "TLS: bad";
+        one.end().answer();
+        one.end().hang_up();
+        CHECK(one.log.count("TLS: bad") == 1);
+        CHECK(one.log.count("same secret") == (ca.empty() ? 1 : 0));
+        CHECK(one.await_dial() == 50);
+    }
+}
+
+TEST_CASE("dialer_gives_up_a_handshake_that_takes_too_long") {
+    for (const int steps : {0, 1, 2}) {
+        Dialling one([](TransportOptions<>& options) { options.handshake_timeout = 5s; });
+        FarEnd& end = one.end();
+        one.script.pass(4999ms);
+        if (steps == 1) end.answer();
+        if (steps == 2) one.challenge();
+        CHECK(!end.is_closed);
+        one.script.pass(1ms);
+        CHECK(end.is_closed);
+        CHECK(one.log.count(steps == 0 ? "connecting timed out after 5000 ms"
+                                       : "handshake timed out after 5000 ms") == 1);
+        CHECK(one.await_dial() == 50);
+        one.welcome().hang_up();
+        CHECK(one.log.count("timed out") == 1);
+    }
+}
+
+TEST_CASE("dialer_ignores_a_timeout_that_has_just_been_overtaken") {
+    Dialling one;
+    one.script.found_by_lookup = Texts{"first", "second"};
+    one.script.complete(one.end().on_connected, refused_error());
+    REQUIRE(one.script.expire_next_timer());
+    AcceptedDial dial = one.challenge();
+    CHECK(dial.end.dialled == "second");
+    REQUIRE(one.script.expire_next_timer());
+    dial.welcome();
+    CHECK(one.dialer->is_welcomed());
+    CHECK(!dial.end.is_closed);
+}
+
+TEST_CASE("dialer_tries_each_address_of_a_name_before_it_pauses") {
+    Dialling one;
+    one.script.found_by_lookup = Texts{"refuses", "silent", "wrong", "right", "spare"};
+    one.end().answer(refused_error());
+    CHECK(one.end().dialled == "silent");
+    one.script.pass(handshake_timeout);
+    CHECK(one.end().dialled == "wrong");
+    CHECK(one.log.lines.empty());
+    one.challenge().refuse("that is another replica");
+    CHECK(one.welcome().dialled == "right");
+    CHECK(one.script.lookups.size() == 1);
+
+    one.end().hang_up();
+    CHECK(one.log.count("was closed") == 1);
+    one.script.found_by_lookup = Texts{"moved"};
+    CHECK(one.await_dial() == 50);
+    CHECK(one.end().dialled == "moved");
+}
+
+TEST_CASE("dialer_asks_again_for_a_name_that_is_unknown") {
+    Dialling one([](TransportOptions<>& options) {
+        options.redirect = [](const std::string& address) { return Address{"for " + address, 9}; };
+    });
+    one.script.found_by_lookup = Texts{};
+    one.dialer->dial();
+    one.script.run();
+    CHECK(one.await_dial() == 50);
+    CHECK(one.script.lookups == Texts(2, "for 127.0.0.2:7000:9"));
+    CHECK(one.log.count(make_error_code(std::errc::host_unreachable).message()) == 1);
+    CHECK(one.script.ends.empty());
+}
+
+TEST_CASE("dialer_hurries_unless_the_other_side_has_spoken") {
+    Dialling one;
+    one.dialer->dial();
+    one.dialer->dial_at_once();  // The lookup is under way.
+    for (int i = 0; i < 5; ++i) one.refuse_and_await_dial();
+    CHECK(one.script.ends.size() == 6);
+
+    one.challenge().refuse("not now");
+    one.dialer->dial_at_once();  // It pauses.
+    one.script.pass(0s);
+    CHECK(one.script.ends.size() == 7);
+    for (const bool is_connected : {false, true}) {
+        FarEnd& silent = one.end();
+        if (is_connected) silent.answer();
+        one.dialer->dial_at_once();
+        CHECK(silent.is_closed);
+        one.script.pass(0s);
+    }
+    CHECK(one.script.ends.size() == 9);
+    CHECK(one.refuse_and_await_dial() == 50);
+
+    AcceptedDial dial = one.challenge();
+    one.dialer->dial_at_once();
+    dial.welcome();
+    one.dialer->dial_at_once();
+    one.script.pass(3s);
+    CHECK(one.dialer->is_welcomed());
+    CHECK(one.script.ends.size() == 10);
+}
+
+TEST_CASE("dialer_gives_up_after_ten_pings_without_an_answer") {
+    Dialling one;
+    one.script.pass(300ms);
+    FarEnd& end = one.welcome();
+    CHECK(end.take() == Texts{"ping"});
+    end.send("pong");
+    one.script.pass(700ms);  // Pings leave at whole seconds.
+    for (int i = 0; i < 5; ++i) {
+        one.script.now += 1min;  // A pause of the process counts as one ping.
+        one.script.pass(0s);
+    }
+    one.script.pass(4999ms);
+    CHECK(!end.is_closed);
+    CHECK(end.take().size() >= 5);
+    one.script.pass(1ms);
+    CHECK(end.is_closed);
+    CHECK(one.log.count("nothing passes") == 1);
+    CHECK(one.await_dial() == 50);
+
+    FarEnd& next = one.welcome();
+    for (int i = 0; i < 30; ++i) {
+        one.script.pass(1s);
+        next.send("pong");
+    }
+    CHECK(!next.is_closed);
+}
+
+TEST_CASE("dialer_dials_again_if_the_connection_ends_as_a_ping_is_due") {
+    Dialling one;
+    FarEnd& end = one.welcome();
+    REQUIRE(one.script.expire_next_timer());
+    end.send("bad");
+    CHECK(one.await_dial() == 50);
+}
+
+TEST_CASE("dialer_uses_nothing_that_the_earliest_version_lacks") {
+    Dialling one;
+    one.welcome();
+    CHECK((one.dialer->knows_introductions() && one.dialer->takes_parts()));
+    one.end().hang_up();
+    one.await_dial();
+    FarEnd& end = one.welcome(std::nullopt);
+    CHECK(!one.dialer->knows_introductions());
+    CHECK(!one.dialer->takes_parts());
+    one.endpoint.introduction.next_id = 9;
+    one.dialer->tell();
+    one.dialer->channel().flush();
+    one.script.pass(1min);
+    CHECK(end.take().empty());
+    CHECK(!end.is_closed);
+    end.send("it never sends anything");
+    CHECK(end.is_closed);
+    CHECK(one.taken.empty());
+}
+
+TEST_CASE("dialer_tells_each_change_of_its_introduction_once") {
+    Dialling one;
+    Introduction& own = one.endpoint.introduction;
+    const auto told = [&] {
+        one.dialer->tell();
+        one.dialer->channel().flush();
+        Texts found = one.end().take();
+        std::erase(found, "ping");
+        return found;
+    };
+    AcceptedDial dial = one.challenge();
+    own.next_id = 7;
+    CHECK(told().empty());
+    dial.welcome();
+    one.dialer->channel().flush();
+    CHECK(dial.end.take() == Texts{"ping", own.text()});
+    CHECK(told().empty());
+    own.next_id = 8;
+    CHECK(told() == Texts{own.text()});
+    CHECK(told().empty());
+
+    dial.end.hang_up();
+    one.await_dial();
+    own.next_id = 9;
+    one.welcome();
+    CHECK(told().empty());  // The hello has said it.
+}
+
+TEST_CASE("dialer_passes_frames_on_with_the_process_of_the_challenge") {
+    Dialling one;
+    FarEnd& end = one.welcome(Introduction{.process = 77});
+    const std::string large(2 * handshake_frame_max, 'x');
+    end.send(large);
+    CHECK(!end.is_closed);
+    end.send("bad");
+    CHECK(end.is_closed);
+    CHECK(one.taken == Texts{"77 " + large, "77 bad"});
+
+    one.await_dial();
+    one.dialer->on_frame = nullptr;
+    one.welcome().send("nobody wants it");
+    CHECK(!one.dialer->is_welcomed());
+}
+
+TEST_CASE("dialer_backs_off_when_it_hears_of_a_twin") {
+    Dialling one;
+    for (const std::string where : {"here\n", "here\n", "there"}) {
+        one.welcome().send(std::string(twin_magic) + where);
+        CHECK(one.await_dial() == 1000);
+    }
+    CHECK(one.log.count("replica 2 says: here\\x0a. Stop") == 1);
+    CHECK(one.log.count("replica 2 says: there") == 1);
+    CHECK(one.taken.empty());
+
+    one.challenge().end.send(std::string(twin_magic) + "it has proved nothing");
+    CHECK(one.log.count("proved nothing") == 0);
+}
+
+TEST_CASE("dialer_goes_on_with_tls_only_if_both_sides_can") {
+    for (const bool own_can : {false, true})
+        for (const bool other_can : {false, true}) {
+            Dialling one([&](TransportOptions<>& options) {
+                options.unencrypted = true;
+                options.starts_tls = own_can;
+            });
+            AcceptedDial dial = one.challenge(Introduction{.starts_tls = other_can});
+            CHECK(!dial.end.has_tls);
+            dial.welcome();
+            const std::string key = dial.said.proof(shared_secret, "key");
+            CHECK(dial.end.tls_key == (own_can && other_can ? key : ""));
+            if (dial.end.tls_key.empty()) dial.end.use_tags(key);
+            CHECK(dial.end.take() == Texts{"ping"});
+            CHECK(one.log.count("not encrypted") == (own_can && !other_can ? 1 : 0));
+        }
+}
+
+TEST_CASE("dialer_leaves_nothing_behind_when_it_stops") {
+    for (const std::string_view stage :
+         {"looks up", "connects", "has connected", "greets", "is welcomed", "pauses"}) {
+        INFO(stage);
+        Dialling one;
+        one.dialer->dial();
+        if (stage == "connects") one.end();
+        if (stage == "has connected") one.script.complete(one.end().on_connected);
+        if (stage == "greets") one.challenge();
+        if (stage == "is welcomed") one.welcome();
+        if (stage == "pauses") one.end().answer(refused_error());
+        const std::size_t connections = one.script.ends.size();
+        one.log.lines.clear();
+        one.dialer->stop();
+        one.script.run();
+        CHECK(one.dialer.use_count() == 1);
+        one.script.pass(10s);
+        CHECK(one.script.lookups.size() == 1);
+        CHECK(one.script.ends.size() == connections);
+        for (const FarEnd& end : one.script.ends) CHECK(end.is_closed);
+        CHECK(one.log.lines.empty());
+    }
+}

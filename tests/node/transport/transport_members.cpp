@@ -1,0 +1,369 @@
+// Whom a transport keeps connections to, and what it says to each replica and remembers of it.
+#include "tests/node/fixtures/scripted_transport.hpp"
+
+namespace {
+
+using namespace transport_tests;
+
+void report(FirstReplica& one, const Membership& membership, MembershipState state) {
+    one.transport.register_membership(membership, state);
+    one.script.run();
+}
+
+void establish(FirstReplica& one, const Membership& membership) {
+    report(one, membership, MembershipState::queued);
+    report(one, membership, MembershipState::applied);
+}
+
+/// The one introduction that has left on this connection since the last call.
+Introduction told_on(FirstReplica& one, FarEnd& end) {
+    const Texts sent = one.sent_on(end);
+    REQUIRE(sent.size() == 1);
+    return Introduction::parse(sent.front()).value();
+}
+
+const std::vector<Member> first_two{voter(1), voter(2)};
+const std::string our_identity(identity_size, 'o'), their_identity(identity_size, 't');
+
+}  // namespace
+
+TEST_CASE("transport_dials_each_other_member_once") {
+    FirstReplica one;
+    const FarEnd &second = one.outgoing(2), &third = one.outgoing(3);
+    const Membership joint{{voter(1), {{3}, address_of(7).text()}, learner(4)}, three_voters};
+    std::vector<MembershipState> states;
+    one.transport.on_membership = [&](const Membership&, MembershipState state) {
+        CHECK(one.transport.members().contains({4}));
+        states.push_back(state);
+    };
+    report(one, joint, MembershipState::queued);
+    report(one, {three_voters}, MembershipState::committed);
+    CHECK(states == std::vector{MembershipState::queued, MembershipState::committed});
+    CHECK((!second.is_closed && third.is_closed));
+    one.script.pass(1s);
+    CHECK(one.script.lookups ==
+          Texts{"127.0.0.2:7000", "127.0.0.3:7000", "127.0.0.7:7000", "127.0.0.4:7000"});
+}
+
+TEST_CASE("transport_dials_a_guest_while_that_is_connected") {
+    FirstReplica one;
+    one.incoming(2).hang_up();
+    CHECK(one.transport.counters().guests == 0);
+    CHECK((one.transport.announced_address({2}) == address_of(2)));
+
+    FarEnd &in = one.incoming(9), &out = one.outgoing(9);
+    CHECK(one.transport.counters().guests == 1);
+    CHECK(one.log.count("let in as a guest") == 1);
+    CHECK((one.transport.announced_address({9}) == address_of(9)));
+    one.script.pass(3s);
+    CHECK((!in.is_closed && !out.is_closed));
+    in.hang_up();
+    CHECK(out.is_closed);
+    CHECK(!one.transport.is_connected({9}));
+    one.script.pass(3s);
+    CHECK(one.dials_to(9) == 1);
+    one.incoming(9);
+    CHECK(one.dials_to(9) == 2);
+}
+
+TEST_CASE("transport_dials_a_member_where_the_membership_says") {
+    FirstReplica one;
+    one.dial_to(2).answer(refused_error());
+    for (const std::uint64_t computer : {7u, 8u}) {
+        IncomingDial dial(2);
+        dial.said.address = address_of(computer).text();
+        CHECK(dial.greet() == "welcome");
+        CHECK((one.transport.announced_address({2}) == address_of(computer)));
+        CHECK((one.transport.peers().at(0).address == address_of(computer)));
+        CHECK(one.dials_to(computer) == 0);
+        CHECK(one.dials_to(2) >= 2);
+    }
+}
+
+TEST_CASE("transport_parts_from_a_removed_member_two_seconds_after_the_change") {
+    FirstReplica one;
+    const FarEnd &to_second = one.outgoing(2), &from_second = one.incoming(2);
+    const FarEnd &to_third = one.outgoing(3), &from_third = one.incoming(3);
+    establish(one, {first_two, three_voters});
+    one.script.pass(3s);
+    report(one, {first_two}, MembershipState::queued);
+    report(one, {first_two}, MembershipState::committed);
+    one.script.pass(1s);
+    report(one, {first_two}, MembershipState::applied);
+    one.script.pass(1999ms);
+    CHECK((!to_third.is_closed && !from_third.is_closed));
+    one.script.pass(1ms);
+    CHECK((to_third.is_closed && from_third.is_closed));
+    CHECK((!to_second.is_closed && !from_second.is_closed));
+    CHECK(!one.transport.announced_address({3}));
+    CHECK(!one.transport.was_removed());
+    CHECK(IncomingDial(3).greet() == refusal_of_removed(3));
+    one.script.pass(3s);
+    CHECK(one.dials_to(3) == 1);
+}
+
+TEST_CASE("transport_stops_dialling_a_member_whose_addition_was_overruled") {
+    FirstReplica one;
+    report(one, {{voter(1), voter(2), voter(3), learner(4)}, three_voters},
+           MembershipState::queued);
+    one.script.pass(3s);
+    report(one, {three_voters}, MembershipState::queued);
+    one.script.pass(2s);
+    const long to_third = one.dials_to(3), to_fourth = one.dials_to(4);
+    one.script.pass(5s);
+    CHECK(one.dials_to(3) > to_third);
+    CHECK(one.dials_to(4) == to_fourth);
+    CHECK(IncomingDial(4).greet() == "welcome");
+}
+
+TEST_CASE("transport_of_a_removed_replica_dials_nobody") {
+    FirstReplica one;
+    const FarEnd& out = one.outgoing(2);
+    one.incoming(2);
+    establish(one, {{voter(2), voter(3)}, three_voters});
+    report(one, {{voter(2), voter(3)}}, MembershipState::queued);
+    one.script.pass(3s);
+    CHECK(!one.transport.was_removed());
+    report(one, {{voter(2), voter(3)}}, MembershipState::applied);
+    CHECK(one.transport.was_removed());
+    CHECK(!out.is_closed);
+    one.script.pass(2s);
+    CHECK(out.is_closed);
+    const std::size_t dials = one.script.lookups.size();
+    one.script.pass(5s);
+    CHECK(one.script.lookups.size() == dials);
+}
+
+TEST_CASE("transport_learns_of_its_removal_from_any_member") {
+    FirstReplica one;
+    one.outgoing(2);
+    AcceptedDial dial{one.dial_to(3)};
+    dial.challenge();
+    CHECK(!one.transport.was_removed());
+    dial.refuse(refusal_of_removed(1));
+    CHECK(one.transport.was_removed());
+}
+
+TEST_CASE("transport_keeps_its_own_part_of_the_introduction") {
+    FirstReplica one([](TransportOptions<>& options) {
+        options.cluster_version_max = 4;
+        options.abilities = 6;
+        options.unencrypted = options.starts_tls = true;
+    });
+    one.transport.require_cluster_version(3);
+    one.transport.announce({.priority = 7});
+    one.transport.announce_program({{1, 2}, 1});
+    one.transport.introduce({.disk = Introduction::marked, .next_id = 9});
+    const Introduction expected{.disk = Introduction::marked,
+                                .next_id = 9,
+                                .process = one.script.random_number,
+                                .version_min = 3,
+                                .version_max = 4,
+                                .starts_tls = true,
+                                .abilities = 6,
+                                .placement = PlacementNotice{.priority = 7},
+                                .program = ProgramNotice{{1, 2}, 1}};
+    CHECK(one.transport.introduction().text() == expected.text());
+    CHECK(one.transport.introduction_of({1}) == &one.transport.introduction());
+    CHECK(one.transport.cluster_version_of({1}) == 4);
+    CHECK(one.transport.priority_of({1}) == 7);
+}
+
+TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
+    FirstReplica one;
+    FarEnd &second = one.outgoing(2), &third = one.outgoing(3);
+    for (const std::uint64_t index : {4u, 5u}) {
+        one.transport.remind({2}, {{3}, {index}, {2}});
+        CHECK(told_on(one, second).you_acknowledged.value().index.value == index);
+        CHECK(one.sent_on(third).empty());
+    }
+    FarEnd& in = one.incoming(3, Introduction{.question = 6});
+    const Introduction answer = told_on(one, third);
+    CHECK((answer.answer == 6 && answer.takes_acknowledgements && !answer.you_acknowledged));
+    in.send(Introduction{.question = 7}.text());
+    CHECK(told_on(one, third).answer == 7);
+    CHECK(one.sent_on(second).empty());
+
+    // A replica hears that it has no vote before the message that follows the change.
+    report(one, {{voter(1), voter(2), learner(3)}}, MembershipState::queued);
+    one.transport.send_note({3}, "next");
+    const Texts sent = one.sent_on(third);
+    REQUIRE(sent.size() == 2);
+    CHECK(!Introduction::parse(sent.front()).value().you_vote);
+    CHECK(one.sent_on(second).empty());
+
+    one.transport.introduce({.next_id = 9});
+    CHECK((told_on(one, second).next_id == 9 && told_on(one, third).next_id == 9));
+}
+
+TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
+    FirstReplica one;
+    Texts notices;
+    int reminders = 0;
+    one.transport.on_placement_notice = [&](ReplicaId id, const auto& notice) {
+        notices.push_back(fmt::format("{}:{}", id.value, notice ? notice->priority : 0));
+    };
+    one.transport.on_reminder = [&](const Introduction& said) {
+        reminders += static_cast<int>(said.you_acknowledged.value().index.value);
+    };
+    const auto known = [&] {
+        return fmt::format("{} {} {} {}", one.transport.introduction_of({2}) != nullptr,
+                           one.transport.cluster_version_of({2}), one.transport.priority_of({2}),
+                           one.transport.has_lost_disk({2}));
+    };
+    const IncomingDial unproven(2);
+    CHECK(one.transport.peers().empty());
+    one.incoming(2, std::nullopt);
+    CHECK(known() == "false 1 0 false");
+    FarEnd& in = one.incoming(2, Introduction{.disk = Introduction::empty, .version_max = 3});
+    CHECK(known() == "true 3 0 false");
+    in.send(Introduction{.disk = Introduction::lost,
+                         .version_max = 4,
+                         .you_acknowledged = Acknowledgement{{1}, {5}, {2}},
+                         .placement = PlacementNotice{.priority = 7}}
+                .text());
+    CHECK(known() == "true 4 7 true");
+    CHECK(one.transport.peers().at(0).said.value().version_max == 4);
+    in.hang_up();
+    CHECK(known() == "false 1 0 false");
+    CHECK(notices == Texts{"2:0", "2:0", "2:7"});
+    CHECK(reminders == 5);
+}
+
+TEST_CASE("transport_hangs_up_on_a_replica_that_turns_out_to_be_of_another_cluster") {
+    FirstReplica one;
+    one.transport.introduce({.identity = our_identity});
+    int reminders = 0;
+    one.transport.on_reminder = [&](const Introduction&) { ++reminders; };
+    FarEnd& in = one.incoming(2);
+    const Acknowledgement acknowledged{{1}, {5}, {2}};
+    in.send(Introduction{.identity = their_identity, .you_acknowledged = acknowledged}.text());
+    CHECK(in.is_closed);
+    CHECK(reminders == 0);
+    CHECK(one.transport.counters().malformed == 0);
+}
+
+TEST_CASE("transport_sends_nothing_more_to_a_version_that_has_become_too_old") {
+    FirstReplica one([](TransportOptions<>& options) { options.cluster_version_max = 3; });
+    const FarEnd& second = one.outgoing(2, Introduction{.version_max = 2});
+    one.transport.require_cluster_version(2);
+    CHECK(!second.is_closed);
+    const FarEnd& third = one.outgoing(3, Introduction{.version_max = 3});
+    one.transport.require_cluster_version(3);
+    CHECK((second.is_closed && !third.is_closed));
+}
+
+TEST_CASE("transport_knows_whether_all_members_know_of_identities") {
+    FirstReplica one;
+    one.outgoing(2);
+    one.incoming(9);
+    CHECK(!one.transport.all_know_identities());
+    one.outgoing(3, std::nullopt);
+    CHECK(!one.transport.all_know_identities());
+    one.dial_to(3).hang_up();
+    one.script.pass(50ms);
+    one.outgoing(3);
+    CHECK(one.transport.all_know_identities());
+    one.dial_to(3).hang_up();
+    CHECK(!one.transport.all_know_identities());
+}
+
+TEST_CASE("transport_remembers_a_lost_disk_until_that_replica_says_otherwise") {
+    FirstReplica one;
+    FarEnd& out = one.outgoing(2);
+    for (int i = 0; i < 2; ++i) {
+        one.incoming(2, Introduction{.disk = Introduction::lost}).hang_up();
+        one.transport.send_note({2}, "lost");
+    }
+    CHECK(one.log.count("replica 2 takes no part") == 1);
+    one.incoming(2);
+    one.transport.send_note({2}, "back");
+    CHECK(one.sent_on(out) == Texts{"note back"});
+
+    ReplicaId reported;
+    one.transport.on_lost_disk = [&](ReplicaId id) { reported = id; };
+    one.transport.register_lost_disk({3});
+    CHECK(reported.value == 3);
+    CHECK(one.log.count("replica 3 no longer has") == 1);
+}
+
+TEST_CASE("transport_asks_each_address_to_join_on_one_connection") {
+    FirstReplica one;
+    Texts replies;
+    one.transport.on_join_reply = [&](const std::string& from, const std::string& reply) {
+        replies.push_back(from + " " + reply);
+    };
+    one.transport.introduce({.disk = Introduction::empty});
+    CHECK(!one.transport.asks_to_join());
+    one.transport.ask_to_join({address_of(7).text(), address_of(8).text()});
+    const FarEnd& dropped = one.dial_to(7);
+    one.transport.ask_to_join({address_of(8).text(), address_of(9).text()});
+    CHECK(one.transport.asks_to_join());
+    CHECK(dropped.is_closed);
+    CHECK((one.dials_to(8) == 1 && one.dials_to(9) == 1));
+
+    AcceptedDial dial{one.dial_to(8)};
+    dial.challenge();
+    CHECK(dial.said.to == 0);
+    CHECK(Introduction::parse_nonce(dial.said.dialer_nonce).value().disk == Introduction::empty);
+    dial.refuse("wait");
+    CHECK(replies == Texts{"127.0.0.8:7000 it says: wait"});
+    one.transport.ask_to_join({});
+    CHECK(!one.transport.asks_to_join());
+}
+
+TEST_CASE("transport_leaves_nothing_behind_when_it_stops") {
+    FirstReplica one;
+    one.outgoing(2);
+    one.incoming(2);
+    one.incoming(9);
+    one.transport.ask_to_join({address_of(7).text()});
+    one.script.run();
+    CHECK(!one.transport.halt());
+    CHECK(one.transport.certificate_expiry().has_value());
+    one.transport.stop();
+    one.script.run();
+    CHECK(one.transport.halt());
+    CHECK(!one.transport.certificate_expiry());
+    for (const FarEnd& end : one.script.ends) CHECK(end.is_closed);
+    CHECK(one.script.listens_at.empty());
+    CHECK(!one.script.expire_next_timer());
+}
+
+TEST_CASE("transport_may_be_destroyed_while_its_handlers_are_queued") {
+    NetworkScript script;
+    RecordedLog log;
+    ScriptedExecutor io;
+    auto transport = std::make_unique<ScriptedTransport>(io, options_of_first(log, {}));
+    transport->listen();
+    transport->set_members(three_voters);
+    const IncomingDial greeting(2);
+    while (script.expire_next_timer()) continue;
+    script.complete(script.on_backlog);
+    transport.reset();
+    script.pass(5s);
+    for (const FarEnd& end : script.ends) CHECK(end.is_closed);
+    CHECK(script.lookups.size() == 2);
+    CHECK(log.lines.empty());
+}
+
+TEST_CASE("transport_refuses_a_former_member_that_only_the_machine_remembers") {
+    FirstReplica one;
+    one.transport.set_former_members([](ReplicaId id) { return id.value <= 4; });
+    const FarEnd &former = one.incoming(4), &guest = one.incoming(5);
+    establish(one, {three_voters});
+    CHECK(IncomingDial(4).greet() == refusal_of_removed(4));
+    one.script.pass(2s);
+    CHECK((former.is_closed && !guest.is_closed));
+}
+
+TEST_CASE("transport_has_a_majority_by_the_connections_that_it_has_dialled") {
+    FirstReplica one;
+    one.incoming(2);
+    CHECK(!one.transport.has_majority());
+    one.script.pass(0s);
+    FarEnd& out = one.outgoing(2);
+    CHECK(one.transport.has_majority());
+    out.hang_up();
+    CHECK(!one.transport.has_majority());
+}
