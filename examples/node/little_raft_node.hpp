@@ -275,13 +275,7 @@ class Node {
  private:
     friend class NodeTestCluster<M>;
     using Call = node::Call;
-
-    struct DecodeAnswer {
-        auto operator()([[maybe_unused]] std::string_view bytes) const {
-            if constexpr (!std::is_void_v<Answer>)
-                return node::decoded<Answer>(bytes, "the answer");
-        }
-    };
+    using DecodeAnswer = node::detail::DecodeAnswer<Answer>;
 
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
         : options_(node::Engine::prepare(std::move(options))),
@@ -374,17 +368,15 @@ class Node {
 
     std::future<NodeVerification> verify_to(Callback<NodeVerification> done) {
         Call call{Call::verify};
-        const auto decode = [](std::string_view bytes) {
-            return node::decoded<NodeVerification>(bytes, "the result");
-        };
-        auto future = node::detail::end_in_future(call, decode, std::move(done), options_);
+        auto future = node::detail::end_in_future(
+            call, node::detail::DecodeAnswer<NodeVerification>(), std::move(done), options_);
         ask(call, options_->change_timeout);
         return future;
     }
 
     std::future<void> order(Call call, Callback<void> done = {}) {
-        auto future = node::detail::end_in_future(
-            call, [](std::string_view) {}, std::move(done), options_);
+        auto future = node::detail::end_in_future(call, node::detail::DecodeAnswer<void>(),
+                                                  std::move(done), options_);
         ask(call, call.is_brief_order() ? options_->timeout : options_->change_timeout);
         return future;
     }

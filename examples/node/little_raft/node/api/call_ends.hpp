@@ -6,6 +6,7 @@
 #include <future>
 
 #include "callbacks.hpp"
+#include "erased_machine.hpp"
 #include "options.hpp"
 #include "result.hpp"
 
@@ -26,6 +27,14 @@ struct GivenCallback {
 /// A parameter that takes `{}` and nothing else. It is a better match for `{}` than any class, so
 /// compilers need not choose between a timeout, options and a callback.
 enum class EmptyBraces {};
+
+/// A `make` that does not depend on the machine, so that machines share the code that uses it.
+template <class T>
+struct DecodeAnswer {
+    auto operator()([[maybe_unused]] std::string_view bytes) const {
+        if constexpr (!std::is_void_v<T>) return node::decoded<T>(bytes, "the answer");
+    }
+};
 
 /// Nobody is there to catch what a user's callback throws, so that is logged.
 void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
