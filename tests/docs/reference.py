@@ -30,7 +30,7 @@ def public_members(source: str, name: str) -> set[str]:
 
 
 def check_reference() -> None:
-    names = found(r'"(--[a-z][a-z-]*)"', (API / "command_line.hpp").read_text())
+    names = found(r'"(--[a-z][a-z-]*)"', "".join(file.read_text() for file in API.glob("command_line*.hpp")))
     names |= found(r"(?:\bm\.|\bM::)(\w+)", (API / "machine_concepts.hpp").read_text())
     names |= found(r"^        (\w+), +///<", (API / "request.hpp").read_text())  # The kinds of NodeError.
     for header, types in TYPES.items():
