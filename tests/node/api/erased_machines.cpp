@@ -39,16 +39,20 @@ std::uint64_t identity_of() {
 TEST_CASE("service_runs_the_code_of_a_user_off_the_loop_only_with_consent") {
     Typed<int, int> plain;
     const node::Service of_plain = node::service_of(plain);
-    CHECK((of_plain.streams_off_loop && of_plain.digests_off_loop));
+    CHECK(of_plain.streams_off_loop);
+    CHECK(of_plain.digests_off_loop);
 
     SavesBytes own;
     const node::Service of_own = node::service_of(own);
-    CHECK((!of_own.streams_off_loop && !of_own.digest_state));
+    CHECK(!of_own.streams_off_loop);
+    CHECK(!of_own.digest_state);
 
     SavesBytesOffLoop consenting;
     const node::Service service = node::service_of(consenting);
-    CHECK((service.streams_off_loop && service.digests_off_loop));
-    CHECK((service.version_min == 2 && service.version_max == 3));
+    CHECK(service.streams_off_loop);
+    CHECK(service.digests_off_loop);
+    CHECK(service.version_min == 2);
+    CHECK(service.version_max == 3);
     node::detail::StreamReader in(std::string_view("abc"));
     service.read_state(in);
     CHECK(service.save()() == "abc");
@@ -64,7 +68,8 @@ TEST_CASE("service_saves_and_digests_the_state_as_it_was") {
     CHECK(service.digest_state().value != digest);
     const std::string bytes = saved();
     service.load(bytes);
-    CHECK((machine.state == 5 && service.digest_state().value == digest));
+    CHECK(machine.state == 5);
+    CHECK(service.digest_state().value == digest);
     CHECK_THROWS_AS(service.load(bytes + bytes), node::detail::Unreadable);
     CHECK_THROWS_AS(service.apply(node::to_bytes(std::string("no number"))),
                     node::detail::Unreadable);
@@ -80,7 +85,8 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
     CHECK(service.answer_type == other_state.answer_type);
     CHECK(service.answer_type != other_answer.answer_type);
     CHECK(service.state_type != other_state.state_type);
-    CHECK((service.program != other_state.program && service.program != other_answer.program));
+    CHECK(service.program != other_state.program);
+    CHECK(service.program != other_answer.program);
 
     CHECK(identity_of<std::vector<std::int32_t>>() == identity_of<std::vector<std::int64_t>>());
     CHECK(identity_of<std::vector<float>>() != identity_of<std::vector<double>>());

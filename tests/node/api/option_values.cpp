@@ -79,7 +79,8 @@ TEST_CASE("options_each_reach_their_own_field") {
         for (const auto& flag : flags) CHECK(parsed(given.first).*flag.second == (&given == &flag));
 
     const NodeOptions other_names = parsed("--bootstrap=1=a:1 --write-timeout=2");
-    CHECK((other_names.members.size() == 1 && other_names.timeout == 2ms));
+    CHECK(other_names.members.size() == 1);
+    CHECK(other_names.timeout == 2ms);
 }
 
 TEST_CASE("options_that_are_not_given_keep_the_defaults_of_the_program") {
@@ -91,10 +92,16 @@ TEST_CASE("options_that_are_not_given_keep_the_defaults_of_the_program") {
                                       .also_secret = "other",
                                       .priority = 8,
                                       .hold_version = 9});
-    CHECK((o.members.size() == 1 && o.join && o.timeout == 1500us));
-    CHECK((o.secret == "secret" && o.also_secret == "other"));
-    CHECK((o.snapshot_every == 7 && o.priority == 8 && o.hold_version == std::uint64_t{9}));
-    CHECK((!o.lease_drift && !o.index_gap));
+    CHECK(o.members.size() == 1);
+    CHECK(o.join);
+    CHECK(o.timeout == 1500us);
+    CHECK(o.secret == "secret");
+    CHECK(o.also_secret == "other");
+    CHECK(o.snapshot_every == 7);
+    CHECK(o.priority == 8);
+    CHECK(o.hold_version == std::uint64_t{9});
+    CHECK(!o.lease_drift);
+    CHECK(!o.index_gap);
     CHECK(parsed("--snapshot-every 0").snapshot_every == 0);
 }
 
@@ -118,10 +125,16 @@ TEST_CASE("options_of_a_recovery_never_come_from_the_environment") {
                                                              {"ACCEPT_CHANGED_TYPES", "1"}};
     for (const auto& [name, value] : variables) ::setenv(("VALUES_" + name).c_str(), value, 1);
     const NodeOptions o = parsed("--cluster given", {.join = true, .bind = "kept"}, "VALUES_");
-    CHECK((!o.recovers() && o.skip.empty() && !o.index_gap));
+    CHECK(!o.recovers());
+    CHECK(o.skip.empty());
+    CHECK(!o.index_gap);
     CHECK(Words{o.directory, o.cluster, o.bind} == Words{"data", "given", "kept"});
-    CHECK((!o.join && o.accept_changed_types && o.members.size() == 2));
-    CHECK((o.lease_drift == 3ms && o.hold_version == std::uint64_t{4} && o.snapshot_every == 0));
+    CHECK(!o.join);
+    CHECK(o.accept_changed_types);
+    CHECK(o.members.size() == 2);
+    CHECK(o.lease_drift == 3ms);
+    CHECK(o.hold_version == std::uint64_t{4});
+    CHECK(o.snapshot_every == 0);
 
     ::setenv("AUTO_JOIN", "a:1", 1);
     CHECK(parsed("").auto_join.empty());
@@ -294,7 +307,8 @@ TEST_CASE("options_of_the_program_hide_the_variables_of_the_node_and_service_lin
     };
     ::setenv("OWN_VALUES_BIND", "own", 1);
     CHECK(read_with("65535").bind.empty());
-    CHECK((bind == "own" && port == 65535));
+    CHECK(bind == "own");
+    CHECK(port == 65535);
     for (const char* link : {"tcp://127.0.0.1:81", "udp://127.0.0.1:81", "sctp://127.0.0.1:81"})
         read_with(link);
     CHECK(port == 65535);

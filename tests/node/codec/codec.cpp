@@ -275,7 +275,8 @@ TEST_CASE("codec_reads_tokens_as_msgpack_does") {
     Reader bounded("\xc4\2ab\xc4\2ab\1");
     CHECK(bounded.bytes(2) == "ab");
     CHECK(bounded.bytes(1).empty());
-    CHECK((bounded.number() == 0 && bounded.failed()));
+    CHECK(bounded.number() == 0);
+    CHECK(bounded.failed());
 }
 
 TEST_CASE("codec_integers_agree_with_msgpack") {
@@ -358,20 +359,26 @@ TEST_CASE("codec_compound_values_agree_with_msgpack") {
 
 TEST_CASE("codec_empty_shared_bytes") {
     const SharedBytes empty;
-    CHECK((empty.size() == 0 && empty.data() != nullptr && empty.end() == empty.data()));
+    CHECK(empty.size() == 0);
+    CHECK((empty.data() != nullptr));
+    CHECK((empty.end() == empty.data()));
     CHECK(empty.encode().empty());
     const std::string_view more = "more";
     SharedBytes first = empty;
     first.insert(first.end(), more.data(), more.data() + more.size());
     SharedBytes second = first;
     second.insert(second.end(), more.data(), more.data() + more.size());
-    CHECK((empty.size() == 0 && first.encode() == "more" && second.encode() == "moremore"));
+    CHECK(empty.size() == 0);
+    CHECK(first.encode() == "more");
+    CHECK(second.encode() == "moremore");
 }
 
 TEST_CASE("codec_versions") {
     auto grown =
         from_bytes<std::vector<New>>(to_bytes(std::vector<Old>{{"a", -3}, {"b", 4}})).value();
-    CHECK((grown.at(0).points == -3 && grown.at(1).name == "b" && grown[1].more == std::vector{7}));
+    CHECK(grown.at(0).points == -3);
+    CHECK(grown.at(1).name == "b");
+    CHECK(grown[1].more == std::vector{7});
     CHECK(from_bytes<std::vector<Old>>(to_bytes(grown)).value().at(1).points == 4);
     CHECK(!from_bytes<Old>(to_bytes(New{"a", 40'000})));
     CHECK(!from_bytes<std::variant<int>>(to_bytes(std::variant<int, Old>(Old{}))));

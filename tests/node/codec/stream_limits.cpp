@@ -78,14 +78,21 @@ TEST_CASE("stream_reader_fails_for_good") {
         const std::string bytes = head + "\5\5";
         StreamReader in(bytes);
         take(in);
-        CHECK((in.failed() && !in.complete() && !in.has_more()));
-        CHECK((in.remaining() == 0 && in.number() == 0 && in.raw(1).empty()));
+        CHECK(in.failed());
+        CHECK(!in.complete());
+        CHECK(!in.has_more());
+        CHECK(in.remaining() == 0);
+        CHECK(in.number() == 0);
+        CHECK(in.raw(1).empty());
     }
     StreamReader in("\2\xc4\2ab\5");
     CHECK(in.number_below(3) == 2);
     CHECK(in.bytes(2) == "ab");
-    CHECK((in.offset() == 5 && in.remaining() == 1 && !in.complete()));
-    CHECK((in.number() == 5 && in.complete()));
+    CHECK(in.offset() == 5);
+    CHECK(in.remaining() == 1);
+    CHECK(!in.complete());
+    CHECK(in.number() == 5);
+    CHECK(in.complete());
 }
 
 TEST_CASE("stream_reader_takes_the_end_of_a_huge_struct_only_within_one") {
@@ -95,13 +102,15 @@ TEST_CASE("stream_reader_takes_the_end_of_a_huge_struct_only_within_one") {
         inner.nested(take_nothing);
         CHECK(inner.number() == 2);
     });
-    CHECK((in.number() == 4 && in.complete()));
+    CHECK(in.number() == 4);
+    CHECK(in.complete());
 
     const std::string within_small = huge + "\xc4\1\xc0\xc0", behind = huge + "\xc0\xc0";
     StreamReader entering(within_small), skipping(behind);
     entering.nested([](StreamReader& inner) { inner.nested(take_nothing); });
     skipping.skip_rest();
-    CHECK((entering.failed() && skipping.failed()));
+    CHECK(entering.failed());
+    CHECK(skipping.failed());
 }
 
 TEST_CASE("stream_reader_limits_the_depth_of_structs_but_not_their_number") {
@@ -125,7 +134,8 @@ TEST_CASE("stream_reader_reads_its_range_in_blocks_and_skips_without_reading") {
     std::size_t reads = 0, bytes_read = 0;
     StreamReader in(
         [&](std::uint64_t at, std::span<char> into) {
-            REQUIRE((at >= 6 && at + into.size() <= bytes.size()));
+            REQUIRE(at >= 6);
+            REQUIRE(at + into.size() <= bytes.size());
             ++reads;
             bytes_read += bytes.copy(into.data(), into.size(), at);
         },
@@ -133,7 +143,8 @@ TEST_CASE("stream_reader_reads_its_range_in_blocks_and_skips_without_reading") {
     CHECK(in.number() == 1);
     in.skip_rest();
     CHECK(in.complete());
-    CHECK((reads == 2 && bytes_read == 64));
+    CHECK(reads == 2);
+    CHECK(bytes_read == 64);
 }
 
 TEST_CASE("stream_of_a_save_passes_on_each_byte_and_each_failure") {

@@ -80,7 +80,8 @@ TEST_CASE("streams_keep_the_format") {
         CHECK(medium.largest < 2 * block + 32);
         CHECK(from_bytes<Depot>(medium.bytes) == depot);
         Depot read;
-        CHECK((medium.read(read, block) && read == depot));
+        CHECK(medium.read(read, block));
+        CHECK(read == depot);
         CHECK(medium.largest <= 39 * 39);
     }
 }
@@ -105,12 +106,16 @@ TEST_CASE("streams_hold_huge_structs") {
         medium.write(depot, {64, true, huge_from});
         CHECK(!from_bytes<Depot>(medium.bytes));
         Depot read;
-        CHECK((medium.read(read, 16) && read == depot));
+        CHECK(medium.read(read, 16));
+        CHECK(read == depot);
         EarlierDepot earlier;
-        CHECK((medium.read(earlier, 16) && earlier.first.rows == depot.first.rows &&
-               earlier.count == -7));
+        CHECK(medium.read(earlier, 16));
+        CHECK(earlier.first.rows == depot.first.rows);
+        CHECK(earlier.count == -7);
         LaterDepot later;
-        CHECK((medium.read(later, 16) && later.second == depot.second && later.added == 5));
+        CHECK(medium.read(later, 16));
+        CHECK(later.second == depot.second);
+        CHECK(later.added == 5);
         CHECK_THROWS_AS(Medium().write(depot, {64, false, huge_from}), std::length_error);
     }
 }

@@ -98,10 +98,12 @@ TEST_CASE("admin_session_makes_one_call_with_the_arguments_and_the_timeout_of_it
         REQUIRE(admin.calls.size() == 1);
         const Call& call = admin.calls[0];
         CHECK(call.kind == row.kind);
-        CHECK((call.member.id == row.member.id && call.member.learner == row.member.learner));
+        CHECK(call.member.id == row.member.id);
+        CHECK(call.member.learner == row.member.learner);
         CHECK(call.member.address == row.member.address);
         CHECK(call.bytes == row.file);
-        CHECK((before + row.timeout <= call.deadline && call.deadline <= after + row.timeout));
+        CHECK((before + row.timeout <= call.deadline));
+        CHECK((call.deadline <= after + row.timeout));
     }
     Time deadline;
     node::detail::begin_call({AdminCommand::verify}, {.change_timeout = Duration::max()},
@@ -138,7 +140,8 @@ TEST_CASE("admin_session_makes_no_call_for_wrong_words") {
     // A request that was cut off could name another file.
     node::detail::AdminSession cut_off("text\0backup\0/file"s, {}, {});
     std::string response;
-    CHECK((cut_off(response) && response.ends_with("\nx2\n")));
+    CHECK(cut_off(response));
+    CHECK(response.ends_with("\nx2\n"));
 }
 
 TEST_CASE("admin_session_ends_with_the_status_of_each_error") {

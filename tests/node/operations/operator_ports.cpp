@@ -146,7 +146,8 @@ TEST_CASE("request_port_forgets_a_client_that_has_gone") {
             Client client(port.scratch);
             client.send(bytes);
             port.take_round();
-            CHECK((client.is_connected() && !port.port.is_idle()));
+            CHECK(client.is_connected());
+            CHECK(!port.port.is_idle());
         }
         port.take_round();
         CHECK(port.port.is_idle());

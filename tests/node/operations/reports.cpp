@@ -46,16 +46,22 @@ TEST_CASE("report_times_each_entry") {
     watch.on_poll(at(8, 5, 5), t, t);
     CHECK(commit.count == 0);  // Those five were there at the start.
     watch.on_poll(at(9, 7, 6), t + 1s, t + 2s);
-    CHECK((commit.count == 2 && commit.sum == 2));
-    CHECK((apply.count == 6 && apply.sum == 1 && watch.apply_wait(t + 4s) == 3s));
+    CHECK(commit.count == 2);
+    CHECK(commit.sum == 2);
+    CHECK(apply.count == 6);
+    CHECK(apply.sum == 1);
+    CHECK(watch.apply_wait(t + 4s) == 3s);
 
     watch.on_poll(at(7, 7, 7), t + 3s, t + 3s);  // A new leader cuts two entries off,
     watch.on_poll(at(9, 7, 7), t + 10s, t + 10s);
     watch.on_poll(at(9, 9, 9), t + 11s, t + 11s);  // ... and its own take one second.
-    CHECK((commit.count == 4 && commit.sum == 4));
+    CHECK(commit.count == 4);
+    CHECK(commit.sum == 4);
 
     watch.on_poll(at(1001, 1001, 1001, 1000), t + 12s, t + 12s);
-    CHECK((commit.count == 5 && apply.count == 10 && watch.apply_wait(t + 13s) == 0s));
+    CHECK(commit.count == 5);
+    CHECK(apply.count == 10);
+    CHECK(watch.apply_wait(t + 13s) == 0s);
 }
 
 TEST_CASE("report_histogram_buckets") {
@@ -159,9 +165,12 @@ TEST_CASE("report_shows_overload") {
         for (const std::string& line : parts::status_table(report)) text += line + "\n";
         return text.find(part) != text.npos;
     };
-    CHECK((shows(R"("overload":null)") && !shows("x_overload") && !shows("expected")));
+    CHECK(shows(R"("overload":null)"));
+    CHECK(!shows("x_overload"));
+    CHECK(!shows("expected"));
     report.overload.emplace();
-    CHECK((shows("\nx_overload_refusals_total 0\n") && !shows("expected wait")));
+    CHECK(shows("\nx_overload_refusals_total 0\n"));
+    CHECK(!shows("expected wait"));
     report.overload = {7, 1500ms};
     CHECK(shows("_total counter\nx_overload_refusals_total 7\n"));
     CHECK(shows("_seconds gauge\nx_expected_wait_seconds 1.5\n"));

@@ -31,8 +31,10 @@ TEST_CASE("crypto_agrees_with_the_published_examples") {
     CHECK(node::to_hex(node::sha256({"a", "", "bc"})) ==
           "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
     CHECK(node::equals_secret("abc", "abc"));
-    for (const char* other : {"", "ab", "abcd", "xbc", "abx"})
-        CHECK((!node::equals_secret("abc", other) && !node::equals_secret(other, "abc")));
+    for (const char* other : {"", "ab", "abcd", "xbc", "abx"}) {
+        CHECK(!node::equals_secret("abc", other));
+        CHECK(!node::equals_secret(other, "abc"));
+    }
 }
 
 TEST_CASE("random_numbers_use_all_their_bits") {
@@ -42,7 +44,8 @@ TEST_CASE("random_numbers_use_all_their_bits") {
         ever_set |= number;
         always_set &= number;
     }
-    CHECK((ever_set == UINT64_MAX && always_set == 0));
+    CHECK(ever_set == UINT64_MAX);
+    CHECK(always_set == 0);
 }
 
 TEST_CASE("printable_text_is_short_and_has_no_control_characters") {
@@ -61,13 +64,16 @@ TEST_CASE("unique_function_owns_its_captures_once") {
             *sum += factors[0] * more;
         };
         Function moved = std::move(small);
-        CHECK((moved && !small && sum.use_count() == 3));  // NOLINT(bugprone-use-after-move)
+        CHECK(moved);
+        CHECK(!small);  // NOLINT(bugprone-use-after-move)
+        CHECK(sum.use_count() == 3);
         moved(1);
         Function& same = moved;
         moved = std::move(same);
         moved(2);
         moved = std::move(large);
-        CHECK((!large && sum.use_count() == 2));  // NOLINT(bugprone-use-after-move)
+        CHECK(!large);  // NOLINT(bugprone-use-after-move)
+        CHECK(sum.use_count() == 2);
         moved(3);
         CHECK(*sum == 33);
     }
@@ -140,7 +146,8 @@ TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
     };
     const Change ordinary = []() -> int { throw std::range_error("why"); };
     const Change foreign = []() -> int { throw 7; };
-    CHECK((in_memory(ordinary).threw && in_memory(ordinary).bytes == "why"));
+    CHECK(in_memory(ordinary).threw);
+    CHECK(in_memory(ordinary).bytes == "why");
     CHECK(in_memory(foreign).threw);
     CHECK_THROWS_AS(in_memory([]() -> int { throw std::bad_alloc(); }), std::bad_alloc);
     CHECK_THROWS_AS(in_memory([]() -> int { throw ReplicaFault("why"); }), ReplicaFault);
@@ -148,5 +155,7 @@ TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
     CHECK_THROWS_AS(on_disk(foreign), ReplicaFault);
 
     const node::Answer one = on_disk([] { return 1; }), two = on_disk([] { return 2; });
-    CHECK((!one.threw && one.bytes == node::to_bytes(1) && one.digest != two.digest));
+    CHECK(!one.threw);
+    CHECK(one.bytes == node::to_bytes(1));
+    CHECK(one.digest != two.digest);
 }

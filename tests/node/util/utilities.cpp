@@ -206,7 +206,8 @@ TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {
     NodeOptions given;
     node::take_options(node::CommandLine({"--secret-file", path, "--also-secret-file", other}),
                        given);
-    CHECK((given.secret == secret && given.also_secret == std::string(16, 'o')));
+    CHECK(given.secret == secret);
+    CHECK(given.also_secret == std::string(16, 'o'));
 }
 
 TEST_CASE("signal_action_comes_back_after_the_last_wait_unless_it_was_replaced") {
