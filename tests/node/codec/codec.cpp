@@ -1,6 +1,4 @@
 // Values as bytes.
-//
-// Group: node
 #include "little_raft/node/codec/codec.hpp"
 
 #include <doctest/doctest.h>
@@ -16,10 +14,12 @@
 
 #include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/util/printable.hpp"
+#include "tests/node/codec/everything.hpp"
 
 namespace {
 
 using namespace little_raft::node;
+using codec_tests::Everything, codec_tests::Level;
 
 class Word {
  public:
@@ -476,4 +476,23 @@ TEST_CASE("codec_checks_every_command_that_may_not_decode") {
     CHECK(!always_decodes<Nested>());
     CHECK(!decodes<Unreadable>(to_bytes(Unreadable())));
     CHECK(!decodes<Holder>(to_bytes(Holder())));
+}
+
+TEST_CASE("codec_replaces_what_a_value_held_and_refuses_what_does_not_fit") {
+    Everything empty;
+    empty.text.clear();
+    empty.maybe.reset();
+    empty.choice = false;
+    empty.list.clear();
+    empty.map = {{'a', false}};
+    CHECK(to_bytes(from_bytes<Everything>(to_bytes(empty)).value()) == to_bytes(empty));
+    CHECK(little_raft::node::detail::least_size(empty) <= to_bytes(empty).size());
+
+    CHECK(!from_bytes<std::optional<bool>>("\2"));
+    CHECK(!from_bytes<std::variant<bool, char>>("\2"));
+    CHECK(!from_bytes<std::array<char, 2>>("\1\5\6"));
+    CHECK(!from_bytes<std::pair<char, bool>>("\3\5\1"));
+    CHECK(!from_bytes<float>(to_bytes(0.1)));
+    CHECK(!from_bytes<Level>(to_bytes(128)));
+    CHECK(from_bytes<Level>(to_bytes(-128)));
 }

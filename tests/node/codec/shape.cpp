@@ -1,47 +1,15 @@
-// What the node derives from a user's type: its members, its shape, the digests of its values, and
-// which changes of a shape would be misread.
-#include <array>
-#include <cmath>
+// The shape that the node derives from a user's type, with its enumerators, and which changes of a
+// shape would be misread.
+#include <doctest/doctest.h>
 
 #include "little_raft/node/codec/shape_change.hpp"
-#include "tests/node/fixtures/parts.hpp"
+#include "tests/node/codec/everything.hpp"
 
 namespace {
 
-using namespace part_tests;
-using namespace std::string_literals;
+using namespace little_raft::node::detail;
+using codec_tests::Everything;
 using Kind = ShapePart::Kind;
-
-struct Own {
-    std::string encode() const { return bytes; }
-    static std::optional<Own> decode(std::string_view from) { return Own{std::string(from)}; }
-    std::string bytes;
-};
-enum class Level : std::int8_t { low, high = 2 };
-
-struct Everything {
-    bool flag = true;
-    char letter = '\xe9';
-    std::int16_t number = -2;
-    float share = 0.5F;
-    Level level = Level::high;
-    std::string text = "more than eight";
-    std::chrono::sys_seconds when{3s};
-    std::optional<bool> maybe = false;
-    std::variant<bool, char> choice = 'x';
-    std::vector<bool> list = {true, false};
-    std::set<char> set = {'a', 'b'};
-    std::multiset<char> bag = {'a', 'a'};
-    std::map<char, bool> map = {{'a', true}};
-    std::array<char, 2> array = {'a', 'b'};
-};
-
-std::uint64_t digest_of(const auto& value) { return Digest().add(value).value(); }
-std::uint64_t digest_of_numbers(std::initializer_list<std::uint64_t> numbers) {
-    Digest digest;
-    for (const std::uint64_t number : numbers) digest.add_number(number);
-    return digest.value();
-}
 
 /// Its children are unsigned numbers.
 Shape with_root(Kind kind, std::uint64_t length = 0) {
@@ -88,34 +56,13 @@ TEST_CASE("shape_describes_each_kind_of_member") {
     CHECK(type.shape[members[6]].unit == "1/1 s");
     CHECK(type.shape[members[6]].clock == "system");
     CHECK(type.shape[members[13]].length == 2);
-    CHECK(ShapeBuilder::shape_of<Time>().at(0).clock == "steady");
+    CHECK(ShapeBuilder::shape_of<std::chrono::steady_clock::time_point>().at(0).clock == "steady");
     CHECK(type.details_of(static_cast<std::uint32_t>(type.shape.size())).bits == 0);
 
     Shape shape = with_root(Kind::optional);
     CHECK(is_well_formed(shape));
     shape[0].children.push_back(2);
     CHECK(!is_well_formed(shape));
-}
-
-// Replicas of different versions compare these numbers.
-TEST_CASE("digest_follows_each_part_of_a_value") {
-    CHECK(digest_of_numbers({1, 2}) == 0xa3e2889df79b564d);
-    CHECK(digest_of(-2) == digest_of_numbers({3}));
-    CHECK(digest_of(0.5F) == digest_of_numbers({0x3fe0'0000'0000'0000}));
-    CHECK(digest_of(-std::nan("7")) == digest_of_numbers({1}));
-    CHECK(digest_of(std::chrono::sys_seconds(3s)) == digest_of_numbers({6}));
-    CHECK(digest_of("\1\2\3\4\5\6\7\x08"s) == digest_of_numbers({8, 0x0807060504030201, 0}));
-    CHECK(digest_of("\1\2\3\4\5\6\7\x08\xfe\1"s) ==
-          digest_of_numbers({10, 0x0807060504030201, 0x01fe}));
-    CHECK(digest_of(std::optional<bool>()) == digest_of_numbers({0}));
-    CHECK(digest_of(std::optional(false)) == digest_of_numbers({1, 0}));
-    CHECK(digest_of(std::variant<bool, char>('\5')) == digest_of_numbers({1, 5}));
-    CHECK(digest_of(std::pair('\5', true)) == digest_of_numbers({5, 1}));
-    CHECK(digest_of(std::array{'\5', '\6'}) == digest_of_numbers({2, 5, 6}));
-    CHECK(digest_of(std::multiset{'\5', '\5', '\6'}) ==
-          digest_of_numbers({3, 2 * digest_of('\5') + digest_of('\6')}));
-    CHECK(!Digest().add(Everything{}).is_partial);
-    CHECK(Digest().add(std::pair(Own{}, std::set{'a'})).is_partial);
 }
 
 TEST_CASE("shape_change_lets_pass_only_kinds_that_keep_their_meaning") {
@@ -214,23 +161,4 @@ TEST_CASE("enumerators_are_read_from_the_signatures_of_both_compilers") {
     CHECK(parse_enumerators(signature(of_clang, "", 63, ">]")) == 0);
     CHECK(parse_enumerators(signature(of_clang, "", 65, ">]")) == 0);
     CHECK(parse_enumerators(signature("Others<red, 1", "", 64, ">")) == 0);
-}
-
-TEST_CASE("codec_replaces_what_a_value_held_and_refuses_what_does_not_fit") {
-    Everything empty;
-    empty.text.clear();
-    empty.maybe.reset();
-    empty.choice = false;
-    empty.list.clear();
-    empty.map = {{'a', false}};
-    CHECK(to_bytes(from_bytes<Everything>(to_bytes(empty)).value()) == to_bytes(empty));
-    CHECK(least_size(empty) <= to_bytes(empty).size());
-
-    CHECK(!from_bytes<std::optional<bool>>("\2"));
-    CHECK(!from_bytes<std::variant<bool, char>>("\2"));
-    CHECK(!from_bytes<std::array<char, 2>>("\1\5\6"));
-    CHECK(!from_bytes<std::pair<char, bool>>("\3\5\1"));
-    CHECK(!from_bytes<float>(to_bytes(0.1)));
-    CHECK(!from_bytes<Level>(to_bytes(128)));
-    CHECK(from_bytes<Level>(to_bytes(-128)));
 }

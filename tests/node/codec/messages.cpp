@@ -1,6 +1,10 @@
 // The library's messages as bytes. The bytes are on the wire between programs of different
 // versions, so each field keeps its place; and what is no message is refused.
-#include "little_raft/node/engine/machine.hpp"
+#include "little_raft/node/codec/messages.hpp"
+
+#include <doctest/doctest.h>
+
+#include "little_raft/node/engine/state/proposal.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
 namespace {

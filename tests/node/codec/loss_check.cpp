@@ -1,13 +1,18 @@
-// What a program would lose of a value that another program has written, and which parts of a type
-// have been used. Both follow descriptions of types, which the tests write by hand.
+// What a program would lose of a value that another program has written, which members hold their
+// defaults, and which parts of a type have been used. All three follow descriptions of types, which
+// most tests write by hand.
+#include "little_raft/node/codec/loss_check.hpp"
+
+#include <doctest/doctest.h>
+
 #include <cmath>
 
 #include "little_raft/node/codec/type_usage.hpp"
-#include "tests/node/fixtures/parts.hpp"
 
 namespace {
 
-using namespace part_tests;
+using namespace little_raft::node;
+using namespace little_raft::node::detail;
 using namespace std::string_literals;
 using Kind = ShapePart::Kind;
 
@@ -68,6 +73,14 @@ std::string uses_of(const TypeUsage& used) {
         uses += fmt::format("{}{}/{}", uses.empty() ? "" : " ", use.children, use.enumerators);
     return uses;
 }
+
+struct Named {
+    std::string name;
+};
+struct NamedAndCounted {
+    std::string name;
+    int count = 0;
+};
 
 }  // namespace
 
@@ -160,6 +173,13 @@ TEST_CASE("loss_check_knows_the_enumerators_below_64") {
     const DescribedType signed_fewer = enum_of(0b01, Kind::signed_number);
     CHECK(verdict(signed_more, signed_fewer, to_bytes(1)) == "the enumerator 1 of , skippable");
     CHECK(verdict(signed_more, signed_fewer, to_bytes(-2)) == "whole");
+}
+
+TEST_CASE("loss_of_a_member_behind_a_string_is_found") {
+    const LossCheck check(ShapeBuilder::type_of<NamedAndCounted>(), ShapeBuilder::type_of<Named>());
+    CHECK(!check.find_loss(to_bytes(NamedAndCounted{"name", 0})));
+    CHECK(check.find_loss(to_bytes(NamedAndCounted{"name", 1})).value_or("").find("member 2") !=
+          std::string::npos);
 }
 
 TEST_CASE("default_of_a_type_without_recorded_defaults_is_all_zeros") {
