@@ -2,6 +2,8 @@
 // or fail to. The test plays the replica, and a child process runs the command line.
 //
 // Group: node
+#include "little_raft/node/operations/admin_client.hpp"
+
 #include <poll.h>
 #include <sys/wait.h>
 
@@ -209,7 +211,7 @@ TEST_CASE("admin_client_does_not_know_the_outcome_if_the_replica_falls_silent") 
     check_each_command_without_an_end(
         replica, [&](const Descriptor& socket) { replica.fall_silent(socket); },
         "does not respond");
-    CHECK(replica.patience.tv_sec == 10);
+    CHECK(replica.patience.tv_sec > 1);  // A replica that works says something each second.
 }
 
 TEST_CASE("admin_client_does_not_know_the_outcome_if_the_replica_hangs_up") {

@@ -4,12 +4,16 @@
 // Group: node
 #include "little_raft/node/operations/operator_ports.hpp"
 
-#include "tests/node/fixtures/nodes.hpp"
+#include <cstring>
+#include <deque>
+
+#include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
+#include "tests/node/util/waiting.hpp"
 
 namespace {
 
-using namespace node_tests;
+using namespace thread_tests;
 using namespace std::string_literals;
 using node::detail::AdminSocketFile;
 using node::detail::Descriptor;

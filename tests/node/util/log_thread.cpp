@@ -1,4 +1,4 @@
-// The thread that writes the log, when its reader stalls.
+// The thread that writes the log, when its reader keeps up and when it stalls.
 //
 // Group: node
 #include "little_raft/node/util/log_thread.hpp"
@@ -8,13 +8,14 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <future>
+#include "tests/node/util/waiting.hpp"
+
+using namespace thread_tests;
 
 TEST_CASE("log_thread_says_how_many_lines_a_stall_has_cost") {
     std::vector<std::string> written;
     std::promise<void> release;
-    little_raft::node::detail::LogThread log(
-        [&](const std::string& gap) { written.push_back(gap); });
+    node::detail::LogThread log([&](const std::string& gap) { written.push_back(gap); });
     const auto add = [&, released = release.get_future().share()](int number) {
         log.add([&written, released, number] {
             released.wait();
@@ -33,7 +34,7 @@ TEST_CASE("log_thread_says_how_many_lines_a_stall_has_cost") {
 }
 
 TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
-    using little_raft::node::Event;
+    using node::Event;
     int ends[2];
     REQUIRE(::pipe(ends) == 0);
     // The pipe is full, so the first line stalls, and there is only one gap.
@@ -42,7 +43,7 @@ TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
     const int usual = ::dup(STDERR_FILENO);
     ::dup2(ends[1], STDERR_FILENO);
     ::close(ends[1]);
-    const auto hook = little_raft::node::detail::never_stalling(little_raft::node::print_event);
+    const auto hook = node::detail::never_stalling(node::print_event);
     const std::string line(200, 'x');
     for (int count = 0; count < 10'000; ++count) hook({Event::info, line});
 
@@ -57,4 +58,44 @@ TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
     ::close(usual);
     ::close(ends[0]);
     CHECK(written.find(report) != written.npos);
+}
+
+TEST_CASE("log_thread_writes_its_lines_before_it_ends_unless_the_log_stalls") {
+    const auto job = std::make_shared<HeldJob>();
+    {
+        node::detail::LogThread log([](const std::string&) {});
+        log.add([job] { job->run(); });
+        job->has_begun.wait();
+    }
+    job->released.set_value();
+    CHECK(eventually([&] { return job.use_count() == 1; }));
+
+    // Only a stall of a second excuses a lost line.
+    const auto written = std::make_shared<std::atomic<int>>(0);
+    const Time began = Clock::now();
+    {
+        node::detail::LogThread log([](const std::string&) {});
+        log.add([] { std::this_thread::sleep_for(50ms); });
+        for (int line = 0; line < 10; ++line) log.add([written] { ++*written; });
+    }
+    CHECK((*written == 10 || Clock::now() - began >= 1s));
+}
+
+TEST_CASE("log_thread_is_waited_for_while_it_keeps_up") {
+    const auto is_written = std::make_shared<std::atomic<bool>>(false);
+    node::detail::LogThread log([](const std::string&) {});
+    const Time began = Clock::now();
+    log.add([is_written] {
+        std::this_thread::sleep_for(2ms);
+        *is_written = true;
+    });
+    CHECK((*is_written || Clock::now() - began >= 20ms));
+}
+
+TEST_CASE("log_thread_is_only_for_the_default_hook") {
+    using Function = void (*)(const node::Event&);
+    const Function own = [](const node::Event&) {};
+    CHECK(node::detail::never_stalling(own).target<Function>() != nullptr);
+    CHECK(node::detail::never_stalling(node::print_event).target<Function>() == nullptr);
+    CHECK(!node::detail::never_stalling({}));
 }

@@ -1,57 +1,42 @@
-// The tools in util/ that only compute, and what service_of makes of a machine's failures.
+// The very small tools in util/ that only compute.
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include "little_raft/node/api/erased_machine.hpp"
-#include "little_raft/node/util/crypto.hpp"
+#include "little_raft/node/util/address.hpp"
+#include "little_raft/node/util/allocator.hpp"
 #include "little_raft/node/util/mailbox.hpp"
 #include "little_raft/node/util/printable.hpp"
+#include "little_raft/node/util/program_versions.hpp"
 #include "little_raft/node/util/progress.hpp"
-
-namespace {
+#include "little_raft/node/util/unique_function.hpp"
 
 using namespace little_raft;
 using namespace std::chrono_literals;
 using node::detail::ProgramVersions;
+using Words = std::vector<std::string>;
 
-struct InMemory {};
-struct OnDisk {
-    using NodeState = NodeStateOnDisk;
-};
-
-}  // namespace
-
-TEST_CASE("crypto_agrees_with_the_published_examples") {
-    // RFC 4231, case 2. An empty key must not stand for the one before it.
-    CHECK(node::to_hex(node::hmac("Jefe", "what do ya want for nothing?")) ==
-          "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
-    CHECK(node::to_hex(node::hmac("", "")) ==
-          "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad");
-    CHECK(node::to_hex(node::sha256({"a", "", "bc"})) ==
-          "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-    CHECK(node::equals_secret("abc", "abc"));
-    for (const char* other : {"", "ab", "abcd", "xbc", "abx"}) {
-        CHECK(!node::equals_secret("abc", other));
-        CHECK(!node::equals_secret(other, "abc"));
-    }
-}
-
-TEST_CASE("random_numbers_use_all_their_bits") {
-    std::uint64_t ever_set = 0, always_set = UINT64_MAX;
-    for (int i = 0; i < 200; ++i) {
-        const std::uint64_t number = node::random_number();
-        ever_set |= number;
-        always_set &= number;
-    }
-    CHECK(ever_set == UINT64_MAX);
-    CHECK(always_set == 0);
+TEST_CASE("address_is_a_harmless_host_and_a_port") {
+    for (const std::string& text : Words{"a:1", "azAZ09.-_:65535", "[::1]:2", "[fe80::1%eth0]:2",
+                                         std::string(255, 'h') + ":1"})
+        CHECK(node::Address::parse(text).value().text() == text);
+    for (const std::string& text :
+         Words{"",      "1",     ":1",    "a:",      "a:0",
+               "a:01",  "a:+1",  "a:1 ",  "a:65536", "[]:1",
+               "[ab:1", "ab]:1", "a:b:1", "a b:1",   "a\n:1",
+               "a/:1",  "a@:1",  "a`:1",  "a{:1",    std::string(256, 'h') + ":1"})
+        CHECK_MESSAGE(!node::Address::parse(text), text);
+    CHECK(node::to_positive("9223372036854775807").has_value());
+    CHECK(!node::to_positive("9223372036854775808"));
+    CHECK(!node::to_positive("18446744073709551617"));
 }
 
 TEST_CASE("printable_text_is_short_and_has_no_control_characters") {
     CHECK(node::printable("\x1f ~\x7f\\\xff") == R"(\x1f ~\x7f\x5c\xff)");
     CHECK(node::printable("a\nbc", 3) == R"(a\x0ab)");
-    CHECK(node::printable(std::string(256, 'a')).size() == 255);
+    const std::string longest_cluster_name(255, 'a');
+    CHECK(node::printable(longest_cluster_name) == longest_cluster_name);
+    CHECK(node::printable(std::string(100'000, 'a')).size() < 1000);
 }
 
 TEST_CASE("unique_function_owns_its_captures_once") {
@@ -115,6 +100,14 @@ TEST_CASE("progress_is_logged_every_five_seconds") {
                                             "saves: 5 MB so far"});
 }
 
+TEST_CASE("load_of_a_large_state_reports_all_bytes_while_it_returns_free_memory") {
+    std::uint64_t reported = 0;
+    auto on_bytes =
+        node::detail::returning_free_memory([&](std::uint64_t count) { reported += count; });
+    for (int megabytes = 0; megabytes < 40; ++megabytes) on_bytes(1 << 20);
+    CHECK(reported == 40 << 20);
+}
+
 TEST_CASE("program_fits_the_versions_from_its_minimum_to_its_maximum") {
     const ProgramVersions program{2, 4};
     for (std::uint64_t version = 1; version <= 5; ++version) {
@@ -134,28 +127,4 @@ TEST_CASE("program_fits_the_versions_from_its_minimum_to_its_maximum") {
     };
     CHECK(advice(5).find("node_version 5 or later") != std::string::npos);
     CHECK(advice(1).find("node_version_min 1 or lower, until version 2") != std::string::npos);
-}
-
-TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
-    using Change = std::function<int()>;
-    const auto in_memory = [](const Change& change) {
-        return node::detail::answer_of<InMemory>(change);
-    };
-    const auto on_disk = [](const Change& change) {
-        return node::detail::answer_of<OnDisk>(change);
-    };
-    const Change ordinary = []() -> int { throw std::range_error("why"); };
-    const Change foreign = []() -> int { throw 7; };
-    CHECK(in_memory(ordinary).threw);
-    CHECK(in_memory(ordinary).bytes == "why");
-    CHECK(in_memory(foreign).threw);
-    CHECK_THROWS_AS(in_memory([]() -> int { throw std::bad_alloc(); }), std::bad_alloc);
-    CHECK_THROWS_AS(in_memory([]() -> int { throw ReplicaFault("why"); }), ReplicaFault);
-    CHECK_THROWS_AS(on_disk(ordinary), std::range_error);
-    CHECK_THROWS_AS(on_disk(foreign), ReplicaFault);
-
-    const node::Answer one = on_disk([] { return 1; }), two = on_disk([] { return 2; });
-    CHECK(!one.threw);
-    CHECK(one.bytes == node::to_bytes(1));
-    CHECK(one.digest != two.digest);
 }

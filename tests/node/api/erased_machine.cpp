@@ -1,8 +1,8 @@
-// What service_of tells the engine of a machine: which thread may touch it, and with which other
-// programs its answers and its state may be compared.
-#include <doctest/doctest.h>
-
+// What service_of tells the engine of a machine: which thread may touch it, with which other
+// programs its answers and its state may be compared, and what becomes of its exceptions.
 #include "little_raft/node/api/erased_machine.hpp"
+
+#include <doctest/doctest.h>
 
 namespace {
 
@@ -27,6 +27,11 @@ struct SavesBytesOffLoop : SavesBytes {
     using NodeState = NodeStateOffLoop;
     static constexpr std::uint64_t node_version_min = 2, node_version = 3;
     std::uint64_t node_digest() const { return text.size(); }
+};
+
+struct InMemory {};
+struct OnDisk {
+    using NodeState = NodeStateOnDisk;
 };
 
 template <class T>
@@ -91,4 +96,28 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
     CHECK(identity_of<std::vector<std::int32_t>>() == identity_of<std::vector<std::int64_t>>());
     CHECK(identity_of<std::vector<float>>() != identity_of<std::vector<double>>());
     CHECK(identity_of<std::chrono::seconds>() != identity_of<std::chrono::milliseconds>());
+}
+
+TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
+    using Change = std::function<int()>;
+    const auto in_memory = [](const Change& change) {
+        return node::detail::answer_of<InMemory>(change);
+    };
+    const auto on_disk = [](const Change& change) {
+        return node::detail::answer_of<OnDisk>(change);
+    };
+    const Change ordinary = []() -> int { throw std::range_error("why"); };
+    const Change foreign = []() -> int { throw 7; };
+    CHECK(in_memory(ordinary).threw);
+    CHECK(in_memory(ordinary).bytes == "why");
+    CHECK(in_memory(foreign).threw);
+    CHECK_THROWS_AS(in_memory([]() -> int { throw std::bad_alloc(); }), std::bad_alloc);
+    CHECK_THROWS_AS(in_memory([]() -> int { throw ReplicaFault("why"); }), ReplicaFault);
+    CHECK_THROWS_AS(on_disk(ordinary), std::range_error);
+    CHECK_THROWS_AS(on_disk(foreign), ReplicaFault);
+
+    const node::Answer one = on_disk([] { return 1; }), two = on_disk([] { return 2; });
+    CHECK(!one.threw);
+    CHECK(one.bytes == node::to_bytes(1));
+    CHECK(one.digest != two.digest);
 }

@@ -1,9 +1,11 @@
-// How words and variables become NodeOptions, and which options are refused.
+// How words become NodeOptions, and which options are refused.
 #include <doctest/doctest.h>
 
+#include <fstream>
 #include <sstream>
 
 #include "little_raft/node/api/command_line.hpp"
+#include "tests/node/fixtures/scratch.hpp"
 
 namespace {
 
@@ -11,13 +13,11 @@ using namespace little_raft;
 using namespace std::chrono_literals;
 using Words = std::vector<std::string>;
 
-NodeOptions parsed(const std::string& text, NodeOptions options = {}, const char* prefix = "") {
+NodeOptions parsed(const std::string& text, NodeOptions options = {}) {
     Words words;
     std::istringstream in(text);
     for (std::string word; in >> word;) words.push_back(word);
-    node::CommandLine line(words);
-    line.use_environment(prefix);
-    node::take_options(std::move(line), options);
+    node::take_options(node::CommandLine(words), options);
     return options;
 }
 
@@ -103,42 +103,6 @@ TEST_CASE("options_that_are_not_given_keep_the_defaults_of_the_program") {
     CHECK(!o.lease_drift);
     CHECK(!o.index_gap);
     CHECK(parsed("--snapshot-every 0").snapshot_every == 0);
-}
-
-TEST_CASE("options_of_a_recovery_never_come_from_the_environment") {
-    const std::pair<std::string, const char*> variables[] = {{"RESTORE", "file"},
-                                                             {"ALONE", "1"},
-                                                             {"MOVE", "1=a:1"},
-                                                             {"INIT", "1"},
-                                                             {"INSPECT", "1"},
-                                                             {"REPLAY", "1"},
-                                                             {"SKIP", "1.1.1"},
-                                                             {"INDEX_GAP", "1"},
-                                                             {"DIR", "data"},
-                                                             {"CLUSTER", "hidden"},
-                                                             {"JOIN", "false"},
-                                                             {"BIND", ""},
-                                                             {"LEASE_DRIFT", "3"},
-                                                             {"HOLD_VERSION", "4"},
-                                                             {"SNAPSHOT_EVERY", "0"},
-                                                             {"MEMBERS", "1=a:1 2=b:1"},
-                                                             {"ACCEPT_CHANGED_TYPES", "1"}};
-    for (const auto& [name, value] : variables) ::setenv(("VALUES_" + name).c_str(), value, 1);
-    const NodeOptions o = parsed("--cluster given", {.join = true, .bind = "kept"}, "VALUES_");
-    CHECK(!o.recovers());
-    CHECK(o.skip.empty());
-    CHECK(!o.index_gap);
-    CHECK(Words{o.directory, o.cluster, o.bind} == Words{"data", "given", "kept"});
-    CHECK(!o.join);
-    CHECK(o.accept_changed_types);
-    CHECK(o.members.size() == 2);
-    CHECK(o.lease_drift == 3ms);
-    CHECK(o.hold_version == std::uint64_t{4});
-    CHECK(o.snapshot_every == 0);
-
-    ::setenv("AUTO_JOIN", "a:1", 1);
-    CHECK(parsed("").auto_join.empty());
-    ::unsetenv("AUTO_JOIN");
 }
 
 TEST_CASE("options_are_refused_just_beyond_their_limits") {
@@ -265,70 +229,22 @@ TEST_CASE("options_get_their_address_and_the_usual_spelling") {
     CHECK_THROWS_AS(node::detail::to_http_address("name:80"), std::invalid_argument);
 }
 
-TEST_CASE("address_is_a_harmless_host_and_a_port") {
-    for (const std::string& text : Words{"a:1", "azAZ09.-_:65535", "[::1]:2", "[fe80::1%eth0]:2",
-                                         std::string(255, 'h') + ":1"})
-        CHECK(node::Address::parse(text).value().text() == text);
-    for (const std::string& text :
-         Words{"",      "1",     ":1",    "a:",      "a:0",
-               "a:01",  "a:+1",  "a:1 ",  "a:65536", "[]:1",
-               "[ab:1", "ab]:1", "a:b:1", "a b:1",   "a\n:1",
-               "a/:1",  "a@:1",  "a`:1",  "a{:1",    std::string(256, 'h') + ":1"})
-        CHECK_MESSAGE(!node::Address::parse(text), text);
-    CHECK(node::to_positive("9223372036854775807").has_value());
-    CHECK(!node::to_positive("9223372036854775808"));
-    CHECK(!node::to_positive("18446744073709551617"));
+TEST_CASE("priority_has_a_range") {
+    NodeOptions options{.id = {1}, .directory = "data", .priority = 1001};
+    CHECK_THROWS_WITH(node::checked(options), "--priority takes a number from 0 to 1000");
+    for (const std::string bad : {"-1", "1001", "high", "1.5"})
+        CHECK_THROWS_WITH(node::take_options(node::CommandLine({"--priority", bad}), options),
+                          ("--priority takes a number from 0 to 1000, not '" + bad + "'").c_str());
+    node::take_options(node::CommandLine({"--priority=0", "--id=1"}), options);
+    CHECK(options.priority == 0);
 }
 
-TEST_CASE("command_id_reads_what_it_writes") {
-    using node::detail::CommandId;
-    const std::pair<std::string, CommandId> rows[] = {{"3.17.1", {3, 17, 1}},
-                                                      {"timer.42", CommandId::of_timer(42)},
-                                                      {"upgrade.42", CommandId::of_upgrade(42)}};
-    for (const auto& row : rows) {
-        CHECK((CommandId::parse(row.first) == row.second));
-        CHECK(row.second.text() == row.first);
-        CHECK(row.second.is_timer() == row.first.starts_with("timer"));
-        CHECK(row.second.is_upgrade() == row.first.starts_with("upgrade"));
-    }
-    for (const char* text : {"", "1", "1.1", "0.1.1", "1.0.1", "1.1.0", "1..1", "1.1.1.1", "timer.",
-                             "timer.0", "timer.1.1", "upgrade.0", "upgrade.x"})
-        CHECK_MESSAGE(!CommandId::parse(text), text);
-}
-
-TEST_CASE("options_of_the_program_hide_the_variables_of_the_node_and_service_links") {
-    const char* const words[] = {"program"};
-    std::string bind;
-    std::uint16_t port = 80;
-    const auto read_with = [&](const char* port_variable) {
-        ::setenv("OWN_VALUES_PORT", port_variable, 1);
-        return node_options(1, words, {},
-                            {{{"--bind X", &bind}, {"--port N", &port}}, "OWN_VALUES_"});
-    };
-    ::setenv("OWN_VALUES_BIND", "own", 1);
-    CHECK(read_with("65535").bind.empty());
-    CHECK(bind == "own");
-    CHECK(port == 65535);
-    for (const char* link : {"tcp://127.0.0.1:81", "udp://127.0.0.1:81", "sctp://127.0.0.1:81"})
-        read_with(link);
-    CHECK(port == 65535);
-}
-
-TEST_CASE("help_shows_each_default_in_the_line_of_its_option") {
-    const std::string help = node::detail::usage_with({.id = {11},
-                                                       .bind = "12",
-                                                       .change_timeout = 13ms,
-                                                       .heartbeat = 14ms,
-                                                       .election_timeout = 15ms,
-                                                       .http = "16",
-                                                       .log_bytes_max = 17,
-                                                       .priority = 18});
-    int value = 11;
-    for (const std::string& option :
-         Words{"--id", "--bind", "--change-timeout", "--heartbeat", "--election-timeout", "--http",
-               "--log-bytes-max", "--priority"}) {
-        const std::size_t end = help.find('\n', help.find("\n  " + option + " ") + 1);
-        const std::string shown = fmt::format("({})", value++);
-        CHECK_MESSAGE(help.substr(0, end).ends_with(shown), option);
-    }
+TEST_CASE("options_read_each_secret_from_its_own_file") {
+    const Scratch scratch;
+    const std::string first = scratch.path + "/first", second = scratch.path + "/second";
+    std::ofstream(first) << std::string(16, 's');
+    std::ofstream(second) << std::string(16, 'o');
+    const NodeOptions o = parsed("--secret-file " + first + " --also-secret-file " + second);
+    CHECK(o.secret == std::string(16, 's'));
+    CHECK(o.also_secret == std::string(16, 'o'));
 }

@@ -1,0 +1,115 @@
+// What a report means: whether the replica is live and ready, and what a command waits for.
+#include "little_raft/node/operations/diagnosis.hpp"
+
+#include <doctest/doctest.h>
+
+#include "tests/node/operations/sample_report.hpp"
+
+using namespace report_tests;
+using namespace little_raft::node::detail;
+
+TEST_CASE("probes_turn_at_their_limits") {
+    struct Row {
+        void (*change)(Report&);
+        std::string why_not_ready;
+        bool is_live = true;
+    };
+    const std::vector<Row> rows = {
+        {[](Report& r) { r.blocked_for = r.sync_wait = r.apply_wait = 2s; }, ""},
+        {[](Report& r) { r.blocked_for = 2001ms; }, "blocked for 2 s"},
+        {[](Report& r) { r.sync_wait = 2001ms; }, "a sync has not ended"},
+        {[](Report& r) { r.apply_wait = 2001ms; }, "10 committed entries"},
+        {[](Report& r) { r.blocked_for = 30s; }, "blocked for 30 s"},
+        {[](Report& r) { r.blocked_for = 30'001ms; }, "blocked for 30 s", false},
+        {[](Report& r) { r.sync_wait = 1h; }, "a sync has not ended"},
+        {[](Report& r) { r.has_stopped = true; }, "has stopped", false},
+        {[](Report& r) { r.has_stopped = r.has_fault = true; }, "after a fault", false},
+        {[](Report& r) { r.lost_disk = true; }, "lost its disk"},
+        {[](Report& r) { r.was_removed = true; }, "was removed"},
+        {[](Report& r) { r.takes_part = false; }, "waits for all members"},
+        {[](Report& r) { r.raft.id = {4}; }, "waits to be added"},
+        {[](Report& r) { r.raft.leader.reset(); }, "no leader"},
+        {[](Report& r) { r.is_joining = true; }, "is joining"},
+        {[](Report& r) {
+             r.snapshots = {{"saving"}, {"receiving"}};
+         },
+         "is receiving"},
+        {[](Report& r) {
+             r.snapshots = {{"sending"}, {"backup"}};
+         },
+         ""}};
+    for (const Row& row : rows) {
+        Report report = busy_leader();
+        row.change(report);
+        const std::string why = why_not_ready(report);
+        CAPTURE(why);
+        CHECK(why.empty() == row.why_not_ready.empty());
+        check_parts(why, {row.why_not_ready});
+        CHECK(why_not_live(report).empty() == row.is_live);
+    }
+}
+
+TEST_CASE("report_readiness") {
+    auto problem = [](auto change) {
+        Report report = busy_leader();
+        change(report);
+        return why_not_ready(report) + "/" + why_not_live(report);
+    };
+    CHECK(problem([](auto&) {}) == "/");
+    CHECK(problem([](auto& r) { r.snapshots = {{"saving"}}; }) == "/");
+    CHECK(problem([](auto& r) {
+              r.snapshots = {{"loading", 1'500'000, 3'000'000}};
+          }) == "this replica is loading a snapshot, 1.5 of 3.0 MB/");
+    CHECK(problem([](auto& r) { r.is_stopping = true; }) == "this replica is stopping/");
+    CHECK(problem([](auto& r) { r.sync_wait = 3s; }) == "a sync has not ended after 3 s/");
+    CHECK(problem([](auto& r) { r.blocked_for = 3s; }) == "the loop has been blocked for 3 s/");
+    CHECK(problem([](auto& r) {
+              r.blocked_for = 31s;
+          }).ends_with("/the loop has been blocked for 31 s"));
+
+    const AdminCommand add{AdminCommand::add, {{300}}};
+    Report report = busy_leader();
+    report.members[2].match_index = Index{4};
+    CHECK(progress_of(add, report) == "replica 300 has 4 of 40 entries");
+    report.snapshots = {{"sending", 2'000'000, 0, ReplicaId{300}}};
+    CHECK(progress_of(add, report) == "sending a snapshot to replica 300, 2.0 MB so far");
+}
+
+TEST_CASE("progress_of_a_command_names_the_member_that_it_waits_for") {
+    Report report = busy_leader();
+    const auto progress = [&](AdminCommand::Verb verb, std::uint64_t id) {
+        return progress_of(AdminCommand{verb, {{id}}}, report);
+    };
+    const std::string commits = "the leader has yet to commit the change";
+    report.members[2].match_index = Index{3};
+    report.snapshots = {{"sending", 0, 0, ReplicaId{2}}};
+    CHECK(progress(AdminCommand::add, 300) == "replica 300 has 3 of 40 entries");
+    CHECK(progress(AdminCommand::transfer, 300) == "replica 300 has 3 of 40 entries");
+    CHECK(progress(AdminCommand::remove, 300) == "replica 2 is not connected at b:1");
+    CHECK(progress(AdminCommand::transfer, 9) == "replica 2 is not connected at b:1");
+    CHECK(progress(AdminCommand::remove, 2) == commits);
+    CHECK(progress(AdminCommand::add, 2) == commits);
+    report.members[2].lost_disk = true;
+    CHECK(progress(AdminCommand::remove, 2) == "replica 300 has lost its disk");
+    CHECK(progress(AdminCommand::backup, 0) == "the backup is being prepared");
+    report.snapshots.push_back({"backup", 1'000'000});
+    CHECK(progress(AdminCommand::backup, 0) == "writing a backup, 1.0 MB so far");
+}
+
+TEST_CASE("report_says_what_a_command_waits_for") {
+    const AdminCommand transfer{AdminCommand::transfer, {{300}}},
+        remove{AdminCommand::remove, {{1}}};
+    Report report = busy_leader();
+    report.members[1].is_connected = true;
+    CHECK(progress_of(AdminCommand{AdminCommand::backup}, report) ==
+          "the backup is being prepared");
+    CHECK(progress_of(AdminCommand{AdminCommand::verify}, report) ==
+          "the replicas compare their states");
+    CHECK(progress_of(remove, report) == "the leader has yet to commit the change");
+    CHECK(progress_of(transfer, report) ==
+          "replica 300 catches up; the status of replica 1 shows how far it is");
+    report.members[2].is_connected = false;
+    CHECK(progress_of(remove, report) == "replica 300 is not connected at long.name:1");
+    report.apply_wait = 3s;
+    CHECK(progress_of(remove, report) == "10 committed entries are yet to be applied");
+}

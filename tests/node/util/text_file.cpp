@@ -1,0 +1,76 @@
+// Texts and secrets as editors save them. The conversions of Unicode are compared with iconv. A
+// secret must count as it did in version 0.2.0.
+#include "little_raft/node/util/text_file.hpp"
+
+#include <doctest/doctest.h>
+
+#include <fstream>
+
+#include "little_raft/node/util/secret_file.hpp"
+#include "tests/node/fixtures/scratch.hpp"
+
+namespace {
+
+using namespace little_raft::node;
+
+/// All sequences of up to four of these bytes.
+std::vector<std::string> sequences_of(const std::vector<int>& bytes) {
+    std::vector<std::string> all = {""};
+    for (std::size_t i = 0; all[i].size() < 4; ++i)
+        for (const int byte : bytes) all.push_back(all[i] + static_cast<char>(byte));
+    return all;
+}
+
+}  // namespace
+
+TEST_CASE("utf8_as_by_iconv") {
+    for (const std::string& bytes :
+         sequences_of({0x00, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc1, 0xc2, 0xe0, 0xed, 0xef,
+                       0xf0, 0xf4, 0xf5, 0xf8}))
+        REQUIRE(is_utf8(bytes) == recode(bytes, "UTF-8", "UTF-16LE").has_value());
+}
+
+TEST_CASE("utf16_as_by_iconv") {
+    for (const std::string& bytes : sequences_of(
+             {0x00, 0x07, 0x08, 0x7f, 0x80, 0xd7, 0xd8, 0xdb, 0xdc, 0xdf, 0xe0, 0xfe, 0xff})) {
+        REQUIRE((from_utf16(bytes, 0) == recode(bytes, "UTF-16BE", "UTF-8")));
+        REQUIRE((from_utf16(bytes, 1) == recode(bytes, "UTF-16LE", "UTF-8")));
+    }
+}
+
+TEST_CASE("secret_is_the_same_from_any_editor") {
+    using namespace std::string_literals;
+    for (const std::string& file : {"ab\n"s, "\xef\xbb\xbf\x61\x62\r\n"s, "\xff\xfe\x61\0b\0\n\0"s,
+                                    "\xfe\xff\0a\0b\0\n"s, "a\0b\0\n\0"s, "\0a\0b\0\n"s})
+        CHECK(to_secret(file) == "ab");
+    CHECK(to_secret("\x01\xff \r\n") == "\x01\xff ");
+}
+
+TEST_CASE("recode_refuses_an_unknown_encoding") {
+    CHECK_THROWS_AS(recode("a", "no such encoding", "UTF-8"), std::system_error);
+}
+
+TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {
+    const Scratch scratch;
+    const std::string path = scratch.path + "/secret";
+    const auto read_back = [&](const std::optional<std::string>& content) -> std::string {
+        if (content) std::ofstream(path, std::ios::binary) << *content;
+        try {
+            return read_secret_file(path);
+        } catch (const std::invalid_argument& wrong) {
+            return little_raft::node::detail::is_about_unavailable_file(wrong) ? "unavailable"
+                                                                               : "wrong";
+        }
+    };
+    const std::string secret(16, 's');
+    CHECK(read_back(std::nullopt) == "unavailable");
+    CHECK(read_back("") == "unavailable");
+    CHECK(read_back(secret.substr(1) + "\n") == "wrong");
+    CHECK(read_back(secret) == secret);
+    CHECK(read_back(secret + " \t\xc2\xa0\r\n") == secret);
+    CHECK(read_back(secret + "\r\na\rb\r\r\nc") == secret + "\na\nb\n\nc");
+    CHECK(read_back(std::string(text_bytes_max + 1, '\x01')) == "wrong");
+    // Of what is no text, only the line ends at its end are dropped.
+    for (const char odd : {'\0', '\x01', '\x7f', '\xff'})
+        CHECK(read_back(secret + odd + "\r\n \r\n") == secret + odd + "\r\n ");
+}
