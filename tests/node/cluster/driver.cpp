@@ -1,5 +1,7 @@
 // How a Driver starts, when it takes turns and sends, and what it does while its replica takes no
 // part.
+#include "little_raft/node/engine/state/proposal.hpp"
+#include "little_raft/node/testing/simulated_disk.hpp"
 #include "tests/node/fixtures/driven_cluster.hpp"
 
 namespace {
@@ -12,7 +14,7 @@ void take_time(Duration time) { simulation::SimulatedHost::take_time(time); }
 void keep_busy(Program& program) {
     program.after_next_poll = [&program] {
         take_time(100us);
-        program.driver.wake();
+        program.wake();
         keep_busy(program);
     };
 }
@@ -77,7 +79,7 @@ TEST_CASE("driver_knows_its_past_before_its_first_turn") {
                                           before.last_log_index.value)) == 1);
     CHECK(restarted.introduction().version_min == latest_cluster_version);
     CHECK(restarted.introduction().next_id == 2);
-    CHECK(restarted.driver.connections().priority_of({1}) == 3);
+    CHECK(restarted.priority_of({1}) == 3);
 }
 
 TEST_CASE("driver_refuses_a_member_whose_removal_only_a_snapshot_records") {
@@ -85,8 +87,7 @@ TEST_CASE("driver_refuses_a_member_whose_removal_only_a_snapshot_records") {
     cluster.options(1).snapshot_every = 5;
     cluster.found();
     Ending removal;
-    cluster[1].driver.administration().members.remove({2}, cluster[1].driver.now(),
-                                                      removal.of_request());
+    cluster[1].remove({2}, removal);
     cluster.run_for(200ms);
     REQUIRE(removal.kind == "done");
     cluster.kill(2);
@@ -95,16 +96,16 @@ TEST_CASE("driver_refuses_a_member_whose_removal_only_a_snapshot_records") {
     REQUIRE(cluster.leads_within(2s, 1));
     cluster.start(2);
     cluster.run_for(200ms);
-    CHECK(cluster[1].driver.connections().counters().refused_unknown > 0);
-    CHECK(cluster[1].driver.connections().peers().empty());
+    CHECK(cluster[1].refused_unknown() > 0);
+    CHECK(cluster[1].peer_count() == 0);
 }
 
 TEST_CASE("driver_asks_for_one_turn_at_a_time") {
     DrivenCluster cluster(1);
     Program& program = cluster.construct(1);
-    program.driver.wake();
+    program.wake();
     CHECK(program.posted_turns == 0);
-    program.driver.start();
+    program.start();
     CHECK(program.posted_turns == 1);
     REQUIRE(cluster.leads_within(2s, 1));
     cluster.run_for(100ms);
@@ -112,10 +113,10 @@ TEST_CASE("driver_asks_for_one_turn_at_a_time") {
     const int turns = program.turns;
     program.signals.wake();
     CHECK(program.posted_turns == 1);
-    program.driver.wake();
+    program.wake();
     CHECK(program.posted_turns == 1);
     // Work that arrives within a turn may have been missed by that turn.
-    program.before_next_poll = [&] { program.driver.wake(); };
+    program.before_next_poll = [&] { program.wake(); };
     cluster.run_for(1ms);
     CHECK(program.turns == turns + 2);
 }
@@ -128,10 +129,8 @@ TEST_CASE("driver_wakes_when_its_program_wants_a_turn") {
         cluster.found();
         Program& program = cluster[1];
         const auto set_alarm = [&](Duration delay) {
-            program.after_next_poll = [&program, delay] {
-                program.alarm = program.driver.now() + delay;
-            };
-            program.driver.wake();
+            program.after_next_poll = [&program, delay] { program.alarm = program.now() + delay; };
+            program.wake();
         };
         const int turns = program.turns;
         set_alarm(200ms);
@@ -167,8 +166,8 @@ TEST_CASE("driver_lets_only_a_sole_voter_without_leases_lead_at_once") {
         CHECK(cluster.leads_within(400ms, 1) == each.leads);
         cluster.run_for(2s);
         CHECK(cluster.leader() != 0);
-        const Time own = cluster[1].driver.now();
-        const Duration skipped = own - SimulatedEnvironment::now();
+        const Time own = cluster[1].now();
+        const Duration skipped = own - simulation::SimulatedClock::now();
         CHECK((each.leads ? skipped > 400ms && skipped <= 1s : skipped <= 0s));
     }
 }
@@ -195,13 +194,13 @@ TEST_CASE("driver_begins_a_cluster_with_its_identity_and_then_raises_the_version
     CHECK(identity.size() == identity_size);
     for (std::uint64_t id = 1; id <= 3; ++id) {
         Program& program = cluster[id];
-        CHECK(program.driver.storage().identity() == identity);
-        CHECK(program.driver.machine().cluster_version() == version_of_services);
+        CHECK(program.stored_identity() == identity);
+        CHECK(program.cluster_version() == version_of_services);
         CHECK(program.introduction().version_min == version_of_services);
         CHECK(program.leaders == std::to_string(cluster.leader()));
         CHECK(program.status().last_log_index.value == 3);  // With the leader's first entry.
         // A follower keeps no proposal that would be outdated when it leads.
-        CHECK(program.driver.machine().get_pending_transitions().empty());
+        CHECK(program.pending_transitions() == 0);
     }
 }
 
@@ -232,7 +231,7 @@ TEST_CASE("driver_sends_what_is_awaited_before_a_long_piece_of_work") {
     const auto work_long = [] { take_time(40ms); };
     const auto work_long_in_next_turn = [&] {
         leader.before_next_poll = work_long;
-        leader.driver.wake();
+        leader.wake();
     };
     SUBCASE("entries leave before the leader's own sync") {
         leader.after_next_poll = work_long;
@@ -240,12 +239,10 @@ TEST_CASE("driver_sends_what_is_awaited_before_a_long_piece_of_work") {
         CHECK(cluster.within(5ms, [&] { return follower.status().last_log_index > last; }));
     }
     SUBCASE("a note leaves in its turn") {
-        bool has_arrived = false;
-        follower.driver.connections().on_note = [&](auto, auto) { has_arrived = true; };
-        cluster[1].driver.connections().send_note({2}, "note");
+        cluster[1].send_note({2});
         leader.after_next_poll = work_long_in_next_turn;
-        leader.driver.wake();
-        CHECK(cluster.within(5ms, [&] { return has_arrived; }));
+        leader.wake();
+        CHECK(cluster.within(5ms, [&] { return follower.notes > 0; }));
     }
     SUBCASE("the news of a commit leaves after a long turn") {
         std::function<void()> look = [&] {
@@ -276,19 +273,18 @@ TEST_CASE("driver_lets_a_replica_join_and_gives_it_the_snapshot") {
     make_snapshot(cluster);
     cluster.options(2).auto_join = {address_of(1).text()};
     cluster.start(2);
-    CHECK(cluster.within(3s, [&] {
-        return describe_members(cluster[2].driver.view().membership().members) == "1 2";
-    }));
+    CHECK(cluster.within(
+        3s, [&] { return describe_members(cluster[2].view().membership().members) == "1 2"; }));
     cluster.run_for(100ms);
     CHECK(cluster[2].text == "abcdefg");
-    CHECK(!cluster[2].driver.connections().asks_to_join());
+    CHECK(!cluster[2].asks_to_join());
 }
 
 TEST_CASE("driver_keeps_term_zero_while_a_founder_waits_again") {
     DrivenCluster cluster(2);
     cluster.start_founders();
     Program& founder = cluster[1];
-    REQUIRE(cluster.within(1s, [&] { return founder.driver.takes_part(); }));
+    REQUIRE(cluster.within(1s, [&] { return founder.takes_part(); }));
     cluster.kill(2);
     cluster.volume(2).wipe();
     REQUIRE(cluster.within(2s, [&] { return founder.status().role != Role::follower; }));
@@ -296,14 +292,14 @@ TEST_CASE("driver_keeps_term_zero_while_a_founder_waits_again") {
     // The other's new mark yields another identity, which this founder's disk is slow to store.
     cluster.hang_disk(1, 500ms);
     cluster.start(2);
-    REQUIRE(cluster.within(300ms, [&] { return !founder.driver.takes_part(); }));
+    REQUIRE(cluster.within(300ms, [&] { return !founder.takes_part(); }));
     cluster.run_for(100ms);
     CHECK(founder.status().term.value == 0);
     CHECK(founder.introduction().disk == Introduction::marked);
-    CHECK(!founder.driver.takes_part());
+    CHECK(!founder.takes_part());
 
-    CHECK(cluster.within(5s, [&] { return !cluster[2].driver.storage().identity().empty(); }));
-    CHECK(cluster[2].driver.takes_part());
+    CHECK(cluster.within(5s, [&] { return !cluster[2].stored_identity().empty(); }));
+    CHECK(cluster[2].takes_part());
 }
 
 TEST_CASE("driver_drops_messages_while_its_replica_takes_no_part") {
@@ -312,18 +308,17 @@ TEST_CASE("driver_drops_messages_while_its_replica_takes_no_part") {
     cluster.found();
     cluster.start(2);
     Ending addition;
-    cluster[1].driver.administration().members.add({2}, address_of(2), /*learner=*/true,
-                                                   cluster[1].driver.now(), addition.of_request());
+    cluster[1].add(learner(2), addition);
     cluster.run_for(1s);
     Program& listener = cluster[2];
-    REQUIRE(cluster[1].driver.view().is_connected({2}));
-    CHECK(!listener.driver.takes_part());
-    CHECK(!listener.driver.connections().has_received());
+    REQUIRE(cluster[1].view().is_connected({2}));
+    CHECK(!listener.takes_part());
+    CHECK(!listener.has_received());
     CHECK(listener.status().term.value == 0);
     CHECK(listener.turns < 200);
     // It needs no message to notice that it has listened for long enough.
     cluster.kill(1);
-    CHECK(cluster.within(250ms, [&] { return listener.driver.takes_part(); }));
+    CHECK(cluster.within(250ms, [&] { return listener.takes_part(); }));
 }
 
 TEST_CASE("driver_tells_a_founder_without_a_disk_how_it_is_replaced") {
@@ -334,7 +329,7 @@ TEST_CASE("driver_tells_a_founder_without_a_disk_how_it_is_replaced") {
     cluster.start(2);
     cluster.run_for(2s);
     Program& wiped = cluster[2];
-    CHECK(!wiped.driver.takes_part());
+    CHECK(!wiped.takes_part());
     CHECK(messages_sent(wiped) == 0);
     CHECK(wiped.log.count("at 1: remove 2") == 1);
     CHECK(wiped.log.count("program --id 3 --join --address 127.0.0.2:7000") == 1);
@@ -350,11 +345,11 @@ TEST_CASE("driver_keeps_a_replica_out_whose_disk_went_back_in_time") {
         cluster.volume(3).restore_image("/data", *image);
         if (joins_by_itself) cluster.options(3).auto_join = {address_of(1).text()};
         cluster.start(3);
-        REQUIRE(cluster.within(2s, [&] { return !cluster[3].driver.takes_part(); }));
+        REQUIRE(cluster.within(2s, [&] { return !cluster[3].takes_part(); }));
         const std::uint64_t sent = messages_sent(cluster[3]);
         cluster.run_for(100ms);
         CHECK(cluster[3].leaders == "1-");
-        CHECK(cluster[1].driver.connections().has_lost_disk({3}));
+        CHECK(cluster[1].has_lost_disk({3}));
         CHECK(cluster[3].log.count(": remove 3") == (joins_by_itself ? 0 : 1));
         const Term term = cluster[3].status().term;
         cluster.write("b");
@@ -364,7 +359,7 @@ TEST_CASE("driver_keeps_a_replica_out_whose_disk_went_back_in_time") {
 
         cluster.start(3);
         cluster.run_for(1500ms);
-        CHECK(!cluster[3].driver.takes_part());
+        CHECK(!cluster[3].takes_part());
         CHECK(messages_sent(cluster[3]) == 0);
     }
 }
@@ -394,8 +389,8 @@ TEST_CASE("driver_stops_asking_to_join_when_its_disk_went_back_in_time") {
     cluster.options(2).auto_join = {address_of(1).text()};
     cluster.start(2);
     cluster.run_for(10ms);
-    CHECK(cluster[2].driver.connections().asks_to_join());
-    cluster[2].driver.storage().save_forgotten({{1}, {1}, {1}});
+    CHECK(cluster[2].asks_to_join());
+    cluster[2].save_forgotten({{1}, {1}, {1}});
     cluster.run_for(10ms);
-    CHECK(!cluster[2].driver.connections().asks_to_join());
+    CHECK(!cluster[2].asks_to_join());
 }

@@ -5,13 +5,10 @@ namespace {
 
 using namespace driver_tests;
 
-void ask_to_stop(DrivenCluster& cluster, std::uint64_t id) { cluster[id].driver.begin_to_stop(); }
-
 /// Keeps the last report that a driver has published.
 struct Reported {
     explicit Reported(Program& its_program) : program(its_program) {
-        program.driver.report_to(program.monitor,
-                                 {[this](Report& report) { last = report; }, [this] { ++reads; }});
+        program.report_to_monitor({[this](Report& report) { last = report; }, [this] { ++reads; }});
     }
     /// The turn that the monitor asks for runs within that call, so nothing waits.
     Report ask(DrivenCluster& cluster) {
@@ -34,27 +31,27 @@ TEST_CASE("driver_ends_once_and_with_the_first_fault") {
     const char* fault = "the first";
     SUBCASE("of the machine") {
         program.signals.fail("the first");
-        CHECK(!program.driver.storage().error().empty());
+        CHECK(!program.storage_error().empty());
     }
-    SUBCASE("of the storage") { program.driver.storage().fail("the first"); }
+    SUBCASE("of the storage") { program.fail_storage("the first"); }
     SUBCASE("of the disk") {
         cluster.volume(1).faults.operations_until_error = 1;
         program.propose("x");
-        REQUIRE(cluster.within(1s, [&] { return !program.driver.storage().error().empty(); }));
+        REQUIRE(cluster.within(1s, [&] { return !program.storage_error().empty(); }));
         fault = "Input/output error";
     }
     program.signals.fail("the second");
-    program.driver.wake();
+    program.wake();
     REQUIRE(cluster.ends_within(1ms, 1));
     const int turns = program.turns;
-    program.driver.end("the third");
-    program.driver.hand_over_and_end();
-    program.driver.turn();
+    program.end("the third");
+    program.hand_over_and_end();
+    program.turn();
     cluster.run_for(100ms);
     REQUIRE(program.ends.size() == 1);
     CHECK(contains(program.ends[0], fault));
     CHECK(program.turns == turns);
-    CHECK(!cluster[2].driver.view().is_connected({1}));
+    CHECK(!cluster[2].view().is_connected({1}));
 }
 
 TEST_CASE("driver_writes_nothing_after_a_fault_within_a_turn") {
@@ -77,11 +74,11 @@ TEST_CASE("driver_asks_for_no_turn_after_its_end") {
     cluster.found();
     cluster.write("a");
     Program& program = cluster[1];
-    program.alarm = program.driver.now() + 10ms;
+    program.alarm = program.now() + 10ms;
     program.propose("b");
-    program.driver.turn();
+    program.turn();
     REQUIRE(cluster.within(1s, [&] { return program.posted_turns == 0; }));
-    program.driver.end({});
+    program.end({});
     CHECK(!cluster.within(1s, [&] { return program.posted_turns > 0; }));
     CHECK(program.ends == std::vector<std::string>{""});
 }
@@ -94,12 +91,12 @@ TEST_CASE("driver_stops_as_soon_as_its_program_is_idle") {
         SUBCASE("at once") {}
         SUBCASE("after its requests") {
             program.has_requests = true;
-            ask_to_stop(cluster, voters);
+            cluster[voters].begin_to_stop();
             CHECK(!cluster.ends_within(1s, voters));
             program.has_requests = false;
-            program.driver.wake();
+            program.wake();
         }
-        ask_to_stop(cluster, voters);
+        cluster[voters].begin_to_stop();
         CHECK(cluster.ends_within(100us, voters));
         CHECK(program.ends == std::vector<std::string>{""});
     }
@@ -109,9 +106,9 @@ TEST_CASE("driver_waits_two_election_timeouts_from_the_first_request_to_stop") {
     DrivenCluster cluster;
     cluster.found();
     cluster[2].has_requests = true;
-    ask_to_stop(cluster, 2);
+    cluster[2].begin_to_stop();
     cluster.run_for(1s);
-    ask_to_stop(cluster, 2);
+    cluster[2].begin_to_stop();
     CHECK(!cluster.ends_within(990ms, 2));
     CHECK(cluster.ends_within(100ms, 2));
 }
@@ -125,7 +122,7 @@ TEST_CASE("driver_stops_at_once_when_waiting_is_of_no_use") {
     SUBCASE("its disk went back in time") { cluster[1].hear_of_rollback(); }
     cluster.run_for(20ms);
     cluster[1].has_requests = true;
-    ask_to_stop(cluster, 1);
+    cluster[1].begin_to_stop();
     CHECK(cluster.ends_within(100us, 1));
 }
 
@@ -135,7 +132,7 @@ TEST_CASE("driver_of_a_leader_stops_when_its_successor_leads") {
     cluster.kill(2);  // So the successor needs the leader's vote.
     cluster.run_for(20ms);
     const Term term = cluster[1].status().term;
-    ask_to_stop(cluster, 1);
+    cluster[1].begin_to_stop();
     CHECK(cluster.ends_within(100ms, 1));
     CHECK(cluster[1].leaders.ends_with("3"));
     CHECK(cluster[3].leads());
@@ -148,7 +145,7 @@ TEST_CASE("driver_hands_over_only_to_a_replica_that_has_answered_since_the_reque
     cluster.found();
     cluster.pause(2, 300ms);
     cluster.run_for(5ms);
-    ask_to_stop(cluster, 1);
+    cluster[1].begin_to_stop();
     CHECK(!cluster.ends_within(250ms, 1));
     CHECK(cluster[1].log.count("handing over") == 0);
     // A transfer would keep this command out of the log.
@@ -175,7 +172,7 @@ TEST_CASE("driver_that_cannot_wait_tells_a_follower_to_take_over") {
         cluster.write("x");
         successor = 3;
     }
-    cluster[1].driver.hand_over_and_end();
+    cluster[1].hand_over_and_end();
     CHECK(cluster[1].ends == std::vector<std::string>{""});
     CHECK(cluster.leads_within(100ms, successor));
 }
@@ -187,9 +184,9 @@ TEST_CASE("driver_that_cannot_wait_takes_in_no_further_message") {
     SUBCASE("as the leader") {}
     SUBCASE("as a follower") { id = 2; }
     Program& program = cluster[id];
-    REQUIRE(cluster.within(1s, [&] { return program.driver.connections().has_received(); }));
+    REQUIRE(cluster.within(1s, [&] { return program.has_received(); }));
     const Counters before = program.status().counters;
-    cluster[id].driver.hand_over_and_end();
+    cluster[id].hand_over_and_end();
     CHECK(std::ranges::equal(program.status().counters.received, before.received));
     CHECK(program.ends.size() == 1);
 }
@@ -198,9 +195,9 @@ TEST_CASE("driver_hands_nothing_over_after_its_end_or_a_rollback") {
     DrivenCluster cluster;
     cluster.found();
     const Counters before = cluster[1].status().counters;
-    SUBCASE("its end") { cluster[1].driver.end({}); }
+    SUBCASE("its end") { cluster[1].end({}); }
     SUBCASE("a rollback") { cluster[1].hear_of_rollback(); }
-    cluster[1].driver.hand_over_and_end();
+    cluster[1].hand_over_and_end();
     CHECK(std::ranges::equal(cluster[1].status().counters.sent, before.sent));
     CHECK(cluster[1].ends.size() == 1);
 }
@@ -212,25 +209,28 @@ TEST_CASE("driver_reports_from_its_start_to_its_end") {
         Program& program = reported.program;
         REQUIRE(reported.last.has_value());
         CHECK(!reported.last->takes_part);
-        program.driver.start();
+        program.start();
         REQUIRE(cluster.leads_within(2s, 1));
         cluster.run_for(20ms);
         cluster.write("x");
         CHECK(reported.reads > 0);
 
         const Report running = reported.ask(cluster);
-        CHECK((running.takes_part && running.leads() && running.blocked_for == 0s));
+        CHECK(running.takes_part);
+        CHECK(running.leads());
+        CHECK((running.blocked_for == 0s));
         CHECK(!(running.is_stopping || running.has_stopped || running.has_fault));
         CHECK((running.raft.last_applied == program.status().last_applied));
         CHECK(running.timings.apply.count == program.status().last_applied.value);
-        CHECK(running.timings.sync.count == program.driver.storage().figures().syncs);
+        CHECK(running.timings.sync.count == program.syncs());
 
         program.has_requests = true;
-        program.driver.begin_to_stop();
+        program.begin_to_stop();
         const Report stopping = reported.ask(cluster);
-        CHECK((stopping.is_stopping && !stopping.has_stopped));
+        CHECK(stopping.is_stopping);
+        CHECK(!stopping.has_stopped);
 
-        program.driver.end(fault);
+        program.end(fault);
         CHECK(reported.last->has_stopped);
         CHECK(reported.last->has_fault == !fault.empty());
         CHECK(!reported.last->raft.leader);
@@ -248,7 +248,8 @@ TEST_CASE("driver_reports_failed_snapshots_and_a_rollback") {
     cluster[1].hear_of_rollback();
     cluster.run_for(20ms);
     const Report report = reported.ask(cluster);
-    CHECK((report.lost_disk && !report.takes_part));
+    CHECK(report.lost_disk);
+    CHECK(!report.takes_part);
 }
 
 TEST_CASE("driver_warns_of_a_sync_that_hangs") {
@@ -256,7 +257,7 @@ TEST_CASE("driver_warns_of_a_sync_that_hangs") {
     cluster.found();
     cluster.hang_disk(1, 1min);
     cluster[1].propose("x");
-    cluster[1].alarm = cluster[1].driver.now() + 5100ms;
+    cluster[1].alarm = cluster[1].now() + 5100ms;
     cluster.run_for(4900ms);
     CHECK(cluster[1].log.count("a sync has not ended") == 0);
     cluster.run_for(300ms);

@@ -20,21 +20,20 @@ struct Prioritized : DrivenCluster {
 
     /// What replica `id` has told replica `to`.
     PlacementNotice notice(std::uint64_t id, std::uint64_t to) {
-        const Introduction* said = (*this)[to].driver.connections().introduction_of({id});
+        const Introduction* said = (*this)[to].introduction_of({id});
         REQUIRE(said);
         return said->placement.value();
     }
     void fail_a_snapshot(std::uint64_t id) {
         (*this)[id].saves_fail = true;
-        while ((*this)[id].driver.machine().snapshot_failures().in_a_row() == 0) {
+        while ((*this)[id].failed_snapshots() == 0) {
             REQUIRE((*this)[id].text.size() < 30);
             write("x");
         }
     }
     void transfer(std::uint64_t from, std::uint64_t to) {
         Ending request;
-        Program::Core& driver = (*this)[from].driver;
-        driver.administration().transfer.begin({to}, driver.now(), request.of_request());
+        (*this)[from].transfer({to}, request);
         REQUIRE(within(1s, [&] { return !request.is_open(); }));
         REQUIRE(request.kind == "done");
     }
@@ -56,7 +55,7 @@ TEST_CASE("driver_announces_whether_its_replica_is_fit_to_lead") {
     Duration delay = 250ms;
     SUBCASE("it stops") {
         cluster[2].has_requests = true;
-        cluster[2].driver.begin_to_stop();
+        cluster[2].begin_to_stop();
         delay = 2ms;
     }
     SUBCASE("its disk went back in time") { cluster[2].hear_of_rollback(); }
@@ -72,8 +71,7 @@ TEST_CASE("driver_announces_whether_its_replica_is_fit_to_lead") {
     }
     SUBCASE("a job has its state") {
         cluster.hang_disk(2, 1min);
-        Program& program = cluster[2];
-        program.job = program.driver.machine().jobs().borrow_machine([] {});
+        cluster[2].borrow_machine();
         expected = PlacementNotice::busy;
     }
     cluster.run_for(delay);
@@ -84,10 +82,9 @@ TEST_CASE("driver_announces_how_many_voters_it_reaches") {
     Prioritized cluster({1, 0, 0});
     cluster.start(4);
     Ending addition;
-    cluster[1].driver.administration().members.add({4}, address_of(4), /*learner=*/true,
-                                                   cluster[1].driver.now(), addition.of_request());
+    cluster[1].add(learner(4), addition);
     cluster.run_for(1s);
-    REQUIRE(cluster[1].driver.view().is_connected({4}));
+    REQUIRE(cluster[1].view().is_connected({4}));
     CHECK(cluster.notice(1, 2).connected_voters == 3);
     cluster.kill(3);
     cluster.run_for(300ms);
@@ -96,10 +93,10 @@ TEST_CASE("driver_announces_how_many_voters_it_reaches") {
 
 TEST_CASE("driver_lets_a_preferred_voter_campaign_first") {
     Prioritized cluster({3, 2, 1});
-    const auto yields = [&](std::uint64_t id) {
-        return cluster[id].driver.connections().withholds_pre_votes;
-    };
-    CHECK((!yields(1) && !yields(2) && yields(3)));
+    const auto yields = [&](std::uint64_t id) { return cluster[id].withholds_pre_votes(); };
+    CHECK(!yields(1));
+    CHECK(!yields(2));
+    CHECK(yields(3));
     SUBCASE("unless that is gone") {
         cluster.kill(2);
         CHECK(cluster.within(300ms, [&] { return !yields(3); }));
@@ -131,8 +128,7 @@ TEST_CASE("driver_defers_a_transfer_for_an_operator") {
     Prioritized cluster({0, 1, 0});
     cluster.run_for(3s);
     Ending addition;  // Replica 4 does not run, so this takes its five seconds.
-    cluster[1].driver.administration().members.add({4}, address_of(4), /*learner=*/false,
-                                                   cluster[1].driver.now(), addition.of_request());
+    cluster[1].add(voter(4), addition);
     CHECK(!cluster.leads_within(4s, 2));
     CHECK(cluster.leads_within(2s, 2));
 }
@@ -142,7 +138,7 @@ TEST_CASE("driver_of_a_leader_that_stops_prefers_a_priority_to_a_longer_log") {
     cluster.wires.distances[2] = 20ms;
     cluster.run_for(300ms);
     cluster.write("x");
-    cluster[1].driver.begin_to_stop();
+    cluster[1].begin_to_stop();
     CHECK(cluster.ends_within(500ms, 1));
     CHECK(cluster[2].leads());
 }
@@ -151,15 +147,12 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
     Prioritized cluster({2, 0, 1});
     SUBCASE("its snapshots fail") {
         cluster.fail_a_snapshot(1);
-        REQUIRE(cluster.within(
-            30s, [&] { return cluster[1].driver.machine().snapshot_failures().in_a_row() == 3; }));
+        REQUIRE(cluster.within(30s, [&] { return cluster[1].failed_snapshots() == 3; }));
         CHECK(cluster[1].leads());
         cluster[1].saves_fail = false;
     }
-    SUBCASE("its snapshot cannot be sent") {
-        cluster[1].driver.storage().snapshots().note_unreadable();
-    }
-    cluster[1].driver.wake();
+    SUBCASE("its snapshot cannot be sent") { cluster[1].note_unreadable_snapshot(); }
+    cluster[1].wake();
     CHECK(cluster.leads_within(10ms, 3));
     // Its priority does not count for a while, although it seems well again.
     CHECK(!cluster.leads_within(7s, 1));
@@ -168,7 +161,7 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
 
 TEST_CASE("driver_of_a_sick_follower_does_not_give_way") {
     Prioritized cluster({2, 1, 0});
-    cluster[2].driver.storage().snapshots().note_unreadable();
+    cluster[2].note_unreadable_snapshot();
     cluster.run_for(300ms);
     CHECK(cluster[1].leads());
     CHECK(cluster[2].log.count("handing over") == 0);
@@ -185,12 +178,11 @@ TEST_CASE("driver_counts_a_snapshot_that_hangs_for_a_minute_as_sickness") {
     Program& program = cluster[1];
     while (program.status().last_applied.value < 4) cluster.write("x");
     program.propose("y");
-    REQUIRE(cluster.within(
-        1s, [&] { return program.driver.machine().save_phase() != SavePhase::none; }));
+    REQUIRE(cluster.within(1s, [&] { return program.is_saving(); }));
     cluster.hang_disk(1, 1h);
     for (const bool hangs : {false, true}) {
         cluster.run_for(hangs ? 200ms : 59'900ms);
-        program.driver.wake();
+        program.wake();
         cluster.run_for(1ms);
         CHECK(program.log.count("a snapshot has not ended") == (hangs ? 1 : 0));
         CHECK(program.introduction().placement.value().condition ==
