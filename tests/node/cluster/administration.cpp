@@ -1,4 +1,5 @@
-// A leader's side of add, remove and transfer: how each request ends at each of its steps.
+// A leader's side of add, remove and transfer: how each request ends at each of its steps, whom it
+// waits for, and requests that overlap. The test plays the replica, and owns the time.
 #include "little_raft/node/cluster/administration.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
@@ -12,7 +13,7 @@ struct Leader {
     Leader() {
         view.establish({three_voters});
         status.commit_index = status.last_log_index = {10};
-        for (std::size_t place = 0; place < 3; ++place) respond(place);
+        for (std::uint64_t id = 1; id <= 3; ++id) respond(id);
     }
 
     void add(const Member& member, Ending& ending) {
@@ -34,16 +35,29 @@ struct Leader {
         view.change_to(wanted->members);
         return describe_members(wanted->members);
     }
+    /// The replica takes the change that is wanted, and reports these states.
+    void take_change(std::initializer_list<MembershipState> states) {
+        const Membership wanted = view.on_change_possible().value();
+        for (const MembershipState state : states) view.report(wanted, state);
+    }
     /// Afterwards `first` waits for learner 4 to catch up.
     void begin_addition() {
         add(voter(4), first);
         REQUIRE(make_change() == "1 2 3 4L");
         status.progress.push_back({.id = {4}});
     }
-    void respond(std::size_t place, std::uint64_t match = 10) {
-        Progress& peer = status.progress[place];
-        peer.match_index = {match};
-        peer.responded = peer.last_contact = now;
+    Progress& peer(std::uint64_t id) { return status.progress.at(testing::as_size(id - 1)); }
+    void respond(std::uint64_t id, std::uint64_t match = 10) {
+        peer(id).match_index = {match};
+        peer(id).responded = peer(id).last_contact = now;
+    }
+    /// What a request is told about the change that is under way.
+    std::string obstacle() {
+        advance();
+        std::string named = "no answer";
+        admin.members.add({9}, address_of(9), true, now,
+                          [&named](const Outcome& outcome) { named = outcome.obstacle; });
+        return named;
     }
 
     ScriptedView view;
@@ -51,18 +65,25 @@ struct Leader {
     RecordedLog log;
     Status status = status_with_leader(1);
     Time now = Time(1h);
-    Ending first, second;
+    Ending first, second, third;
     Administration<ClusterView<Address>, MemberIds> admin{view, ids, status, 10s, 1s, log.logger()};
 };
 
+void check_end(const Ending& ending, const std::string& kind, const std::string& text) {
+    CHECK(ending.kind == kind);
+    CHECK(ending.text == text);
+}
+
 }  // namespace
+
+// ----- Changes of the members --------------------------------------------------------------------
 
 TEST_CASE("change_is_refused_with_its_reason") {
     const std::pair<Member, const char*> additions[] = {
         {voter(2), "a member already"},
         {learner(2), "a member already"},
         {learner(4), "a member already"},
-        {{{4}, address_of(5).text()}, "at another address"},
+        {{{4}, address_of(5).text()}, "it is a learner already, at another address"},
         {{{5}, address_of(4).text()}, "has that address"},
         {voter(3), "a member's before"}};
     for (const auto& addition : additions) {
@@ -75,7 +96,8 @@ TEST_CASE("change_is_refused_with_its_reason") {
     Leader leader;
     leader.view.change_to({voter(1), learner(4)});
     leader.remove(1, leader.first);
-    CHECK(leader.first.is("refused", "without a voter"));
+    check_end(leader.first, "refused", "the cluster would be left without a voter");
+    CHECK(leader.make_change() == "");
     leader.remove(2, leader.second);
     CHECK(leader.second.is("refused", "no member"));
 }
@@ -102,22 +124,26 @@ TEST_CASE("change_waits_for_no_other_change") {
 
 TEST_CASE("change_ends_as_the_replica_reports") {
     using enum TransitionState;
-    const std::pair<TransitionState, const char*> ends[] = {
-        {abandoned_overloaded, "try_again"},
-        {abandoned_malformed, "refused"},
-        {abandoned_not_leader, "try_again"},
-        {abandoned_conflict_with_leader, "try_again"},
-        {outcome_unknown, "unknown"},
-        {applied, "open"}};  // That membership was committed before the request.
+    const char* unchanged = "the leader changed; the members did not";
+    const struct {
+        TransitionState state;
+        const char *kind, *text;
+    } ends[] = {{abandoned_overloaded, "try_again", "too few of the new voters answer"},
+                {abandoned_malformed, "refused", "the cluster would be left without a voter"},
+                {abandoned_not_leader, "try_again", unchanged},
+                {abandoned_conflict_with_leader, "try_again", unchanged},
+                {outcome_unknown, "unknown", "whether the members change is unknown"},
+                {applied, "open", ""}};  // That membership was committed before the request.
     for (const auto& end : ends) {
         Leader leader;
         leader.remove(3, leader.first);
-        leader.view.report({three_voters}, end.first);
+        leader.view.report({three_voters}, end.state);
         CHECK(leader.first.is_open());
         CHECK(leader.view.on_change_possible());
         CHECK(!leader.view.on_change_possible());
-        leader.view.report({three_voters}, end.first);
-        CHECK(leader.first.kind == end.second);
+        leader.view.report({three_voters}, end.state);
+        check_end(leader.first, end.kind, end.text);
+        CHECK(leader.admin.is_idle() != leader.first.is_open());
     }
 }
 
@@ -155,11 +181,12 @@ TEST_CASE("change_names_an_earlier_change_only_while_that_waits") {
 TEST_CASE("change_promotes_only_a_learner_that_has_caught_up") {
     Leader leader;
     leader.begin_addition();
-    CHECK((!leader.advance() && leader.make_change() == ""));
-    leader.respond(3);
-    leader.status.progress[3].lost = true;
     CHECK(!leader.advance());
-    leader.status.progress[3].lost = false;
+    CHECK(leader.make_change() == "");
+    leader.respond(4);
+    leader.peer(4).lost = true;
+    CHECK(!leader.advance());
+    leader.peer(4).lost = false;
     CHECK(leader.advance());
     const Membership wanted = leader.view.on_change_possible().value();
     CHECK(describe_members(wanted.members) == "1 2 3 4");
@@ -209,6 +236,342 @@ TEST_CASE("change_that_removes_this_replica_is_logged_once") {
     CHECK(leader.log.count("was removed") == 1);
 }
 
+TEST_CASE("change_adds_a_learner_in_one_step") {
+    Leader leader;
+    leader.add(learner(4), leader.first);
+    CHECK(!leader.admin.is_idle());
+    CHECK(!leader.advance());
+    CHECK(leader.make_change() == "1 2 3 4L");
+    CHECK(leader.view.find_member({4})->address == address_of(4).text());
+    CHECK(leader.first.kind == "done");
+    CHECK(leader.admin.is_idle());
+    CHECK(!leader.advance(1h));
+}
+
+TEST_CASE("change_is_done_only_when_its_last_membership_is_applied") {
+    using enum TransitionState;
+    Leader leader;
+    leader.remove(3, leader.first);
+    const Membership wanted = leader.view.on_change_possible().value();
+    leader.view.establish({wanted.members, three_voters});
+    for (const MembershipState state : {queued, committed, applied}) {
+        CHECK(leader.first.is_open());
+        leader.view.report(wanted, state);
+    }
+    CHECK(leader.first.kind == "done");
+}
+
+TEST_CASE("change_remembers_only_the_ids_of_applied_memberships") {
+    using enum TransitionState;
+    Leader leader;
+    for (const MembershipState state : {queued, abandoned_not_leader, queued, committed, applied}) {
+        CHECK(!leader.ids.was_member({4}));
+        leader.view.report({{voter(1), learner(4)}, three_voters}, state);
+    }
+    CHECK(leader.ids.was_member({4}));
+}
+
+TEST_CASE("change_refuses_an_id_that_was_applied_after_the_request") {
+    Leader leader;
+    leader.add(learner(4), leader.first);
+    leader.ids.note_members({{learner(4)}});
+    CHECK(!leader.view.on_change_possible());
+    CHECK(leader.first.is("refused", "a member's before"));
+    CHECK(leader.admin.is_idle());
+}
+
+TEST_CASE("change_fills_the_last_place_among_the_members") {
+    Leader leader;
+    std::vector<Member> members = three_voters;
+    while (members.size() + 1 < members_max) members.push_back(learner(members.size() + 1));
+    leader.view.change_to(members);
+    leader.add(learner(members_max), leader.first);
+    leader.make_change();
+    CHECK(leader.first.kind == "done");
+}
+
+TEST_CASE("change_is_not_refused_while_another_change_may_alter_the_reason") {
+    Leader leader;
+    leader.remove(3, leader.first);
+    leader.add(voter(2), leader.second);
+    leader.remove(9, leader.third);
+    CHECK(leader.second.kind == "try_again");
+    CHECK(leader.third.kind == "try_again");
+    CHECK(leader.make_change() == "1 2");
+    CHECK(leader.first.kind == "done");
+}
+
+TEST_CASE("change_tells_of_each_step_of_an_addition_what_is_known_of_that_step") {
+    const std::pair<const char*, const char*> ends[] = {{"try_again", "has not caught up"},
+                                                        {"try_again", "could not begin"},
+                                                        {"unknown", "whether the members change"}};
+    for (std::size_t steps = 0; steps < std::size(ends); ++steps) {
+        Leader leader;
+        leader.begin_addition();
+        if (steps > 0) leader.respond(4);
+        CHECK(leader.advance(1s) == (steps > 0));
+        if (steps > 1) leader.view.on_change_possible();
+        leader.advance(9s - 1ms);
+        CHECK(leader.first.is_open());
+        leader.advance(1ms);
+        CHECK(leader.first.is(ends[steps].first, ends[steps].second));
+    }
+}
+
+TEST_CASE("change_stops_waiting_for_a_learner_that_is_no_learner_any_more") {
+    Leader leader;
+    leader.begin_addition();
+    leader.respond(4);
+    const char* reason = "the leader changed";
+    SUBCASE("it votes") { leader.view.change_to({voter(1), voter(2), voter(3), voter(4)}); }
+    SUBCASE("it was removed") {
+        leader.view.change_to(three_voters);
+        reason = "was removed";
+    }
+    SUBCASE("another leader has dropped it") {
+        leader.view.change_to(three_voters);
+        leader.status.leader = ReplicaId{2};
+    }
+    CHECK(!leader.advance());
+    CHECK(leader.first.is("try_again", reason));
+}
+
+TEST_CASE("change_promotes_a_learner_after_a_round_of_half_a_second") {
+    for (const Duration round : {500ms, 501ms}) {
+        Leader leader;
+        leader.begin_addition();
+        leader.respond(4, /*match=*/1);
+        leader.status.last_log_index = {50};
+        CHECK(!leader.advance());
+        leader.status.commit_index = {20};
+        leader.respond(4, /*match=*/9);
+        CHECK(!leader.advance(100ms));
+        leader.respond(4, /*match=*/10);
+        CHECK(leader.advance(round - 100ms) == (round == 500ms));
+        leader.status.commit_index = {30};
+        leader.respond(4, /*match=*/20);
+        CHECK(leader.advance(500ms) == (round != 500ms));
+        CHECK(leader.make_change() == "1 2 3 4");
+        CHECK(leader.first.kind == "done");
+    }
+}
+
+TEST_CASE("change_promotes_no_learner_that_has_never_answered") {
+    Leader leader;
+    leader.begin_addition();
+    SUBCASE("nothing is known to be committed") { leader.status.commit_index = {}; }
+    SUBCASE("the leader does not follow it yet") { leader.status.progress.pop_back(); }
+    CHECK(!leader.advance());
+    CHECK(!leader.advance(1ms));
+    CHECK(leader.make_change() == "");
+}
+
+TEST_CASE("change_names_the_future_voters_that_hold_it_up") {
+    Leader leader;
+    leader.status.progress.push_back({.id = {4}});
+    leader.status.last_log_index = {20};
+    leader.remove(3, leader.first);
+    leader.respond(1, /*match=*/0);
+    leader.respond(3, /*match=*/0);
+    leader.now += 500ms;
+    CHECK(leader.obstacle() == "");
+    leader.now += 1ms;
+    CHECK(leader.obstacle() == "; replica 2 does not respond");
+    leader.respond(2, /*match=*/9);
+    CHECK(leader.obstacle() == "; replica 2 lags");
+    leader.status.leader.reset();  // A follower knows nothing of the others.
+    leader.now += 1s;
+    CHECK(leader.obstacle() == "; replica 2 lags");
+}
+
+TEST_CASE("change_names_a_new_replica_only_when_it_is_to_vote") {
+    Leader leader;
+    leader.status.progress.push_back({.id = {4}});
+    leader.respond(2, /*match=*/9);
+    leader.add(voter(4), leader.first);
+    CHECK(leader.obstacle() == "; replica 2 lags");
+    leader.make_change();
+    CHECK(leader.obstacle() == "");
+    leader.respond(4);
+    CHECK(leader.advance());
+    leader.respond(4, /*match=*/9);
+    CHECK(leader.obstacle() == "; replica 2 lags; replica 4 lags");
+}
+
+TEST_CASE("change_that_is_decided_names_no_obstacle") {
+    Leader leader;
+    leader.remove(3, leader.first);
+    leader.advance(1s);
+    SUBCASE("done") { leader.make_change(); }
+    SUBCASE("refused") {
+        leader.view.report(leader.view.on_change_possible().value(),
+                           MembershipState::abandoned_malformed);
+    }
+    CHECK(!leader.first.is_open());
+    CHECK(!contains(leader.first.text, "replica 2"));
+}
+
+TEST_CASE("change_resumes_an_addition_after_the_one_removal_that_has_passed_it") {
+    Leader leader;
+    leader.begin_addition();
+    Ending early, addition;
+    leader.now += 1499ms;
+    leader.remove(3, early);
+    leader.now += 1ms;
+    leader.add(learner(5), addition);
+    leader.remove(3, leader.second);
+    leader.remove(2, leader.third);
+    for (const Ending* each : {&early, &addition, &leader.third}) CHECK(each->kind == "try_again");
+    leader.respond(4);
+    CHECK(!leader.advance());
+    CHECK(leader.make_change() == "1 2 4L");
+    CHECK(leader.second.kind == "done");
+    CHECK(leader.first.is_open());
+    CHECK(leader.advance());
+    CHECK(leader.make_change() == "1 2 4");
+    CHECK(leader.first.kind == "done");
+    CHECK(leader.admin.is_idle());
+}
+
+TEST_CASE("change_that_the_replica_may_have_is_passed_by_no_removal") {
+    Leader leader;
+    SUBCASE("the addition of a learner") { leader.add(voter(4), leader.first); }
+    SUBCASE("a removal") { leader.remove(2, leader.first); }
+    SUBCASE("a promotion") {
+        leader.begin_addition();
+        leader.respond(4);
+    }
+    leader.advance(5s);
+    leader.remove(3, leader.second);
+    CHECK(leader.second.kind == "try_again");
+    CHECK(leader.first.is_open());
+}
+
+TEST_CASE("change_that_is_given_up_ends_once") {
+    Leader leader;
+    leader.admin.members.give_up();
+    leader.admin.transfer.give_up();
+    leader.remove(3, leader.first);
+    leader.admin.members.give_up();
+    leader.admin.members.give_up();
+    CHECK(leader.first.is("try_again", "nothing changed"));
+    CHECK(leader.make_change() == "");
+}
+
+TEST_CASE("change_and_transfer_may_be_followed_by_another_from_their_callbacks") {
+    Leader leader;
+    leader.admin.members.remove({3}, leader.now,
+                                [&](const Outcome&) { leader.add(learner(4), leader.first); });
+    CHECK(leader.make_change() == "1 2");
+    CHECK(leader.make_change() == "1 2 4L");
+    leader.admin.transfer.begin({2}, leader.now,
+                                [&](const Outcome&) { leader.transfer(2, leader.second); });
+    leader.admin.transfer.give_up();
+    CHECK(leader.second.is_open());
+    CHECK(!leader.admin.is_idle());
+}
+
+TEST_CASE("change_logs_each_membership_once_and_no_removal_before_the_addition") {
+    Leader replica;
+    CHECK(replica.log.count("members: none known; this replica is no member") == 1);
+    replica.view.establish({three_voters});
+    CHECK(replica.log.count("members: 1 2 3") == 1);
+    replica.view.change_to({voter(1), learner(2)});
+    CHECK(replica.log.count("members: 1 2 (learner)") == 2);
+    CHECK(replica.log.count("not settled yet") == 1);
+    CHECK(replica.log.count("waits to be added") == 1);
+    CHECK(replica.log.count("was removed") == 0);
+
+    ScriptedView view;
+    RecordedLog log;
+    MembershipChange<ClusterView<Address>, MemberIds> joining({1}, view, replica.ids,
+                                                              replica.status, 1s, log.logger());
+    view.establish({{voter(2)}});
+    view.change_to({voter(2), learner(1)});
+    view.establish({{voter(2)}, view.membership().members});
+    view.report({{voter(2)}}, MembershipState::queued);
+    view.report({{voter(2)}}, MembershipState::committed);
+    CHECK(log.count("was removed") == 0);
+    view.report({{voter(2)}}, MembershipState::applied);
+    CHECK(log.count("was removed") == 1);
+}
+
+TEST_CASE("admin_learner_catches_up_in_rounds") {
+    Leader leader;
+    leader.begin_addition();
+    const auto is_promoted = [&](Duration later, std::uint64_t has, std::uint64_t committed) {
+        leader.peer(4).match_index = {has};
+        leader.status.last_log_index = leader.status.commit_index = {committed};
+        return leader.advance(later);
+    };
+    CHECK(!is_promoted(1ms, 1, 100));
+    CHECK(!is_promoted(5s, 99, 110));
+    CHECK(!is_promoted(1ms, 100, 110));
+    CHECK(is_promoted(100ms, 110, 5000));
+}
+
+TEST_CASE("outcomes_of_an_addition_whose_leader_is_deposed") {
+    Leader leader;
+    leader.begin_addition();
+    SUBCASE("while the learner catches up") {
+        leader.status.leader = ReplicaId{2};
+        leader.advance();
+        check_end(leader.first, "try_again",
+                  "the leader changed; the replica is a learner at most");
+    }
+    SUBCASE("while the learner is promoted") {
+        leader.respond(4);
+        REQUIRE(leader.advance());
+        leader.take_change(
+            {MembershipState::queued, MembershipState::abandoned_conflict_with_leader});
+        check_end(leader.first, "try_again", "the leader changed; the replica is a learner so far");
+    }
+    CHECK(leader.admin.is_idle());
+}
+
+TEST_CASE("outcomes_of_a_change_whose_time_is_over") {
+    Leader leader;
+    const auto begin_promotion = [&] {
+        leader.begin_addition();
+        leader.respond(4);
+        REQUIRE(leader.advance());
+    };
+    std::string kind = "try_again", text;
+    SUBCASE("before the addition began") {
+        leader.add(voter(4), leader.first);
+        text = "the change could not begin; nothing changed";
+    }
+    SUBCASE("before the promotion began") {
+        begin_promotion();
+        text = "the change could not begin; the replica is a learner so far";
+    }
+    SUBCASE("after the commit") {
+        begin_promotion();
+        leader.take_change({MembershipState::queued, MembershipState::committed});
+        kind = "unknown";
+        text = "when the members change is unknown; it is certain that they will";
+    }
+    leader.advance(10s - 1ms);
+    CHECK(leader.first.is_open());
+    for (const Progress& peer : leader.status.progress) leader.respond(peer.id.value);
+    leader.advance(1ms);
+    check_end(leader.first, kind, text);
+    CHECK(!leader.view.on_change_possible());
+}
+
+TEST_CASE("outcomes_of_two_changes_when_the_leader_stops") {
+    Leader leader;
+    leader.begin_addition();
+    leader.now += 2s;
+    leader.remove(2, leader.second);
+    leader.take_change({MembershipState::queued});
+    leader.admin.members.give_up();
+    check_end(leader.first, "try_again", "the replica has not caught up; it is a learner so far");
+    CHECK(leader.second.kind == "unknown");
+}
+
+// ----- Transfers ---------------------------------------------------------------------------------
+
 TEST_CASE("transfer_begins_when_the_target_has_answered_with_the_whole_log") {
     Leader leader;
     int told = 0;
@@ -217,13 +580,16 @@ TEST_CASE("transfer_begins_when_the_target_has_answered_with_the_whole_log") {
     leader.transfer(3, leader.second);
     CHECK(leader.second.is("try_again", "another transfer"));
     CHECK(!leader.advance(1ms));
-    leader.respond(1, /*match=*/9);
-    CHECK((!leader.advance() && !leader.view.get_pending_transfer()));
+    leader.respond(2, /*match=*/9);
+    CHECK(!leader.advance());
+    CHECK(!leader.view.get_pending_transfer());
     leader.status.last_log_index = {20};
-    leader.respond(1, /*match=*/10);
+    leader.respond(2, /*match=*/10);
     CHECK(leader.advance());
-    CHECK((leader.view.get_pending_transfer() == ReplicaId{2} && told == 1));
-    CHECK((leader.first.kind == "done" && leader.admin.is_idle()));
+    CHECK(leader.view.get_pending_transfer() == ReplicaId{2});
+    CHECK(told == 1);
+    CHECK(leader.first.kind == "done");
+    CHECK(leader.admin.is_idle());
 }
 
 TEST_CASE("transfer_fails_with_its_reason") {
@@ -235,9 +601,9 @@ TEST_CASE("transfer_fails_with_its_reason") {
         if (reason == "a learner") leader.view.change_to({voter(1), learner(2)});
         leader.transfer(reason == "leads already" ? 1 : 2, leader.first);
         leader.now += 1s;
-        if (reason != "does not answer") leader.respond(1, reason == "lacks too much" ? 9 : 10);
+        if (reason != "does not answer") leader.respond(2, reason == "lacks too much" ? 9 : 10);
         if (reason == "leader changed") leader.status.leader.reset();
-        if (reason == "lost its disk") leader.status.progress[1].lost = true;
+        if (reason == "lost its disk") leader.peer(2).lost = true;
         if (reason == "not connected") leader.view.disconnected = {2};
         if (reason == "stops") leader.admin.transfer.give_up();
         CHECK(!leader.advance());
@@ -249,8 +615,8 @@ TEST_CASE("transfer_fails_with_its_reason") {
 
 TEST_CASE("transfer_at_a_stop_goes_to_the_best_voter") {
     Leader leader;
-    leader.respond(1, /*match=*/9);
-    Progress& longest = leader.status.progress[2];
+    leader.respond(2, /*match=*/9);
+    Progress& longest = leader.peer(3);
     std::uint64_t preferred = 0, expected = 2;
     SUBCASE("the longest log") { expected = 3; }
     SUBCASE("unless another voter is preferred") { preferred = 2; }
@@ -264,4 +630,112 @@ TEST_CASE("transfer_at_a_stop_goes_to_the_best_voter") {
     const auto target = leader.admin.transfer.best_target(
         leader.now, [=](const Progress& peer) { return peer.id.value == preferred ? 1u : 0u; });
     CHECK(target.value().value == expected);
+}
+
+TEST_CASE("transfer_and_change_advance_in_the_same_turn") {
+    Leader leader;
+    leader.begin_addition();
+    std::pair<ReplicaId, Time> told;
+    leader.admin.transfer.on_transfer = [&](ReplicaId to, Time at) { told = {to, at}; };
+    leader.transfer(3, leader.second);
+    leader.now += 1ms;
+    leader.respond(3);
+    leader.respond(4);
+    CHECK(leader.advance());
+    CHECK(leader.second.kind == "done");
+    CHECK((told == std::pair(ReplicaId{3}, leader.now)));
+    CHECK(leader.make_change() == "1 2 3 4");
+}
+
+TEST_CASE("transfer_waits_for_entries_that_are_not_committed_yet") {
+    Leader leader;
+    leader.status.last_log_index = {12};
+    leader.transfer(2, leader.first);
+    leader.now += 1ms;
+    leader.respond(2, /*match=*/11);
+    CHECK(!leader.advance());
+    leader.respond(2, /*match=*/12);
+    CHECK(leader.advance(999ms));
+    CHECK(leader.first.kind == "done");
+}
+
+TEST_CASE("transfer_needs_an_answer_to_a_message_after_the_request") {
+    Leader leader;
+    leader.transfer(2, leader.first);
+    leader.peer(2).responded = leader.now + 1ms;
+    CHECK(!leader.advance(999ms));
+    CHECK(leader.first.is_open());
+    CHECK(!leader.advance(1ms));
+    CHECK(leader.first.is("refused", "does not answer"));
+}
+
+TEST_CASE("transfer_to_a_silent_replica_is_refused_early") {
+    Leader leader;
+    leader.now += 600ms;
+    Duration open_for = 400ms;
+    SUBCASE("its silence counts from its last answer") {}
+    SUBCASE("unless it has not answered in this term yet") {
+        leader.peer(2).last_contact = {};
+        open_for = 999ms;
+    }
+    leader.transfer(2, leader.first);
+    leader.advance(open_for);
+    CHECK(leader.first.is_open());
+    leader.advance(1ms);
+    CHECK(leader.first.is("refused", "does not answer"));
+    CHECK(!leader.view.get_pending_transfer());
+}
+
+TEST_CASE("transfer_at_a_stop_prefers_the_longer_log_to_the_later_answer") {
+    Leader leader;
+    const auto best = [&] {
+        return leader.admin.transfer.best_target(leader.now).value_or(ReplicaId{}).value;
+    };
+    for (const std::uint64_t id : {3u, 2u}) {
+        leader.now += 1ms;
+        leader.respond(id);
+        CHECK(best() == id);
+    }
+    leader.peer(3).match_index = {11};
+    CHECK(best() == 3);
+    leader.now += 1h;
+    leader.respond(1, /*match=*/12);
+    CHECK(best() == 3);
+    leader.view.disconnected = {2, 3};
+    CHECK(best() == 0);
+}
+
+TEST_CASE("outcomes_of_a_transfer_that_cannot_begin") {
+    Leader leader;
+    leader.transfer(2, leader.first);
+    const auto check_refusal = [&](Duration later, const std::string& why) {
+        CHECK(!leader.advance(later));
+        check_end(leader.first, "refused", why);
+    };
+    const std::string goes_on = "; this one goes on leading";
+    SUBCASE("the target has lost its disk") {
+        leader.peer(2).lost = true;
+        check_refusal(0s, "that replica has lost its disk; replace it");
+    }
+    SUBCASE("the target is not connected") {
+        leader.view.disconnected = {2};
+        check_refusal(0s, "that replica is not connected" + goes_on);
+    }
+    SUBCASE("the target was removed meanwhile") {
+        leader.status.progress.erase(leader.status.progress.begin() + 1);
+        check_refusal(0s, "that replica is not connected" + goes_on);
+    }
+    SUBCASE("the target responds, but lags") {
+        leader.now += 1ms;
+        leader.respond(2, /*match=*/9);
+        leader.advance(998ms);
+        CHECK(leader.first.is_open());
+        check_refusal(1ms, "that replica lacks too much of the log" + goes_on);
+    }
+    SUBCASE("the leader stops") {
+        leader.admin.transfer.give_up();
+        check_end(leader.first, "try_again", "this replica stops");
+    }
+    CHECK(leader.admin.is_idle());
+    CHECK(!leader.view.get_pending_transfer());
 }

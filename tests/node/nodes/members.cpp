@@ -1,10 +1,7 @@
-// add, remove and transfer when something is slow.
-//
-// Group: node
+// Who is a member and who leads among whole Nodes: add, remove and transfer when something is slow,
+// and priorities.
 #include <atomic>
 
-#include "little_raft/node/cluster/membership_change.hpp"
-#include "little_raft/node/transport/transport.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {
@@ -62,29 +59,18 @@ TEST_CASE("admin_slow_addition_blocks_nothing") {
     CHECK(!error_of(std::move(to_the_late)));
 }
 
-TEST_CASE("admin_learner_catches_up_in_rounds") {
-    struct NoIds {
-        void note_members(const Membership&) {}
-        bool was_member(ReplicaId) const { return false; }
-    } ids;
-    asio::io_context io;
-    node::Transport<int, Noop> transport(io, {.id = {1}});
-    transport.set_members({{{1}, own_address(1)}, {{2}, own_address(2), true}});
-    Status status;
-    status.leader = ReplicaId{1};
-    status.progress.push_back({.id = {2}});
-    node::MemberChanges changes({1}, transport, ids, status, 1h);
-    Time now = {};
-    changes.add({2}, *node::Address::parse(own_address(2)), false, now, [](const auto&) {});
-    auto is_promoted = [&](Duration later, std::uint64_t has, std::uint64_t committed) {
-        status.progress[0].match_index = {has};
-        status.last_log_index = status.commit_index = {committed};
-        return changes.advance(now += later);
-    };
-    CHECK(!is_promoted(1ms, 1, 100));
-    CHECK(!is_promoted(10s, 99, 110));
-    CHECK(!is_promoted(1ms, 100, 110));
-    CHECK(is_promoted(100ms, 110, 5000));
+TEST_CASE("placement_of_real_nodes") {
+    using node_tests::Length;
+    NodeTestCluster<Length> cluster(node_tests::cluster_of(
+        3, [](std::size_t index, NodeOptions& options) { options.priority = index == 0 ? 7 : 0; }));
+    cluster.delay(2, 75ms);
+    cluster.kill(0);
+    CHECK(cluster[cluster.leader()].submit("word").get() == 4);
+    cluster.restart(0);
+    // On a busy machine the first transfer may fail, and the next comes a minute later.
+    auto leads = [&] { return cluster[0].status().raft.role == Role::leader; };
+    CHECK((node_tests::eventually(leads) || node_tests::eventually(leads)));
+    CHECK(cluster[0].submit("more").get() == 8);
 }
 
 }  // namespace
