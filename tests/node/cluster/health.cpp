@@ -1,24 +1,25 @@
-// When a replica warns of its snapshots, and when a leader hands over because of them.
-//
-// Group: node
+// When a replica warns of its disk and its snapshots, and when a leader hands over because of them.
+// Also how a machine without a Driver reaches its storage.
 #include "little_raft/node/cluster/health.hpp"
 
-#include "tests/node/fixtures/scratch.hpp"
+#include "tests/node/fixtures/parts.hpp"
 
 namespace {
 
-using namespace little_raft;
-using namespace std::chrono_literals;
+using namespace part_tests;
 
 struct Watched {
-    bool hands_over(Duration at = {}) { return health.watch_snapshots(failures, Time(at), log); }
+    void fail(const std::exception& failure = std::runtime_error("it cannot save")) {
+        failures.add(failure, loop, log);
+    }
+    bool hands_over(Time at = {}) { return health.watch_snapshots(failures, at, log); }
 
-    node::detail::SnapshotFailures failures;
-    node::detail::Health health;
+    SnapshotFailures failures;
+    Health health;
     std::string fault;
-    node::detail::LoopSignals loop{{}, [this](const std::string& why) { fault = why; }};
+    LoopSignals loop{{}, [this](const std::string& why) { fault = why; }};
     int warnings = 0;
-    node::Logger log{[this](const node::Event&) { ++warnings; }};
+    Logger log{[this](const node::Event&) { ++warnings; }};
 };
 
 }  // namespace
@@ -26,14 +27,13 @@ struct Watched {
 TEST_CASE("health_failed_snapshots") {
     Watched replica;
     for (int failure = 1; failure <= 5; ++failure) {
-        replica.failures.add(node::DiskError::of_code("snapshot", ENOSPC), replica.loop,
-                             replica.log);
+        replica.fail(DiskError::of_code("snapshot", ENOSPC));
         CHECK(replica.hands_over() == (failure >= 3));
         CHECK_FALSE(replica.hands_over());
     }
     CHECK(replica.warnings == 5);
     CHECK(replica.fault.empty());
-    replica.failures.add(node::DiskError::of_code("snapshot", EIO), replica.loop, replica.log);
+    replica.fail(DiskError::of_code("snapshot", EIO));
     CHECK(replica.fault == "snapshot: Input/output error");
 }
 
@@ -41,9 +41,9 @@ TEST_CASE("health_hung_snapshot") {
     Watched replica;
     replica.failures.on_begin({});
     for (int seconds = 1; seconds <= 150; ++seconds)
-        CHECK(replica.hands_over(seconds * 1s) == (seconds % 60 == 0));
+        CHECK(replica.hands_over(Time(seconds * 1s)) == (seconds % 60 == 0));
     replica.failures.on_success();
-    CHECK_FALSE(replica.hands_over(1h));
+    CHECK_FALSE(replica.hands_over(Time(1h)));
     CHECK(replica.warnings == 2);
 }
 
@@ -61,6 +61,54 @@ TEST_CASE("health_warns_anew_of_each_hung_sync") {
 TEST_CASE("health_hands_over_seldom_for_an_unreadable_snapshot") {
     Watched replica;
     CHECK_FALSE(replica.health.watch_sending(/*is_unreadable=*/false, Time{}));
-    for (int seconds = 0; seconds <= 25; ++seconds)
-        CHECK(replica.health.watch_sending(true, Time(seconds * 1s)) == (seconds % 10 == 0));
+    for (const Time began : {Time{}, Time(1min), Time(2min)}) {
+        CHECK(replica.health.watch_sending(true, began));
+        for (int seconds = 0; seconds <= 3; ++seconds)
+            CHECK_FALSE(replica.health.watch_sending(true, began + seconds * 1s));
+    }
+}
+
+TEST_CASE("health_counts_only_failures_in_a_row") {
+    Watched replica;
+    for (int round = 0; round < 2; ++round) {
+        for (std::uint64_t failure = 1; failure <= 3; ++failure) {
+            CHECK(!replica.failures.take());
+            replica.fail();
+            CHECK(replica.failures.take());
+            CHECK(replica.failures.in_a_row() == failure);
+            CHECK(replica.hands_over() == (failure == 3));
+        }
+        replica.failures.on_success();
+        CHECK(!replica.hands_over());
+    }
+}
+
+TEST_CASE("health_times_each_snapshot_from_its_own_begin") {
+    Watched replica;
+    for (const Time began : {Time(1h), Time(2h)}) {
+        CHECK(!replica.hands_over(began));
+        replica.failures.on_begin(began);
+        CHECK(!replica.failures.hangs(began + 1min - 1ns));
+        CHECK(replica.failures.hangs(began + 1min));
+        CHECK(replica.hands_over(began + 1min));
+        replica.fail();
+        CHECK(!replica.failures.hangs(began + 2min));
+    }
+}
+
+TEST_CASE("health_does_not_retry_a_snapshot_after_a_fault_of_the_disk") {
+    SnapshotFailures failures;
+    struct {
+        void wake_loop() { ++wakes; }
+        void fail(const std::string& why) { error = why; }
+        int wakes = 0;
+        std::string error;
+    } storage;
+    const LoopSignals loop = LoopSignals::without_driver(storage);
+    failures.add(DiskError("it is broken"), loop, {});
+    CHECK(storage.error == "it is broken");
+    CHECK(!failures.take());
+    CHECK(failures.in_a_row() == 0);
+    loop.wake();
+    CHECK(storage.wakes == 1);
 }
