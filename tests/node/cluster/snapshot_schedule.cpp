@@ -1,24 +1,23 @@
-// When replicas take snapshots: the schedule alone, and then --snapshot-every on whole nodes.
-//
-// Group: node
+// When a replica takes snapshots: the gaps between them, and the exact points at which one is due.
 #include "little_raft/node/cluster/snapshot_schedule.hpp"
 
-#include "tests/node/fixtures/nodes.hpp"
+#include "tests/node/fixtures/parts.hpp"
 
 namespace {
 
-using namespace node_tests;
-using node::detail::SnapshotFacts;
-using node::detail::SnapshotSchedule;
+using namespace part_tests;
 
-using Limits = Options<Length>;
+struct AnyMachine {};
+using Limits = Options<AnyMachine>;
 using Gaps = std::vector<std::uint64_t>;
+
+constexpr Time start = Time(1h);
 
 Limits every(std::uint64_t entries, bool is_default = false, bool has_database = false) {
     Limits limits;
     limits.log_bytes_max = 100'000;
     limits.incremental_snapshots = has_database;
-    node::detail::set_snapshot_every(limits, entries, is_default);
+    set_snapshot_every(limits, entries, is_default);
     return limits;
 }
 
@@ -70,10 +69,30 @@ struct Scheduled {
     SnapshotSchedule schedule;
     Status status;
     SnapshotFacts facts;
-    Time now = Time{} + 1h;
+    Time now = start;
     std::uint64_t entry_bytes = 1, entry_steps = 0;
     std::string why;
 };
+
+/// Replica 1 of three saves at 100% of each limit, and replica 3 at 67%.
+struct Situation {
+    std::uint64_t id = 1, saved = 0, applied = 1, log_bytes = 0;
+    SnapshotFacts facts = {};
+
+    Status status() const {
+        Status made = status_with_leader(1);
+        made.id = {id};
+        made.snapshot.index = {saved};
+        made.last_applied = {applied};
+        made.commit_index = made.last_log_index = {applied + 1000};
+        made.log_bytes_since_snapshot = log_bytes;
+        return made;
+    }
+};
+
+bool is_due(const Limits& limits, const Situation& situation) {
+    return SnapshotSchedule(limits).maybe_request(situation.status(), situation.facts, start);
+}
 
 }  // namespace
 
@@ -217,31 +236,62 @@ TEST_CASE("schedule_waits_for_three_times_the_limit_at_most") {
     CHECK(entries_while_waiting(2'000'000, true) == 301);
 }
 
-TEST_CASE("schedule_of_nodes_follows_snapshot_every") {
-    constexpr std::uint64_t count = 50;
-    Scratch scratch;
-    std::optional<Node<Length>> nodes[3];
-    for (std::uint64_t id = 1; id <= 3; ++id) {
-        NodeOptions chosen = id == 1 ? options(scratch, 1, 1) : joining(scratch, id);
-        chosen.snapshot_every = count;
-        nodes[id - 1].emplace(chosen);
-        if (id > 1) nodes[0]->add({{id}, own_address(id), true}).get();
+TEST_CASE("schedule_leaves_the_replica_only_the_trailing_entries_and_the_limit_of_its_log") {
+    for (const bool is_default : {false, true}) {
+        const Limits limits = SnapshotSchedule::only_on_request(every(5000, is_default));
+        CHECK(limits.snapshot_delta == 0);
+        CHECK(limits.snapshot_trailing == 500);
+        CHECK(limits.log_bytes_max == 100'000);
     }
-    const auto status = [&](std::size_t i) { return nodes[i]->status().raft; };
-    // All replicas keep up, so that none is sent a snapshot.
-    const auto write_up_to = [&](std::uint64_t index) {
-        for (Index last; (last = status(0).last_log_index).value < index;) {
-            nodes[0]->submit("x").get();
-            for (std::size_t i = 0; i < 3; ++i)
-                REQUIRE(eventually([&] { return status(i).last_applied > last; }));
-        }
-    };
+}
 
-    std::uint64_t due[] = {count, 42, 34};
-    for (int round = 0; round < 6; ++round) {
-        const auto next = static_cast<std::size_t>(std::min_element(due, due + 3) - due);
-        write_up_to(due[next]);
-        REQUIRE(eventually([&] { return status(next).snapshot.index.value >= due[next]; }));
-        due[next] += count;
-    }
+TEST_CASE("schedule_saves_no_state_twice") {
+    const SnapshotFacts costly{0, std::uint64_t{1} << 40};
+    CHECK(!is_due(every(10, false), {1, 5, 5, 1'000'000, costly}));
+    CHECK(is_due(every(10, false), {1, 5, 6, 0, costly}));
+}
+
+TEST_CASE("schedule_staggers_the_growth_and_the_work_of_a_restart") {
+    const Limits limits = every(100, /*is_default=*/true);
+    CHECK(!is_due(limits, {3, 0, 100, 669, {4000}}));
+    CHECK(is_due(limits, {3, 0, 100, 670, {4000}}));
+    CHECK(!is_due(limits, {3, 0, 1, 0, {0, 13'400'000}}));
+    CHECK(is_due(limits, {3, 0, 1, 0, {0, 13'400'001}}));
+}
+
+TEST_CASE("schedule_of_a_database_counts_the_work_of_a_restart_whatever_its_size") {
+    const Situation large{1, 0, 1, 0, {1'000'000'000, 20'000'001}};
+    CHECK(is_due(every(100, true, /*has_database=*/true), large));
+    CHECK(!is_due(every(100, true), large));
+}
+
+TEST_CASE("schedule_by_default_skips_an_index_that_follows_within_90_percent") {
+    const Limits limits = every(100, /*is_default=*/true);
+    CHECK(is_due(limits, {1, 110, 200}));
+    CHECK(!is_due(limits, {1, 111, 299}));
+    CHECK(is_due(limits, {1, 111, 300}));
+    CHECK(!is_due(limits, {3, 0, 66}));
+    CHECK(is_due(limits, {3, 0, 67}));
+    CHECK(!is_due(every(100, false), {3, 67, 166}));
+}
+
+TEST_CASE("schedule_counts_a_request_as_met_by_a_snapshot_of_what_was_applied_then") {
+    SnapshotSchedule schedule(every(10, false));
+    const auto asks = [&](std::uint64_t saved, std::uint64_t applied) {
+        return schedule.maybe_request(Situation{1, saved, applied}.status(), {}, start) != nullptr;
+    };
+    CHECK(asks(0, 15));
+    CHECK(!asks(14, 50));
+    CHECK(asks(15, 50));
+}
+
+TEST_CASE("schedule_waits_for_an_election_timeout_and_four_heartbeats_for_each_lower_id") {
+    Limits limits = every(10, false);
+    limits.heartbeat_timeout = 10ms;
+    limits.election_timeout_range = {1s, 2s};
+    SnapshotSchedule schedule(limits);
+    const Status status = Situation{3, 0, 100}.status();
+    schedule.turns().on({1}, {1}, status, start);
+    CHECK(!schedule.maybe_request(status, {}, start + 1s + 2 * limits.heartbeat_timeout));
+    CHECK(schedule.maybe_request(status, {}, start + 1200ms));
 }

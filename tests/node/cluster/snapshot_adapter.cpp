@@ -1,12 +1,11 @@
-// The thread that saves or loads a state, and the adapter that tells a Replica what became of it.
+// The adapter that tells a Replica what became of a save or a load.
 #include "little_raft/node/cluster/snapshot_adapter.hpp"
-#include "little_raft/node/cluster/snapshot_job.hpp"
+
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
 
 using namespace part_tests;
-using Job = SnapshotJob<SimulatedDisk>;
 
 /// Notes the adapter's calls. The test decides how a save ends.
 struct NotingMachine : SnapshotAdapter<NotingMachine, Proposal, SimulatedDisk> {
@@ -67,60 +66,6 @@ struct Adapting {
 
 }  // namespace
 
-TEST_CASE("snapshot_job_frees_its_work_and_cleans_up_before_it_ends_and_wakes") {
-    for (const bool throws : {false, true}) {
-        SimulatedProcess process;
-        std::string steps;
-        std::shared_ptr<void> held(nullptr, [&](void*) { steps += "free "; });
-        std::optional<Job> job;
-        const auto note = [&](const char* step) {
-            steps += std::string(job->has_ended() ? "end " : "") + step;
-        };
-        job.emplace(
-            "works", 0,
-            [&, kept = std::move(held)](JobProgress&) {
-                note("work ");
-                if (throws) throw 7;
-            },
-            [&] { note("clean "); }, [&] { note("wake"); });
-        CHECK(!job->has_ended());
-        process.run_for(1s);
-        CHECK(steps == "work free clean end wake");
-        if (throws) CHECK_THROWS_AS(job->rethrow_failure(), int);
-        if (!throws) CHECK_NOTHROW(job->rethrow_failure());
-    }
-}
-
-TEST_CASE("snapshot_job_that_is_cancelled_ends_after_its_next_block") {
-    SimulatedProcess process;
-    int blocks = 0, expected = 1;
-    const auto work = [&](JobProgress& progress) {
-        while (blocks < 3) progress.counter()(static_cast<std::uint64_t>(++blocks));
-    };
-    const auto nothing = [] {};
-    std::optional<Job> job(std::in_place, "works", 0u, work, nothing, nothing);
-    SUBCASE("by a call") { job->cancel(); }
-    SUBCASE("by its destructor") { job.reset(); }
-    SUBCASE("but not otherwise") { expected = 3; }
-    process.run_for(1s);
-    CHECK(blocks == expected);
-}
-
-TEST_CASE("snapshot_job_reports_each_step_of_progress_once") {
-    SimulatedProcess process;
-    RecordedLog log;
-    const auto nothing = [] {};
-    Job job(
-        "works", 9'000'000, [](JobProgress& progress) { progress.counter()(2'000'000); }, nothing,
-        nothing);
-    CHECK(!job.report(process.now(), log.logger()));
-    process.run_for(1s);
-    CHECK((job.report(process.now(), log.logger()) && job.bytes_done() == 2'000'000));
-    CHECK(log.lines.empty());
-    CHECK(!job.report(process.now() + 5s, log.logger()));
-    CHECK(log.count("works: 2 MB of 9 MB") == 1);
-}
-
 TEST_CASE("adapter_reports_a_save_with_its_size_and_the_work_since_its_beginning") {
     Adapting replica;
     NotingMachine& machine = replica.machine;
@@ -128,15 +73,18 @@ TEST_CASE("adapter_reports_a_save_with_its_size_and_the_work_since_its_beginning
     replica.begin_save();
     machine.add_replay_steps(20);
     machine.add_replay_steps(3);
-    CHECK((!machine.sync_snapshot() && machine.snapshot_facts().replay_steps == 123));
+    CHECK(!machine.sync_snapshot());
+    CHECK(machine.snapshot_facts().replay_steps == 123);
     CHECK(machine.snapshot_failures().hangs(replica.process.now() + 1min));
     machine.saved_size = 9;
     CHECK(machine.sync_snapshot().value() == 9);
-    CHECK((machine.snapshot_facts().size == 9 && machine.snapshot_facts().replay_steps == 23));
+    CHECK(machine.snapshot_facts().size == 9);
+    CHECK(machine.snapshot_facts().replay_steps == 23);
     CHECK(!machine.sync_snapshot());
 
     const auto saved = machine.get_snapshot().value();
-    CHECK((saved.last_included.term.value == 2 && saved.last_included.index.value == 7));
+    CHECK(saved.last_included.term.value == 2);
+    CHECK(saved.last_included.index.value == 7);
     CHECK(describe_members(saved.membership.members) == "1 2 3");
     CHECK(!machine.read_raft_chunk(saved.data, 4, 3));
     replica.process.run_for(1s);
@@ -172,7 +120,8 @@ TEST_CASE("adapter_loads_the_stored_snapshot_at_the_start_and_a_leaders_afterwar
     SUBCASE("that is stored") {
         machine.set_snapshot({{{3}, {9}}, replica.received});
         CHECK(machine.calls == "gives up, loads 14 bytes from le");
-        CHECK((replica.stored_index() == 9 && machine.snapshot_facts().size == 14));
+        CHECK(replica.stored_index() == 9);
+        CHECK(machine.snapshot_facts().size == 14);
     }
     SUBCASE("that is not stored if the machine refuses it") {
         machine.failure = std::make_exception_ptr(std::runtime_error("of another program"));
