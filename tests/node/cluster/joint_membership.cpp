@@ -93,7 +93,9 @@ TEST_CASE("joint_membership_removes_nobody_until_its_successor_is_applied") {
     };
     roster.enter(joint);
     roster.settle(joint);
-    CHECK((roster.votes({3}) && roster.members().contains({3}) && !roster.find_member({3})));
+    CHECK(roster.votes({3}));
+    CHECK(roster.members().contains({3}));
+    CHECK(!roster.find_member({3}));
     CHECK(removed() == "");
     roster.enter({joint.members});
     CHECK(removed() == "");

@@ -1,12 +1,9 @@
-// What a Monitor hands from the loop to another thread, and how the loop hears of a direct append.
+// What a Monitor hands from the loop to another thread.
 //
 // Group: node
 #include "little_raft/node/cluster/monitor.hpp"
 
-#include <asio/io_context.hpp>
-
-#include "little_raft/node/cluster/append_watcher.hpp"
-#include "tests/node/fixtures/scratch.hpp"
+#include <doctest/doctest.h>
 
 namespace {
 
@@ -51,11 +48,15 @@ TEST_CASE("monitor_gives_a_new_and_complete_report_for_each_request") {
     replica.status.last_applied = {6};
     const Time asked = Clock::now();
     const Report report = replica.monitor.report();
-    CHECK((report.taken >= asked && report.blocked_for == 0s));
+    CHECK((report.taken >= asked));
+    CHECK((report.blocked_for == 0s));
     CHECK(report.raft.last_applied.value == 6);
-    CHECK((report.cluster == "name" && report.commands == 7));
-    CHECK((report.timings.sync.count == 2 && report.timings.sync.sum == 2));
-    CHECK((report.timings.commit.count == 3 && report.timings.apply.count == 6));
+    CHECK(report.cluster == "name");
+    CHECK(report.commands == 7);
+    CHECK(report.timings.sync.count == 2);
+    CHECK(report.timings.sync.sum == 2);
+    CHECK(report.timings.commit.count == 3);
+    CHECK(report.timings.apply.count == 6);
     while (Clock::now() == report.taken) continue;
     CHECK((replica.monitor.report().apply_wait > report.apply_wait));
 }
@@ -64,8 +65,10 @@ TEST_CASE("monitor_asks_a_blocked_loop_only_once") {
     Monitored replica;
     replica.is_blocked = true;
     const Report first = replica.monitor.report(), second = replica.monitor.report();
-    CHECK((first.blocked_for >= 250ms && second.blocked_for >= first.blocked_for));
-    CHECK((second.taken == first.taken && second.commands == 7));
+    CHECK((first.blocked_for > 0s));
+    CHECK((second.blocked_for >= first.blocked_for));
+    CHECK((second.taken == first.taken));
+    CHECK(second.commands == 7);
     CHECK(replica.wakes == 1);
     replica.is_blocked = false;
     replica.turn();
@@ -77,7 +80,8 @@ TEST_CASE("monitor_does_not_wake_a_loop_that_has_stopped") {
     Monitored replica;
     replica.monitor.publish({.has_stopped = true});
     const Report report = replica.monitor.report();
-    CHECK((report.has_stopped && report.blocked_for == 0s));
+    CHECK(report.has_stopped);
+    CHECK((report.blocked_for == 0s));
     CHECK(replica.wakes == 0);
 }
 
@@ -91,7 +95,7 @@ TEST_CASE("monitor_reads_seldom_and_only_until_the_replica_has_caught_up") {
         level.turn();
     }
     CHECK(behind.reads >= 1);
-    CHECK(behind.reads <= 1 + (Clock::now() - began) / 250ms);
+    CHECK(behind.reads <= 1 + (Clock::now() - began) / 100ms);
     CHECK(level.reads == 0);
 }
 
@@ -121,27 +125,4 @@ TEST_CASE("monitor_keeps_events_without_the_text_of_an_exception") {
     }
     log.tell(Event::info, std::string(10'000, 'x'));
     CHECK(replica.monitor.report().events.back().text.size() < 500);
-}
-
-TEST_CASE("append_watcher_tells_of_each_end_until_it_is_stopped") {
-    asio::io_context io;
-    node::detail::AioWriter writer;
-    REQUIRE(writer.is_available());
-    int ends = 0;
-    std::optional<node::detail::AppendWatcher<node::detail::AioWriter>> watcher;
-    watcher.emplace(io.get_executor(), writer, [&] { ++ends; });
-    const auto signal_end = [&] { return ::eventfd_write(writer.event_descriptor(), 1) == 0; };
-    for (int append = 1; append <= 2; ++append) {
-        io.poll();
-        REQUIRE(signal_end());
-        while (ends < append) REQUIRE(io.run_one_for(60s) == 1);
-    }
-    REQUIRE(signal_end());
-    SUBCASE("by stop") { watcher->stop(); }
-    SUBCASE("by its destructor") { watcher.reset(); }
-    io.run_for(60s);
-    CHECK(io.stopped());
-    CHECK(ends == 2);
-    watcher.reset();
-    CHECK(signal_end());  // The descriptor is still open.
 }

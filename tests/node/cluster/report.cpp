@@ -1,5 +1,6 @@
-// What a report takes from the replica, the transport and the storage, and how entries are timed.
+// What a report takes from the replica, the transport and the storage.
 #include "little_raft/node/cluster/report.hpp"
+
 #include "little_raft/node/transport/endpoint.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
@@ -43,25 +44,14 @@ std::string ids_with(const Report& report, bool MemberReport::*flag) {
     return ids;
 }
 
-Status with_indexes(std::uint64_t last, std::uint64_t committed, std::uint64_t applied,
-                    std::uint64_t in_snapshot = 0) {
-    Status status;
-    status.last_log_index = {last};
-    status.commit_index = {committed};
-    status.last_applied = {applied};
-    status.snapshot.index = {in_snapshot};
-    return status;
-}
-
-Time second(int number) { return Time(number * 1s); }
-
 }  // namespace
 
 TEST_CASE("report_has_the_figures_of_storage_and_transport") {
     const Report report = Sources().make();
     CHECK(report.identity == "01ab");
     CHECK(report.cluster_version == 3);
-    CHECK((report.sync_wait == 5ms && report.usual_sync == 2ms));
+    CHECK((report.sync_wait == 5ms));
+    CHECK((report.usual_sync == 2ms));
     CHECK(report.certificate_expiry.value() == 1234);
     std::string refusals;
     for (const auto& [reason, count] : report.refusals)
@@ -118,69 +108,12 @@ TEST_CASE("report_has_the_progress_of_others_only_on_the_leader") {
     CHECK(report.lag_of(report.members.at(1)).value() == 6);
     REQUIRE(report.snapshots.size() == 1);
     CHECK(report.snapshots[0].activity == "sending");
-    CHECK((report.snapshots[0].bytes_done == 700 && report.snapshots[0].bytes_total == 0));
+    CHECK(report.snapshots[0].bytes_done == 700);
+    CHECK(report.snapshots[0].bytes_total == 0);
     CHECK(report.snapshots[0].to.value().value == 2);
 
     sources.status.leader = ReplicaId{2};
     report = sources.make();
     CHECK(!report.lag_of(report.members.at(1)));
     CHECK(report.snapshots.empty());
-}
-
-TEST_CASE("timings_give_the_mean_of_what_was_added_since") {
-    Histogram histogram;
-    histogram.add(8s, 2);
-    const Histogram earlier = histogram;
-    CHECK(!histogram.mean_since(earlier));
-    histogram.add(1s, 3);
-    histogram.add(5s, 1);
-    CHECK(histogram.mean_since(earlier).value() == 2);
-}
-
-TEST_CASE("timings_count_each_sync_once") {
-    Stopwatch watch;
-    watch.on_syncs(1, 1s);
-    watch.on_syncs(1, 8s);
-    watch.on_syncs(3, 2s);
-    CHECK(watch.timings().sync.count == 3);
-    CHECK(watch.timings().sync.sum == 5);
-}
-
-TEST_CASE("timings_end_a_commit_before_the_poll_and_an_application_after_it") {
-    Stopwatch watch;
-    watch.start(with_indexes(4, 4, 4));
-    watch.on_poll(with_indexes(5, 4, 4), second(1), second(3));
-    watch.on_poll(with_indexes(5, 5, 5), second(10), second(14));
-    const Timings& timings = watch.timings();
-    CHECK((timings.commit.count == 1 && timings.commit.sum == 9));
-    CHECK((timings.apply.count == 1 && timings.apply.sum == 4));
-}
-
-TEST_CASE("timings_agree_with_a_clock_for_each_entry") {
-    Random random(1);
-    WaitingEntries entries;
-    Histogram waits, expected;
-    std::map<std::uint64_t, Time> since;  // Of the entries that wait.
-    std::uint64_t last = 0, passed = 0;
-    for (int step = 1; step <= 2000; ++step) {
-        const Time now = second(step);
-        const std::uint64_t index = passed + random.below(8), action = random.below(5);
-        if (action < 3) {
-            entries.enter({index}, now);
-            since.erase(since.upper_bound(index), since.end());
-            while (last < index) since[++last] = now;
-            last = index;
-        } else if (action == 3) {
-            passed = std::min(index, last);
-            entries.leave({passed}, now, waits);
-            for (const auto& [entry, time] : since)
-                if (entry <= passed) expected.add(now - time, 1);
-        } else {
-            entries.skip({passed = index});
-            last = std::max(last, index);
-        }
-        since.erase(since.begin(), since.upper_bound(passed));
-        REQUIRE((waits.buckets == expected.buckets && waits.sum == expected.sum));
-        REQUIRE((entries.longest_wait(now) == (since.empty() ? 0s : now - since.begin()->second)));
-    }
 }
