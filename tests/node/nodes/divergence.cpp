@@ -18,20 +18,6 @@ struct Biased {
     int bias = 0;
 };
 
-std::atomic<int> digests;
-
-struct Slow {
-    using NodeState = NodeStateOffLoop;
-    using Command = int;
-    void apply(Command) {}
-    std::uint64_t node_digest() const {
-        if (is_slow) ++digests;
-        if (is_slow) std::this_thread::sleep_for(200ms);
-        return 0;
-    }
-    bool is_slow = false;
-};
-
 /// Counts the errors in the logs, if it is given a counter.
 NodeTestCluster<Biased> three_with(int third_bias, std::atomic<int>* errors = nullptr) {
     const auto configure = [errors](std::size_t index, NodeOptions& made) {
@@ -166,8 +152,14 @@ TEST_CASE("divergence_outlasts_a_restart") {
 }
 
 TEST_CASE("verify_is_not_repeated_by_a_replica_that_was_away") {
-    NodeTestCluster<Slow> nodes(cluster_of(1, no_snapshots),
-                                [](std::size_t index) { return Slow{index == 1}; });
+    std::atomic<int> digests = 0;
+    const Streamed slow{.before_digest = [&digests] {
+        ++digests;
+        std::this_thread::sleep_for(200ms);
+    }};
+    NodeTestCluster<Streamed> nodes(cluster_of(1, no_snapshots), [&slow](std::size_t index) {
+        return index == 1 ? slow : Streamed();
+    });
     for (const bool is_new : {true, false}) {
         CAPTURE(is_new);
         digests = 0;
@@ -176,7 +168,7 @@ TEST_CASE("verify_is_not_repeated_by_a_replica_that_was_away") {
             nodes.add_learner();
         else
             nodes.restart(1);
-        nodes[1].submit(0).get();
+        nodes[1].submit("a").get();
         CHECK(digests < 10);
         CHECK(eventually([&] { return nodes[0].verify().get().same.size() == 2; }));
         nodes.stop(1);

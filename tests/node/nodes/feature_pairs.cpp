@@ -1,10 +1,13 @@
 // Keys, timers, leader work, watches and verify(), for each kind of machine, through restarts,
 // snapshots and recoveries.
-#include "tests/node/fixtures/journal.hpp"
+#include <fstream>
+
+#include "tests/node/fixtures/nodes.hpp"
 
 namespace {
 
 using namespace node_tests;
+namespace fs = std::filesystem;
 using WallTime = std::chrono::system_clock::time_point;
 
 /// A command adds to the jobs that are due, and each timer does one job.

@@ -18,21 +18,14 @@ struct Gate {
     std::atomic<int> held = 0;
 };
 
-struct Streamed {
-    using NodeState = NodeStateOffLoop;
-    using Command = std::string;
-    std::size_t apply(const Command& more) { return text.append(more).size(); }
-    void save(std::ostream& out) const {
-        gate->pass();
-        out << text;
-    }
-    void load(std::istream& in) {
-        gate->pass();
-        text.assign(std::istreambuf_iterator<char>(in), {});
-    }
-    Gate* gate = nullptr;
-    std::string text = {};
-};
+/// Replica 0 passes the first gate, and the others pass the second.
+NodeTestCluster<Streamed> gated_cluster(NodeTestClusterSettings settings, Gate& leaders,
+                                        Gate& followers) {
+    return {std::move(settings), [&leaders, &followers](std::size_t index) {
+                Gate* gate = index == 0 ? &leaders : &followers;
+                return Streamed{.before_save_or_load = [gate] { gate->pass(); }};
+            }};
+}
 
 struct Encoded {
     struct Part {
@@ -50,12 +43,6 @@ struct Encoded {
     using Command = int;
     void apply(Command) {}
     Part part;
-};
-
-struct Rows {
-    using Command = std::string;
-    void apply(const Command& row) { rows.push_back(row); }
-    std::vector<std::string> rows;
 };
 
 bool has_work(const NodeStatus& status, NodeSnapshotWork::Kind kind) {
@@ -86,9 +73,7 @@ void learner_saves_nothing(std::size_t index, NodeOptions& made) {
 
 TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
     Gate leaders, followers;
-    NodeTestCluster<Streamed> nodes(cluster_of(1, learner_saves_nothing), [&](std::size_t index) {
-        return Streamed{index == 0 ? &leaders : &followers};
-    });
+    auto nodes = gated_cluster(cluster_of(1, learner_saves_nothing), leaders, followers);
     Node<Streamed>& leader = nodes[0];
     leader.submit(std::string(3 << 20, 'a')).get();
     write_first_snapshot(leader, nodes.options(0).snapshot_every,
@@ -178,9 +163,7 @@ TEST_CASE("large_state_leader_with_a_damaged_snapshot_hands_over") {
 
 TEST_CASE("large_state_damage_after_the_transfer_stops_the_follower") {
     Gate leaders, followers;
-    NodeTestCluster<Streamed> nodes(cluster_of(1), [&](std::size_t index) {
-        return Streamed{index == 0 ? &leaders : &followers};
-    });
+    auto nodes = gated_cluster(cluster_of(1), leaders, followers);
     nodes[0].submit(std::string(3 << 20, 'a')).get();
     write_until_the_log_is_cut(nodes[0], "b");
 

@@ -40,20 +40,17 @@ TEST_CASE("node_thread_pool") {
 }
 
 TEST_CASE("node_destroyed_in_a_callback") {
-    struct Tracked : Length {
-        std::string save() const { return std::to_string(sum); }
-        void load(std::string_view bytes) { sum = std::stoul(std::string(bytes)); }
-        std::shared_ptr<int> life = std::make_shared<int>();
-    };
     Scratch scratch;
     Pool pool;
     for (bool has_thread : {true, false}) {
-        Tracked machine;
-        const std::weak_ptr<int> life = machine.life;
+        auto of_machine = std::make_shared<int>();
+        const std::weak_ptr<int> life = of_machine;
+        const auto machine = [&of_machine] {
+            return Streamed{.before_apply = [kept = std::move(of_machine)] {}};
+        };
         const NodeOptions made = options(scratch, 1, 1);
-        auto owner = has_thread
-                         ? std::make_shared<Node<Tracked>>(made, std::move(machine))
-                         : std::make_shared<Node<Tracked>>(pool.io, made, std::move(machine));
+        auto owner = has_thread ? std::make_shared<Node<Streamed>>(made, machine())
+                                : std::make_shared<Node<Streamed>>(pool.io, made, machine());
         std::promise<void> is_last;
         std::promise<std::future<std::size_t>> left_over;
         owner->submit("x", [owner, &is_last, &left_over](auto) mutable {
@@ -190,12 +187,17 @@ TEST_CASE("node_bounds_waiting_calls") {
     }
 }
 
+/// It has large answers and no state.
+struct Repeat {
+    struct Command {
+        char letter = 0;
+        std::size_t count = 0;
+    };
+    std::string apply(const Command& command) { return std::string(command.count, command.letter); }
+};
+
 TEST_CASE("node_delivers_large_answers_and_keeps_few") {
     constexpr std::size_t answer_bytes = std::size_t{2} << 20;
-    struct Repeat {
-        using Command = char;
-        std::string apply(char letter) { return std::string(letter ? answer_bytes : 0, letter); }
-    };
     Scratch scratch;
     asio::io_context io;
     Node<Repeat> alone(io, sole_voter(scratch));
@@ -203,10 +205,10 @@ TEST_CASE("node_delivers_large_answers_and_keeps_few") {
         while (future.wait_for(0s) != std::future_status::ready) io.run_one();
         return future.get();
     };
-    get(alone.submit(0, {.key = "waits for cluster version 3"}));
+    get(alone.submit({}, {.key = "waits for cluster version 3"}));
     const std::string letters = "abcdefghijkl";
     std::vector<std::future<std::string>> answers;
-    for (const char letter : letters) answers.push_back(alone.submit(letter));
+    for (const char letter : letters) answers.push_back(alone.submit({letter, answer_bytes}));
     for (std::size_t i = 0; i < letters.size(); ++i)
         CHECK((get(std::move(answers[i])) == std::string(answer_bytes, letters[i])));
     get(alone.backup(scratch.path + "/backup"));
@@ -214,15 +216,11 @@ TEST_CASE("node_delivers_large_answers_and_keeps_few") {
 }
 
 TEST_CASE("node_keeps_no_answers_over_a_stop") {
-    struct Echo {
-        using Command = std::string;
-        std::string apply(const Command& text) { return text; }
-    };
     Scratch scratch;
-    NodeTestCluster<Echo> nodes(cluster_of(3, tolerate_stalls));
+    NodeTestCluster<Repeat> nodes(cluster_of(3, tolerate_stalls));
     SUBCASE("a follower stops") { make_leader(nodes, 0); }
     SUBCASE("the leader stops") { make_leader(nodes, 2); }
-    nodes[2].submit(std::string(100'000, 'x')).get();
+    nodes[2].submit({'x', 100'000}).get();
     nodes.stop(2);
     nodes[0].backup(scratch.path + "/backup").get();
     CHECK(fs::file_size(scratch.path + "/backup") < 1000);

@@ -110,11 +110,8 @@ TEST_CASE("on_disk_exception_stops_one_replica") {
 }
 
 TEST_CASE("on_disk_machine_that_stores_no_position_stops") {
-    struct Forgetful : Journal {
-        std::string position() const { return {}; }
-    };
     Scratch scratch;
-    Node<Forgetful> node(sole_voter(scratch));
+    Node<Journal> node(sole_voter(scratch), {.forgets_position = true});
     CHECK(error_of(node.submit("a")) == NodeError::unknown);
     CHECK(node.status().fault.find("must store context.position()") != std::string::npos);
 }
@@ -220,12 +217,9 @@ TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {
 }
 
 TEST_CASE("replica_fault_is_no_answer") {
-    struct Faulty {
-        using Command = int;
-        void apply(Command) { throw ReplicaFault("the cache is gone"); }
-    };
     Scratch scratch;
-    Node<Faulty> node(sole_voter(scratch));
-    CHECK(error_of(node.submit(1)) == NodeError::unknown);
+    Node<Streamed> node(sole_voter(scratch),
+                        {.before_apply = [] { throw ReplicaFault("the cache is gone"); }});
+    CHECK(error_of(node.submit("a")) == NodeError::unknown);
     CHECK(node.status().fault.find("the cache is gone") != std::string::npos);
 }

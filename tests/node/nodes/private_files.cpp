@@ -1,42 +1,16 @@
 // Other users cannot reach a database, and no backup is written into it.
 #include <sys/stat.h>
 
-#include <fstream>
-
-#include "tests/node/fixtures/nodes.hpp"
+#include "tests/node/fixtures/journal.hpp"
 
 namespace {
 
 using namespace node_tests;
-namespace fs = std::filesystem;
 
 bool is_private(const fs::path& directory) {
     const fs::perms shared = fs::perms::group_all | fs::perms::others_all;
     return (fs::status(directory).permissions() & shared) == fs::perms::none;
 }
-
-/// It takes no care of modes, as most databases.
-struct Careless {
-    using NodeState = NodeStateOnDisk;
-    using Command = int;
-
-    void open(const fs::path& directory) { file = directory / "position"; }
-    void close() {}
-    std::string position() const {
-        std::string text;
-        std::ifstream(file) >> text;
-        return text;
-    }
-    void apply(int, const NodeApplyContext& context) { std::ofstream(file) << context.position(); }
-    void checkpoint(const fs::path& directory) const {
-        if (!is_private(directory.parent_path()) || !is_private(file.parent_path())) ++exposed;
-        fs::create_directory(directory);
-        std::ofstream(directory / "position") << position();
-    }
-
-    static inline std::atomic<int> exposed = 0;  ///< Checkpoints that others could have opened.
-    fs::path file;
-};
 
 /// A replica with a snapshot, in a directory that is open to all users.
 struct Exposed {
@@ -44,11 +18,16 @@ struct Exposed {
     NodeOptions first = sole_voter(scratch);
     fs::path directory = first.directory;
     mode_t old_mask = umask(022);
+    std::atomic<int> exposed = 0;  ///< Checkpoints that others could have opened.
+    /// It takes no care of modes, as most databases.
+    const Journal machine{.after_checkpoint = [this](const Journal& journal, const fs::path& made) {
+        if (!is_private(made.parent_path()) || !is_private(journal.path.parent_path())) ++exposed;
+    }};
 
     Exposed() {
         fs::create_directory(directory);
-        Node<Careless> node(first);
-        write_first_snapshot(node, first.snapshot_every, [&] { node.submit(1).get(); });
+        Node<Journal> node(first, machine);
+        write_first_snapshot(node, first.snapshot_every, [&] { node.submit("a").get(); });
         first.snapshot_every = 0;
     }
     ~Exposed() { umask(old_mask); }
@@ -62,7 +41,7 @@ struct Exposed {
     }
     void check_private() const {
         for (const fs::path& path : subdirectories()) CHECK_MESSAGE(is_private(path), path);
-        CHECK(Careless::exposed == 0);
+        CHECK(exposed == 0);
     }
 };
 
@@ -76,25 +55,25 @@ TEST_CASE("database_is_private") {
     for (const fs::path& path : replica.subdirectories())
         fs::permissions(path, fs::perms(0755));  // As version 0.2.0 left them.
     const std::string backup = replica.scratch.path + "/backup";
-    Node<Careless>(replica.first).backup(backup).get();
+    Node<Journal>(replica.first, replica.machine).backup(backup).get();
     replica.check_private();
 
     NodeOptions alone = replica.first;
     alone.alone = true;
-    Node<Careless>::recover(alone);
+    Node<Journal>::recover(alone, replica.machine);
     replica.check_private();
 
     NodeOptions restore = joining(replica.scratch, 2);
     restore.join = false;
     restore.restore = backup;
-    Node<Careless>::recover(restore);
+    Node<Journal>::recover(restore, replica.machine);
     CHECK(is_private(restore.directory));
 }
 
 TEST_CASE("backup_stays_out_of_the_database") {
     Exposed replica;
-    Node<Careless> node(replica.first);
-    node.submit(1).get();
+    Node<Journal> node(replica.first, replica.machine);
+    node.submit("a").get();
     const fs::path link = fs::path(replica.scratch.path) / "link";
     for (const fs::path& inside : replica.subdirectories()) {
         fs::create_directory(inside / "deeper");

@@ -8,20 +8,15 @@ namespace {
 
 using namespace node_tests;
 
-struct Words {
-    using Command = std::string;
-    void apply(const Command& word) { all.insert(word); }
-    std::set<std::string> all;
-};
-
 struct Versioned {
     static constexpr std::uint64_t node_version = 3;
     using Command = int;
     std::uint64_t apply(int, const NodeApplyContext& context) { return context.version; }
 };
 
-bool has_applied(Node<Words>& replica, const std::string& word) {
-    return replica.read_local(&Words::all).get().contains(word);
+bool contains(std::future<std::vector<std::string>> read, const std::string& row) {
+    const std::vector<std::string> rows = read.get();
+    return std::find(rows.begin(), rows.end(), row) != rows.end();
 }
 
 std::size_t count_in(const std::string& text, const std::string& part) {
@@ -77,7 +72,7 @@ class FewDescriptors {
 }  // namespace
 
 TEST_CASE("test_cluster_isolates_in_both_directions") {
-    NodeTestCluster<Words> nodes(cluster_of(3));
+    NodeTestCluster<Rows> nodes(cluster_of(3));
     for (const std::size_t behind_leader : {0U, 1U}) {
         const std::size_t alone = (nodes.leader() + behind_leader) % 3;
         const std::string inside = "inside " + std::to_string(behind_leader),
@@ -87,29 +82,29 @@ TEST_CASE("test_cluster_isolates_in_both_directions") {
         const std::size_t leader = nodes.leader();
         REQUIRE(leader != alone);
         nodes[leader].submit(outside).get();
-        CHECK(error_of(nodes[alone].read(&Words::all, 100ms)) == NodeError::not_done);
-        CHECK(!has_applied(nodes[alone], outside));
-        CHECK(!nodes[leader].read(&Words::all).get().contains(inside));
+        CHECK(error_of(nodes[alone].read(&Rows::rows, 100ms)) == NodeError::not_done);
+        CHECK(!contains(nodes[alone].read_local(&Rows::rows), outside));
+        CHECK(!contains(nodes[leader].read(&Rows::rows), inside));
         nodes.heal();
         held_back.get();
-        CHECK(nodes[alone].read(&Words::all).get().contains(outside));
+        CHECK(contains(nodes[alone].read(&Rows::rows), outside));
     }
 }
 
 TEST_CASE("test_cluster_isolation_outlasts_a_restart") {
-    NodeTestCluster<Words> nodes(cluster_of(3));
+    NodeTestCluster<Rows> nodes(cluster_of(3));
     nodes.isolate(2);
     nodes.kill(2);
     nodes[0].submit("missed").get();
     nodes.restart(2);
     nodes.heal(1);
-    CHECK(error_of(nodes[2].read(&Words::all, 200ms)) == NodeError::not_done);
+    CHECK(error_of(nodes[2].read(&Rows::rows, 200ms)) == NodeError::not_done);
     nodes.heal(2);
-    CHECK(nodes[2].read(&Words::all).get().contains("missed"));
+    CHECK(contains(nodes[2].read(&Rows::rows), "missed"));
 }
 
 TEST_CASE("test_cluster_returns_no_leader_without_a_majority") {
-    NodeTestCluster<Words> nodes(cluster_of(3));
+    NodeTestCluster<Rows> nodes(cluster_of(3));
     const std::size_t leader = nodes.leader();
     nodes.isolate((leader + 1) % 3);
     nodes.kill((leader + 2) % 3);
@@ -119,7 +114,7 @@ TEST_CASE("test_cluster_returns_no_leader_without_a_majority") {
 }
 
 TEST_CASE("test_cluster_returns_no_leader_that_has_only_its_lease") {
-    NodeTestCluster<Words> nodes(cluster_of(3, [](std::size_t, NodeOptions& options) {
+    NodeTestCluster<Rows> nodes(cluster_of(3, [](std::size_t, NodeOptions& options) {
         options.election_timeout = 10s;
         options.lease_drift = 50ms;
     }));
@@ -133,10 +128,10 @@ TEST_CASE("test_cluster_returns_no_leader_that_has_only_its_lease") {
 
 TEST_CASE("test_cluster_finds_the_successor_of_a_blocked_leader") {
     std::promise<void> entered;
-    NodeTestCluster<Words> nodes(cluster_of(3));
+    NodeTestCluster<Rows> nodes(cluster_of(3));
     std::promise<void> release;  // Its destructor ends the wait.
     const std::size_t blocked = nodes.leader();
-    nodes[blocked].read_local([&entered, released = release.get_future().share()](const Words&) {
+    nodes[blocked].read_local([&entered, released = release.get_future().share()](const Rows&) {
         entered.set_value();
         released.wait();
     });
@@ -200,7 +195,7 @@ TEST_CASE("test_cluster_names_a_shortage_of_descriptors") {
 namespace {
 
 /// The service: each new leader enters its name.
-void start_service(Node<Words>& replica, const std::string& name) {
+void start_service(Node<Rows>& replica, const std::string& name) {
     replica.while_leading([&replica, name](const std::stop_token&, const NodeLeadership& term) {
         replica.submit(name, {.in_term = term}).get();
     });
@@ -209,14 +204,14 @@ void start_service(Node<Words>& replica, const std::string& name) {
 }  // namespace
 
 TEST_CASE("test_cluster_runs_leader_work") {
-    NodeTestCluster<Words> nodes;
+    NodeTestCluster<Rows> nodes;
     for (std::size_t i = 0; i < nodes.size(); ++i) start_service(nodes[i], std::to_string(i));
     const std::size_t killed = nodes.leader();
     nodes.kill(killed);
-    const auto has_successor = [name = std::to_string(killed)](const Words& words) {
-        return words.all.size() > words.all.count(name);
+    const auto has_successor = [name = std::to_string(killed)](const Rows& state) {
+        return std::count(state.rows.begin(), state.rows.end(), name) < std::ssize(state.rows);
     };
-    CHECK_NOTHROW(nodes[nodes.leader()].read_when(has_successor, &Words::all, 60s).get());
+    CHECK_NOTHROW(nodes[nodes.leader()].read_when(has_successor, &Rows::rows, 60s).get());
 }
 #endif
 

@@ -2,32 +2,22 @@
 #include "tests/node/fixtures/nodes.hpp"
 #include "tests/node/fixtures/shortage.hpp"
 
-namespace {
-
+// A thread of its own saves Rows, loads it or computes its digest.
 using namespace node_tests;
-
-/// Threads of their own save it, load it and compute its digest.
-struct Text {
-    using NodeState = NodeStateOffLoop;
-    using Command = std::string;
-    void apply(const Command& more) { text += more; }
-    std::string text;
-};
-
-}  // namespace
 
 TEST_CASE("thread_shortage_prevents_a_start_and_loses_nothing") {
     const Scratch scratch;
-    Node<Text>(sole_voter(scratch)).submit("stored").get();
+    Node<Rows>(sole_voter(scratch)).submit("stored").get();
     {
         const NoThreads shortage;
-        CHECK_THROWS_AS(Node<Text>{sole_voter(scratch)}, std::system_error);
+        CHECK_THROWS_AS(Node<Rows>{sole_voter(scratch)}, std::system_error);
     }
-    CHECK(Node<Text>(sole_voter(scratch)).read(&Text::text).get() == "stored");
+    CHECK(Node<Rows>(sole_voter(scratch)).read(&Rows::rows).get() ==
+          std::vector<std::string>{"stored"});
 }
 
 TEST_CASE("thread_shortage_fails_verify_but_no_command") {
-    NodeTestCluster<Text> nodes(cluster_of(2, [](std::size_t index, NodeOptions& made) {
+    NodeTestCluster<Rows> nodes(cluster_of(2, [](std::size_t index, NodeOptions& made) {
         tolerate_stalls(index, made);
         no_snapshots(index, made);
     }));
@@ -42,7 +32,7 @@ TEST_CASE("thread_shortage_fails_verify_but_no_command") {
 
 TEST_CASE("thread_shortage_delays_the_transfer_of_a_snapshot") {
     std::atomic<bool> has_complained = false;
-    NodeTestCluster<Text> nodes(cluster_of(1, [&](std::size_t, NodeOptions& made) {
+    NodeTestCluster<Rows> nodes(cluster_of(1, [&](std::size_t, NodeOptions& made) {
         made.on_event = [&](const node::Event& event) {
             if (event.text.starts_with("the snapshot cannot be sent")) has_complained = true;
         };
@@ -57,5 +47,5 @@ TEST_CASE("thread_shortage_delays_the_transfer_of_a_snapshot") {
         REQUIRE(eventually([&] { return has_complained.load(); }));
     }
     added.get();
-    CHECK(nodes[1].read(&Text::text).get() == nodes[0].read(&Text::text).get());
+    CHECK(nodes[1].read(&Rows::rows).get() == nodes[0].read(&Rows::rows).get());
 }

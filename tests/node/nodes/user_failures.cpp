@@ -1,7 +1,6 @@
 // What a node does when a function of the user throws or hangs. Most functions here throw a type
 // that is no std::exception.
 #include "tests/node/fixtures/journal.hpp"
-#include "tests/node/fixtures/nodes.hpp"
 
 namespace {
 
@@ -88,15 +87,16 @@ class SoleVoter {
 };
 
 /// Its checkpoints lack all writes, and it cannot be closed.
-struct CarelessJournal : Journal {
-    void checkpoint(const fs::path& directory) const {
-        fs::create_directory(directory);
-        std::ofstream(directory / "journal").flush();
-    }
-    void close() {
-        if (!words.empty()) throw Foreign();
-    }
-};
+Journal careless_journal() {
+    Journal made;
+    made.after_checkpoint = [](const Journal&, const fs::path& directory) {
+        fs::resize_file(directory / "journal", 0);
+    };
+    made.on_close = [](const Journal& journal) {
+        if (!journal.words.empty()) throw Foreign();
+    };
+    return made;
+}
 
 /// Returns a callback that passes its result on to `promise`.
 template <class T>
@@ -214,8 +214,8 @@ TEST_CASE("failing_close_loses_no_command") {
     const Scratch scratch;
     NodeOptions start = sole_voter(scratch);
     start.snapshot_every = 0;
-    Node<CarelessJournal>(start).submit("a").get();
-    CHECK(Node<CarelessJournal>(start).submit("b").get() == "ab");
+    Node<Journal>(start, careless_journal()).submit("a").get();
+    CHECK(Node<Journal>(start, careless_journal()).submit("b").get() == "ab");
 }
 
 TEST_CASE("failing_checkpoint_is_found_by_a_restore") {
@@ -223,14 +223,14 @@ TEST_CASE("failing_checkpoint_is_found_by_a_restore") {
     const std::string backup = scratch.path + "/backup";
     NodeOptions start = sole_voter(scratch);
     start.snapshot_every = 0;
-    Node<CarelessJournal> node(start);
+    Node<Journal> node(start, careless_journal());
     node.submit("a").get();
     node.backup(backup).get();
     const NodeOptions restore{.id = {1},
                               .directory = scratch.path + "/restored",
                               .address = own_address(2),
                               .restore = backup};
-    CHECK_THROWS_WITH(Node<CarelessJournal>::recover(restore),
+    CHECK_THROWS_WITH(Node<Journal>::recover(restore, careless_journal()),
                       doctest::Contains("checkpoint() must leave out no write"));
 }
 
