@@ -89,7 +89,7 @@ TEST_CASE("call_forms_of_reads_need_a_majority_unless_they_are_local") {
     const Scratch scratch;
     Node<Length> alone(without_a_majority(scratch, 1ms, 1ms));
     const auto sum = &Length::sum;
-    const auto always = [](const Length&) { return true; };
+    bool (*const always)(const Length&) = [](const Length&) { return true; };
     CHECK(error_of(alone.read(sum, {})) == NodeError::not_done);
     CHECK(error_of(alone.read_when(always, sum, {})) == NodeError::not_done);
     CHECK(called_back([&](auto done) { alone.read_local(sum, done, 60s); }).get() == 0);

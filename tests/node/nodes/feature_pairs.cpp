@@ -73,9 +73,11 @@ struct JobsOnDisk : Jobs {
 };
 
 template <class M>
-int done_at_rest(Node<M>& node) {
-    return node.read_when([](const M& jobs) { return jobs.due == 0; }, &M::done).get();
+int done_when(Node<M>& node, bool (*holds)(const Jobs&)) {
+    return node.read_when(holds, &Jobs::done).get();
 }
+
+bool is_at_rest(const Jobs& jobs) { return jobs.due == 0; }
 
 /// What the clients of one service have seen, in all its clusters.
 template <class M>
@@ -87,7 +89,7 @@ struct Clients {
         const std::string key = "key " + std::to_string(last_number);
         const std::uint64_t number = answers[key] = node.submit(2, {.key = key}).get();
         CHECK(std::exchange(last_number, number) < number);
-        CHECK(done_at_rest(node) == static_cast<int>(2 * answers.size()));
+        CHECK(done_when(node, is_at_rest) == static_cast<int>(2 * answers.size()));
         CHECK(node.verify().get().different.empty());
         CHECK(node.status().divergences.empty());
     }
@@ -186,7 +188,7 @@ void skip_failing_timer(const M& machine) {
     Node<M> node(first, machine);
     node.submit(-Jobs::unlucky).get();
     node.submit(2).get();
-    CHECK(done_at_rest(node) == 3);
+    CHECK(done_when(node, is_at_rest) == 3);
 }
 
 JobsOnDisk with_timers_that_store_no_position() {
@@ -219,9 +221,9 @@ TEST_CASE("timers_of_a_database_fire_once") {
         {
             Node<JobsOnDisk> node(alone, machine);
             node.submit(3).get();
-            CHECK(done_at_rest(node) == 3);
+            CHECK(done_when(node, is_at_rest) == 3);
             node.submit(1000).get();
-            node.read_when([](const Jobs& jobs) { return jobs.done > 5; }, &Jobs::done).get();
+            done_when(node, [](const Jobs& jobs) { return jobs.done > 5; });
         }
         const int before = machine.timers->exchange(0);
         bool is_rebuilt = !machine.timers_store_position;

@@ -88,7 +88,7 @@ TEST_CASE("large_state_is_saved_and_loaded_beside_the_loop") {
     const Index last = leader.status().raft.last_applied;
     CHECK(eventually([&] { return follower.status().raft.commit_index >= last; }));
     CHECK(follower.status().raft.last_applied == loaded);
-    CHECK(error_of(follower.read([](const Streamed&) {}, 50ms)) == NodeError::not_done);
+    CHECK(error_of(follower.read(&Streamed::text, 50ms)) == NodeError::not_done);
     followers.is_closed = false;
     added.get();
     CHECK(follower.read(&Streamed::text).get() == leader.read(&Streamed::text).get());
@@ -132,7 +132,7 @@ TEST_CASE("large_state_waits_for_the_log_to_grow") {
         std::future<void> all = written.get_future();
         write_entries(node, 10'010, written);
         all.get();
-        node.read([](const Rows&) {}).get();
+        node.read(&Rows::rows).get();
         const Status status = node.status().raft;
         CHECK(status.last_applied - status.snapshot.index > chosen.snapshot_every);
     }
@@ -210,5 +210,5 @@ TEST_CASE("large_state_damaged_snapshot_is_not_sent") {
     CHECK(nodes[1].status().raft.last_applied == Index{});
     for (int i = 0; i < 50; ++i) leader.submit("c").get();
     added.get();
-    CHECK(nodes[1].read([&](const Rows& state) { return state.rows.at(0) == row; }).get());
+    CHECK((nodes[1].read(&Rows::rows).get().at(0) == row));
 }

@@ -84,9 +84,11 @@ TEST_CASE("node_threads") {
         CHECK(error_of(replica->submit(std::string(17 << 20, 'x'))) == NodeError::refused);
         replica->submit(std::string(3'000'000, 'x'), Duration::max()).get();
     }
-    CHECK_THROWS_AS(nodes[0].read([](const Length&) { throw std::out_of_range(""); }).get(),
-                    std::out_of_range);
-    CHECK_THROWS_AS(nodes[0].read([&](const Length&) { nodes[0].wait(); }).get(), std::logic_error);
+    const auto on_the_loop = [&](const std::function<void()>& action) {
+        nodes[0].read([&action](const Length&) { action(); }).get();
+    };
+    CHECK_THROWS_AS(on_the_loop([] { throw std::out_of_range(""); }), std::out_of_range);
+    CHECK_THROWS_AS(on_the_loop([&] { nodes[0].wait(); }), std::logic_error);
     nodes[0].submit("x", [](auto) { throw std::runtime_error("in a callback"); });
     CHECK(nodes[0].submit("x").get() == 6'010'002);
 }

@@ -24,12 +24,13 @@ struct Alarm {
     std::vector<std::pair<std::uint64_t, bool>> rang;
 };
 
+bool has_rung(const Alarm& alarm) { return !alarm.rang.empty(); }
+
 }  // namespace
 
 TEST_CASE("services_timer_fires_once_at_one_command") {
     NodeTestCluster<Alarm> nodes(cluster_of(1));
     Node<Alarm>& learner = nodes[nodes.add_learner()];
-    const auto has_rung = [](const Alarm& alarm) { return !alarm.rang.empty(); };
     const std::uint64_t first = nodes[0].submit(1h).get();
     const std::uint64_t second = learner.submit(30ms).get();
     const auto rang = learner.read_when(has_rung, &Alarm::rang).get();
@@ -50,7 +51,7 @@ TEST_CASE("services_timer_stops_a_program_without_timers") {
     keeps_log.snapshot_every = 0;
     Node<Alarm> upgraded(keeps_log);
     upgraded.submit(0ms).get();
-    upgraded.read_when([](const Alarm& alarm) { return !alarm.rang.empty(); }, &Alarm::rang).get();
+    upgraded.read_when(has_rung, &Alarm::rang).get();
     Node<Earlier> earlier(joining(scratch, 2));
     const auto added = upgraded.add({{2}, own_address(2), true});
     REQUIRE(eventually([&] { return earlier.status().stopped; }));

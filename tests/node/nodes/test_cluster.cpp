@@ -253,7 +253,8 @@ TEST_CASE("test_cluster_kills_without_a_handover") {
 
     nodes.restart(stopped);
     const std::size_t killed = nodes.leader();
-    auto waiting = nodes[killed].read_when([](const Length&) { return false; }, &Length::sum);
+    bool (*const never_holds)(const Length&) = [](const Length&) { return false; };
+    auto waiting = nodes[killed].read_when(never_holds, &Length::sum);
     nodes.kill(killed);
     CHECK(error_of(std::move(waiting)) == NodeError::not_done);
     CHECK(count_in(nodes.log(), "handing over") == 1);

@@ -313,12 +313,21 @@ std::string refusal_of(std::future<T> future) {
     return {};
 }
 
+/// It prefers the read that the tests instantiate anyway.
+template <class M>
+auto read_anything(Node<M>& node) {
+    if constexpr (node::detail::IsOnDisk<M>)
+        return node.read(&M::stored);
+    else
+        return node.read(&M::sum);
+}
+
 /// Why the program does not start, or stops before it serves. Empty if it serves.
 template <class M>
 std::string fault_of(const NodeOptions& options) {
     try {
         Node<M> node(options);
-        if (!error_of(node.read([](const M&) { return 0; }))) return {};
+        if (!error_of(read_anything(node))) return {};
         REQUIRE(eventually([&] { return node.status().stopped; }));
         return node.status().fault;
     } catch (const std::exception& wrong) {
@@ -334,7 +343,7 @@ void check_contains(const std::string& text, const std::string& part) {
 template <class M>
 void fill_snapshot(Node<M>& node, const typename M::Command& command) {
     node.submit(command).get();
-    node.read([](const M&) { return 0; }).get();
+    read_anything(node).get();
     const Index applied = node.status().raft.last_applied;
     REQUIRE(eventually([&] {
         node.submit(command).get();
