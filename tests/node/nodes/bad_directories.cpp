@@ -112,7 +112,8 @@ TEST_CASE("directory_with_damaged_alarms_says_what_to_do") {
     std::ofstream(alarms) << "damage";
     CHECK_THROWS_WITH(Node<Length>(used.start), doctest::Contains("remove that file"));
     fs::remove(alarms);
-    CHECK(Node<Length>(used.start).read(&Length::sum).get() == 1);
+    Node<Length> mended(used.start);
+    CHECK(sum_of(mended) == 1);
 }
 
 TEST_CASE("directory_gets_the_alarms_once_it_can_be_written") {

@@ -103,7 +103,7 @@ TEST_CASE("call_forms_with_a_callback_keep_the_conditions_of_a_command") {
     CHECK(called_back([&](auto done) { replica.submit("ab", done, once); }).get() == 2);
     CHECK(handled([&](Handler to) { replica.submit_then("ab", to, once); }).value() == 2);
     CHECK(error_of(replica.submit("ab", {.needs_version = 2})) == NodeError::refused);
-    CHECK(replica.read(&Length::sum).get() == 2);
+    CHECK(sum_of(replica) == 2);
 }
 
 TEST_CASE("call_forms_of_operators_with_a_callback_do_what_they_say") {

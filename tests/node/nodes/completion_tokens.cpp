@@ -16,12 +16,12 @@ using namespace node_tests;
 // It has no text, whose release in another thread would look like a race to ThreadSanitizer.
 struct LookFailed {};
 
-std::size_t sum_of(const Length& length) { return length.sum; }
+std::size_t get_sum(const Length& length) { return length.sum; }
 
 #ifdef ASIO_HAS_CO_AWAIT  // Asio 1.22 has no coroutines for clang++ with libstdc++.
 asio::awaitable<void> count_letters(Node<Length>& node, std::thread::id thread) {
     auto later = async_submit(node, std::string(100, 'a'), asio::use_awaitable);
-    const std::size_t before = co_await async_read(node, sum_of, asio::use_awaitable);
+    const std::size_t before = co_await async_read(node, get_sum, asio::use_awaitable);
     const std::size_t sum = co_await std::move(later);
     CHECK((before == 3 && sum == 103 && std::this_thread::get_id() == thread));
     co_await async_submit(node, "", asio::use_awaitable);
@@ -32,7 +32,7 @@ TEST_CASE("tokens_futures_and_coroutines") {
     const Scratch scratch;
     Node<Length> node(sole_voter(scratch));
     const auto has_three = [](const Length& length) { return length.sum >= 3; };
-    auto watch = async_read_when(node, has_three, sum_of, asio::use_future);
+    auto watch = async_read_when(node, has_three, get_sum, asio::use_future);
     for (int i = 0; i < 2; ++i)
         CHECK(async_submit(node, "abc", {.key = "once"}, asio::use_future).get() == 3);
     CHECK(watch.get() == 3);

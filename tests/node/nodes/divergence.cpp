@@ -94,9 +94,9 @@ TEST_CASE("divergence_verify_after_a_restarted_replica_lost_entries") {
     for (int i = 0; i < 20; ++i) nodes[first].submit("never committed", 1ms).wait();
     nodes.stop(first);
     for (const std::size_t other : others) nodes.restart(other);
-    nodes[others[0]].read(&Length::sum).get();
+    sum_of(nodes[others[0]]);
     nodes.restart(first);
-    CHECK(nodes[first].read(&Length::sum).get() == 1);
+    CHECK(sum_of(nodes[first]) == 1);
     CHECK(nodes[first].verify().get().different.empty());
 }
 

@@ -78,7 +78,7 @@ TEST_CASE("node_threads") {
             REQUIRE(std::exchange(last, answer) < answer);
         }
     }
-    CHECK(nodes[1].read(&Length::sum).get() == 10'000);
+    CHECK(sum_of(nodes[1]) == 10'000);
     for (auto* replica : {&nodes[0], &nodes[1]}) {
         CHECK(error_of(replica->submit("")) == NodeError::threw);
         CHECK(error_of(replica->submit(std::string(17 << 20, 'x'))) == NodeError::refused);

@@ -105,7 +105,7 @@ TEST_CASE("services_key_gets_the_first_answer") {
         CHECK(node->submit("ab", {.key = "first"}).get() == 2);
         CHECK(node->submit("x", {.key = "large"}).get() == 5002);
         CHECK(error_of(node->submit("x", {.key = "empty"})) == NodeError::threw);
-        CHECK(node->read(&Length::sum).get() == 5002);
+        CHECK(sum_of(*node) == 5002);
     }
 }
 

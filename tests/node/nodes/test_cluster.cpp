@@ -180,7 +180,7 @@ TEST_CASE("test_cluster_adds_a_replica_while_another_is_in_use") {
         return count;
     });
     const std::size_t learner = nodes.add_learner(), count = client.get();
-    CHECK(nodes[learner].read(&Length::sum).get() == count);
+    CHECK(sum_of(nodes[learner]) == count);
 }
 
 TEST_CASE("test_cluster_names_a_shortage_of_descriptors") {
@@ -346,7 +346,7 @@ TEST_CASE("test_clusters_run_side_by_side") {
             CHECK(is_port_taken(nodes.options(round % 3).address));
             nodes.restart(round % 3);
         }
-        return nodes[nodes.leader()].read(&Length::sum).get();
+        return sum_of(nodes[nodes.leader()]);
     };
     std::vector<std::future<std::size_t>> sums;
     for (std::size_t sum = 0; sum < 4; ++sum)
