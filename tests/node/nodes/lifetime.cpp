@@ -123,6 +123,19 @@ TEST_CASE("node_stopped") {
     CHECK(!one.status().raft.leader);
 }
 
+volatile std::sig_atomic_t hangups = 0;
+
+TEST_CASE("own_hangup_handler_stays") {
+    const auto before = std::signal(SIGHUP, [](int) { hangups = 1; });
+    Scratch scratch;
+    NodeOptions program = sole_voter(scratch);
+    program.program = "program";
+    const Node<Length> node(program);
+    std::raise(SIGHUP);
+    CHECK(hangups == 1);
+    std::signal(SIGHUP, before);
+}
+
 TEST_CASE("node_leaves_no_descriptor_to_children") {
     auto inheritable = [] {
         int count = 0;
