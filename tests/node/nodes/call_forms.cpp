@@ -143,7 +143,8 @@ TEST_CASE("call_ends_keep_the_kind_of_an_error_and_end_once") {
         node::detail::end_in_handler<std::size_t>(
             calls[1], make,
             [&](const NodeResult<std::size_t>& result) { errors.push_back(result.error()); }, {});
-        CHECK((!calls[0].calls_back && calls[1].calls_back));
+        CHECK(!calls[0].calls_back);
+        CHECK(calls[1].calls_back);
         for (node::Call& call : calls) {
             node::detail::fail(call.ended, row.first);
             CHECK(call.has_ended());
@@ -192,7 +193,8 @@ TEST_CASE("deadline_of_a_call_is_never_early_and_does_not_overflow") {
     using node::detail::deadline_after;
     const Time before = Clock::now();
     const Time deadline = deadline_after(4s);
-    CHECK((before + 4s <= deadline && deadline <= Clock::now() + 4s));
+    CHECK((before + 4s <= deadline));
+    CHECK((deadline <= Clock::now() + 4s));
     const Time coarse = node::detail::SystemHost::coarse_now();
     CHECK((deadline_after(5s) >= coarse + 5s + node::detail::coarse_clock_lag_max));
     CHECK((deadline_after(Duration::max()) == never));

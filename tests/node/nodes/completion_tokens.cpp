@@ -23,7 +23,9 @@ asio::awaitable<void> count_letters(Node<Length>& node, std::thread::id thread) 
     auto later = async_submit(node, std::string(100, 'a'), asio::use_awaitable);
     const std::size_t before = co_await async_read(node, get_sum, asio::use_awaitable);
     const std::size_t sum = co_await std::move(later);
-    CHECK((before == 3 && sum == 103 && std::this_thread::get_id() == thread));
+    CHECK(before == 3);
+    CHECK(sum == 103);
+    CHECK((std::this_thread::get_id() == thread));
     co_await async_submit(node, "", asio::use_awaitable);
 }
 #endif

@@ -50,7 +50,8 @@ TEST_CASE("divergence_of_answers_is_reported") {
                 .get();
         REQUIRE(eventually([&] { return !nodes[2].status().divergences.empty(); }));
         const NodeDivergence found = nodes[2].status().divergences.front();
-        CHECK((!found.of_state && found.first_command < found.last_command));
+        CHECK(!found.of_state);
+        CHECK(found.first_command < found.last_command);
         CHECK(found.last_command / 1'000'000 <= last.value + 1);
         Node<Biased>& other = nodes[found.other.value - 1];
         REQUIRE(eventually([&] { return !other.status().divergences.empty(); }));
@@ -112,7 +113,8 @@ TEST_CASE("divergence_other_types_are_not_compared") {
     leader.add({{2}, own_address(2), true}).get();
     upgraded.submit("abc").get();
     CHECK(leader.verify().get().not_compared.size() == 1);
-    CHECK((leader.status().divergences.empty() && upgraded.status().divergences.empty()));
+    CHECK(leader.status().divergences.empty());
+    CHECK(upgraded.status().divergences.empty());
 }
 
 TEST_CASE("divergence_digest_ignores_what_may_differ") {

@@ -232,7 +232,8 @@ TEST_CASE("timers_of_a_database_fire_once") {
         const int done = node.read(&Jobs::done).get();
         // Each timer has an entry, and a rebuild repeats the earlier timers on an empty database.
         const auto entries = static_cast<int>(node.status().raft.last_log_index.value);
-        CHECK((done >= before && done < entries));
+        CHECK(done >= before);
+        CHECK(done < entries);
         CHECK(machine.timers_store_position == (warnings == 0));
         CHECK(node.read([&](const JobsOnDisk& jobs) { return jobs.done - *jobs.timers; }).get() ==
               (is_rebuilt ? 0 : before));

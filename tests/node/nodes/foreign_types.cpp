@@ -18,7 +18,8 @@ TEST_CASE("foreign_types_as_members") {
 
     Shelf shelf{{{"jam"}, {""}}, std::make_unique<Label>(Label{"tea"})};
     const Shelf copy = node::from_bytes<Shelf>(node::to_bytes(shelf)).value();
-    REQUIRE((copy.labels.size() == 2 && copy.chosen));
+    REQUIRE(copy.labels.size() == 2);
+    REQUIRE(copy.chosen);
     CHECK(copy.labels[0].text + copy.labels[1].text + copy.chosen->text == "jamtea");
 
     using node::detail::ShapeBuilder, node::detail::ShapePart;

@@ -147,7 +147,9 @@ TEST_CASE("kept_answers_are_awaited_once_from_a_silent_peer") {
     asker.table.put("key", "");
     const node::Answer gone = asker.table.answer_to_retry("key");
     asker.exchange.ask_for(gone);
-    CHECK((!asker.advance() && !asker.advance(999ms) && asker.advance(1ms)));
+    CHECK(!asker.advance());
+    CHECK(!asker.advance(999ms));
+    CHECK(asker.advance(1ms));
     asker.advance();
     asker.exchange.ask_for(gone);
     CHECK((asker.advance() || asker.advance()));
@@ -170,7 +172,8 @@ TEST_CASE("kept_answers_arrive_in_parts") {
     asker.advance(250ms);
     std::size_t requests = 0;
     for (; !asker.sent.empty(); asker.advance(), ++requests) asker.hear_from(peer);
-    CHECK((requests > 10 && requests < 20));
+    CHECK(requests > 10);
+    CHECK(requests < 20);
     std::vector<node::detail::KeyUse> missing;
     asker.table.list_missing(0, count, missing);
     CHECK(missing.empty());

@@ -185,9 +185,13 @@ TEST_CASE("mailbox") {
     int woken = 0;
     node::Mailbox<int> mailbox([&] { ++woken; });
     for (int round = 1; round <= 2; ++round) {
-        CHECK((mailbox.put(1) && mailbox.put(2) && woken == round));
+        CHECK(mailbox.put(1));
+        CHECK(mailbox.put(2));
+        CHECK(woken == round);
         CHECK((mailbox.take() == std::vector{1, 2}));
     }
     mailbox.close();
-    CHECK((!mailbox.put(3) && mailbox.take().empty() && woken == 2));
+    CHECK(!mailbox.put(3));
+    CHECK(mailbox.take().empty());
+    CHECK(woken == 2);
 }

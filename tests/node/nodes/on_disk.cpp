@@ -74,7 +74,8 @@ TEST_CASE("on_disk_restart_applies_what_follows_the_position") {
     CHECK(written.restart() == 2);
     written.drop_last_lines(written.words.size() - 1);  // It is behind the snapshot now.
     const int after_snapshot = written.restart();
-    CHECK((after_snapshot >= 3 && after_snapshot < static_cast<int>(written.words.size()) - 1));
+    CHECK(after_snapshot >= 3);
+    CHECK(after_snapshot < static_cast<int>(written.words.size()) - 1);
     fs::remove_all(written.journal.parent_path());
     CHECK(written.restart() == after_snapshot);
     std::ofstream(written.first.directory + "/state.incomplete").flush();

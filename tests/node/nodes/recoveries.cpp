@@ -64,7 +64,8 @@ TEST_CASE("recovery_skips_indexes_and_terms") {
     SUBCASE("as the operator says") { text = old.restore(gap_min = gap_max = 70); }
     const LogPosition first = old.restored_position();
     const std::uint64_t gap = first.term.value - old.last.term.value - 1;
-    CHECK((gap >= gap_min && gap <= gap_max));
+    CHECK(gap >= gap_min);
+    CHECK(gap <= gap_max);
     CHECK(first.index.value > gap);
     CHECK(has(text, fmt::format("above {}000000: {} entries", first.index.value + 1, gap).c_str()));
     CHECK(has(old.restore(1'000'000'000'001), "--index-gap takes"));

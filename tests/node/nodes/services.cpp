@@ -35,7 +35,9 @@ TEST_CASE("services_timer_fires_once_at_one_command") {
     const std::uint64_t second = learner.submit(30ms).get();
     const auto rang = learner.read_when(has_rung, &Alarm::rang).get();
     REQUIRE(rang.size() == 1);
-    CHECK((first < second && second < rang[0].first && rang[0].second));
+    CHECK(first < second);
+    CHECK(second < rang[0].first);
+    CHECK(rang[0].second);
     nodes[0].submit(1h).get();
     CHECK(nodes[0].read(&Alarm::rang).get() == rang);
 }
@@ -116,13 +118,16 @@ TEST_CASE("services_key_table_is_bounded") {
         if (has_room) table.add(key, {std::string(bytes, 'a')});
         return has_room;
     };
-    CHECK((add("a", 1h) && add("b", 1h + 30s)));
+    CHECK(add("a", 1h));
+    CHECK(add("b", 1h + 30s));
     CHECK(!add("c", 1h + 59s));
     CHECK(!add("c", 0s));  // The clock steps back.
     CHECK(add("c", 1s, 20 << 20));
-    CHECK((!table.find("a") && table.find("b")));
+    CHECK(!table.find("a"));
+    CHECK(table.find("b"));
     CHECK(add("d", 1min, 20 << 20));
-    CHECK((table.find("c")->is_gone && !table.find("d")->is_gone));
+    CHECK(table.find("c")->is_gone);
+    CHECK(!table.find("d")->is_gone);
 }
 
 TEST_CASE("services_wait_for_the_cluster_version") {
@@ -135,7 +140,8 @@ TEST_CASE("services_wait_for_the_cluster_version") {
     auto after = node.submit("c");
     CHECK(error_of(node.verify()) == NodeError::not_done);
     CHECK_THROWS_WITH(keyed.get(), doctest::Contains("cluster version 3"));
-    CHECK((before.get() == 1 && after.get() == 2));
+    CHECK(before.get() == 1);
+    CHECK(after.get() == 2);
 }
 
 TEST_CASE("services_leader_work_follows_the_leader") {

@@ -323,7 +323,8 @@ TEST_CASE("test_cluster_runs_a_machine_that_cannot_be_moved") {
     CHECK(nodes[learner].submit(1).get() == 103);
     const std::vector<Member> members = nodes[learner].status().membership.members;
     REQUIRE(members.size() == 3);
-    CHECK((!members[voter].learner && members[learner].learner));
+    CHECK(!members[voter].learner);
+    CHECK(members[learner].learner);
 }
 
 TEST_CASE("test_cluster_delays_both_directions") {
