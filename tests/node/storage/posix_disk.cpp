@@ -133,6 +133,11 @@ TEST_CASE("real_file_is_emptied_only_if_it_is_deleted") {
     CHECK(fs::file_size(link) == size);
 }
 
+TEST_CASE("storage_lock_error") {
+    Scratch scratch;
+    CHECK_THROWS_AS(File(scratch.path, O_PATH).lock(), DiskError);  // It is not "in use".
+}
+
 TEST_CASE("real_directory_stays_locked_without_its_lock_file") {
     using little_raft::node::DirectoryLock;
     Scratch scratch;

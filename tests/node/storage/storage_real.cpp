@@ -1,14 +1,17 @@
-// The log's second format on a real disk: its checksum, reused and packed segments, direct appends.
+// DiskStorage on a real disk: the kit's contract, damage to each byte, files that are missing or
+// another replica's, reused and packed segments, and direct appends.
 //
 // Group: node
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/uio.h>
 
 #include <thread>
 
+#include "little_raft/node/cluster/recovery.hpp"
 #include "little_raft/node/storage/storage.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/subject.hpp"
@@ -41,6 +44,7 @@ struct Log {
     }
     void add(std::size_t bytes) {
         ++last;
+        storage.save_vote({1}, ReplicaId{2});
         storage.append({last}, {{{1}, Put{last, std::string(bytes, 'x')}}});
     }
     void append(std::uint64_t count, std::size_t bytes) {
@@ -58,6 +62,8 @@ struct Log {
 
 /// A batch with so many bytes fills most of a block, so its segment is not packed.
 constexpr std::size_t large = 3500;
+/// In the first format, a segment of `short_segment` bytes takes three batches with `tiny` bytes.
+constexpr std::size_t tiny = 4, short_segment = 100;
 
 Files files_in(const std::string& directory, std::string_view prefix = "") {
     Files files;
@@ -73,25 +79,72 @@ std::uint64_t bytes_in(const Files& files) {
     return sum;
 }
 
-/// The last index and the warnings of a start on these files, or "refused".
-std::string start_on(const Files& files) {
+/// The last index and the warnings of a start on these files, or "refused". A log that starts must
+/// take a further entry. A log that is refused must be left alone.
+std::string start_on(const Files& files, std::uint64_t segment_bytes = 4 * block) {
     Scratch scratch;
     for (const auto& [name, bytes] : files)
         File(scratch.path + "/" + name, O_WRONLY | O_CREAT).write(bytes);
+    std::uint64_t last = 0;
+    bool has_warned = false;
     try {
-        const Log log(scratch.path);
-        return std::to_string(log.last) + (log.warnings.empty() ? "" : " with a warning");
+        Log log(scratch.path, segment_bytes);
+        last = log.last;
+        has_warned = !log.warnings.empty();
+        log.append(1, tiny);
     } catch (const DiskError& error) {
         CHECK(std::string(error.what()).find(scratch.path) != std::string::npos);
         CHECK((files_in(scratch.path) == files));
         return "refused";
     }
+    CHECK(Log(scratch.path, segment_bytes).last == last + 1);
+    return std::to_string(last) + (has_warned ? " with a warning" : "");
+}
+
+/// How many entries a start finds in these short segments. -1: they are refused.
+int entries_of(const Files& files) {
+    const std::string outcome = start_on(files, short_segment);
+    return outcome == "refused" ? -1 : std::stoi(outcome);
 }
 
 Files flipped(Files files, const std::string& name, std::size_t at) {
-    files.at(name).at(at) ^= 1;
+    char& byte = files.at(name).at(at);
+    byte = static_cast<char>(byte ^ 1 << at % 8);
     return files;
 }
+
+void check_contract(StorageOptions options, std::size_t rounds) {
+    Scratch scratch;
+    const auto open = [&](const fs::path& place) {
+        options.directory = place;
+        return std::make_unique<Storage>(options, [] {});
+    };
+    const auto check = testing::check_storage<TextTest<Membership>>(
+        open, {{.seed = options.segment_bytes, .rounds = rounds, .length = 12}, scratch.path});
+    CHECK_MESSAGE(check.passed, check.text);
+}
+
+/// Six batches in two segments, and a snapshot.
+struct Small {
+    Files early, crashed, stopped;
+    std::size_t last_begins, last_ends;
+
+    Small() {
+        Scratch scratch;
+        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        early = files_in(scratch.path);
+        log->storage.save_snapshot({{{1}, {1}}, SharedBytes(std::string("text"))});
+        log->append(6, tiny);
+        crashed = files_in(scratch.path);
+        log.reset();
+        stopped = files_in(scratch.path);
+        last_ends = stopped.at("raft.2").size();
+        last_begins = last_ends / 3 * 2;
+        REQUIRE(!stopped.contains("raft.3"));
+        REQUIRE(entries_of(crashed) == 6);
+        REQUIRE(entries_of(stopped) == 6);
+    }
+};
 
 /// Entries 9 to 12 are in raft.4. Entries 13 and 14 are in raft.5, which has been raft.3 before.
 Files crashed_in_reused_segment() {
@@ -160,38 +213,204 @@ bool forbid(std::uint32_t call, std::uint32_t error) {
 
 }  // namespace
 
-TEST_CASE("log_crc32c") {
-    namespace crc = node::detail::crc;
-    using node::detail::crc32c;
-    CHECK(crc32c("123456789") == 0xe3069283);
-    CHECK(crc32c(std::string(32, '\0')) == 0x8a9136aa);
-    CHECK(crc32c("6789", crc32c("12345")) == 0xe3069283);
-    testing::Random random(1);
-    std::string bytes(7 * crc::lane_bytes, '\0');
-    for (char& byte : bytes) byte = static_cast<char>(random.next());
-    std::uint32_t bit_by_bit = UINT32_MAX;
-    for (std::size_t size = 0; size + 1 < bytes.size(); ++size) {
-        const std::string_view unaligned = std::string_view(bytes).substr(1, size);
-        REQUIRE(crc32c(unaligned) == ~bit_by_bit);
-        REQUIRE(crc::update_by_tables(UINT32_MAX, unaligned) == bit_by_bit);
-        bit_by_bit ^= static_cast<unsigned char>(bytes[1 + size]);
-        for (int bit = 0; bit < 8; ++bit)
-            bit_by_bit = bit_by_bit >> 1 ^ (bit_by_bit & 1) * 0x82f63b78;
+TEST_CASE("storage_contract") {
+    for (const std::uint64_t bytes : {1u, 300u, 1'000'000u})
+        check_contract({.directory = {}, .id = {1}, .on_event = {}, .segment_bytes = bytes},
+                       /*rounds=*/10);
+}
+
+TEST_CASE("storage_each_byte") {
+    const Small small;
+    for (const auto& [name, bytes] : small.stopped)
+        for (std::size_t at = 0; at < bytes.size(); ++at) {
+            CHECK(entries_of(flipped(small.stopped, name, at)) == -1);
+            Files cut = small.stopped;
+            cut[name].resize(at);
+            CHECK(entries_of(cut) == -1);
+        }
+    for (const char* name : {"raft.1", "raft.2"})
+        for (std::size_t at = 0; at < small.last_ends; ++at) {
+            bool may_be_torn = name == std::string("raft.2") && at >= small.last_begins;
+            CHECK(entries_of(flipped(small.crashed, name, at)) == (may_be_torn ? 5 : -1));
+        }
+}
+
+TEST_CASE("storage_torn") {
+    const Small small;
+    for (std::size_t at = small.last_begins + 9; at < small.last_ends; ++at) {
+        Files cut = small.crashed, front = cut, back = cut;
+        cut["raft.2"].resize(at);
+        std::fill(&front["raft.2"][at], &front["raft.2"][small.last_ends], '\0');
+        std::fill(&back["raft.2"][small.last_begins], &back["raft.2"][at], '\0');
+        for (const Files* torn : {&cut, &front, &back}) CHECK(entries_of(*torn) == 5);
     }
 }
 
-TEST_CASE("log_second_format_keeps_the_contract") {
-    for (const std::uint64_t segment_bytes : {std::uint64_t{1}, 3 * block, 1000 * block}) {
-        Scratch scratch;
-        auto open = [&](const fs::path& place) {
-            StorageOptions options{place, {1}, "test", {}, {}, segment_bytes};
-            options.cluster_version_of_log_blocks = 1;
-            return std::make_unique<Storage>(options, [] {});
-        };
-        auto check = testing::check_storage<TextTest<Membership>>(
-            open, {{.seed = segment_bytes, .rounds = 3, .length = 12}, scratch.path});
-        CHECK_MESSAGE(check.passed, check.text);
+TEST_CASE("storage_lost_tail") {
+    const Small small;
+    for (std::size_t at = 0; at < small.last_begins; ++at) {
+        Files cut = small.crashed, zeroed = cut;
+        cut["raft.2"].resize(at);
+        std::fill(&zeroed["raft.2"][at], &zeroed["raft.2"][small.last_ends], '\0');
+        for (const Files* damaged : {&cut, &zeroed}) CHECK(entries_of(*damaged) == -1);
     }
+    // What tells that is not synced, so a crash may leave anything in it.
+    for (std::size_t at = 0; at < small.crashed.at("synced").size(); ++at)
+        CHECK(entries_of(flipped(small.crashed, "synced", at)) == 6);
+}
+
+TEST_CASE("storage_directory_gone") {
+    for (std::uint64_t segment_bytes : {1u, 1000u})
+        for (const std::string how : {"deleted", "moved", "replaced by a copy"}) {
+            Scratch scratch;
+            const std::string directory = scratch.path + "/data", away = scratch.path + "/away";
+            Log log(directory, segment_bytes);
+            log.append(1, tiny);
+            fs::rename(directory, away);
+            if (how == "deleted") fs::remove_all(away);
+            if (how == "replaced by a copy") fs::copy(away, directory);
+            CHECK_THROWS_AS(log.append(1, tiny), DiskError);
+            CHECK(log.storage.error().find("was deleted, moved or replaced") != std::string::npos);
+        }
+}
+
+TEST_CASE("storage_file_gone") {
+    for (const std::string name :
+         {"raft.1", "raft.2", "raft.index", "replica", "snapshot", "lock"}) {
+        Scratch scratch;
+        Log(scratch.path, short_segment).storage.write_snapshot({});
+        Log(scratch.path, short_segment).append(4, tiny);
+        Log log(scratch.path, short_segment);  // Its first sync checks all files.
+        REQUIRE(fs::remove(scratch.path + "/" + name));
+        CHECK_THROWS_AS(log.append(1, tiny), DiskError);
+    }
+}
+
+TEST_CASE("storage_without_descriptors") {
+    for (int spare = 0; spare <= 2; ++spare) {
+        CAPTURE(spare);
+        Scratch scratch;
+        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        log->append(6, tiny);
+        rlimit usual{};
+        getrlimit(RLIMIT_NOFILE, &usual);
+        const rlimit few{64, usual.rlim_max};
+        REQUIRE(setrlimit(RLIMIT_NOFILE, &few) == 0);
+        std::deque<File> taken;
+        while (node::detail::unless_short_of_descriptors(
+            [&] { taken.emplace_back("/dev/null", O_RDONLY); }))
+            continue;
+        for (int i = 0; i < spare; ++i) taken.pop_back();
+
+        log->storage.save_session(7);
+        log->storage.compact({{1}, {5}});
+        log->append(6, tiny);
+        log->storage.save_mark(true);  // This waits for descriptors.
+        taken.clear();
+        setrlimit(RLIMIT_NOFILE, &usual);
+        log->append(1, tiny);
+        CHECK(!files_in(scratch.path).contains("raft.1"));
+        log.emplace(scratch.path, short_segment);
+        CHECK(log->found.entries.size() == 8);
+        CHECK(log->storage.session() == 7);
+    }
+}
+
+TEST_CASE("storage_removes_a_half_written_snapshot") {
+    Scratch scratch;
+    Log{scratch.path};
+    File(scratch.path + "/snapshot.new", O_WRONLY | O_CREAT).write("half");
+    Log{scratch.path};
+    CHECK(!files_in(scratch.path).contains("snapshot.new"));
+}
+
+TEST_CASE("storage_leaves_a_replaced_snapshot_to_its_readers") {
+    Scratch scratch;
+    const std::string large(3 * node::detail::disk_step_bytes, 'a');
+    Log log(scratch.path, short_segment);
+    log.storage.write_snapshot({{{1}, {1}}, SharedBytes(large)});
+    const File copying(scratch.path + "/snapshot", O_RDONLY);
+    log.storage.write_snapshot({{{1}, {2}}, SharedBytes(large)});
+    CHECK(copying.size() > large.size());
+}
+
+TEST_CASE("storage_wrong_files") {
+    const Small small, other;
+    for (const char* name : {"raft.1", "raft.2", "raft.index", "replica"}) {
+        Files files = small.stopped;
+        files.erase(name);
+        CHECK(entries_of(files) == -1);
+        files[name] = other.stopped.at(name);
+        CHECK(entries_of(files) == -1);
+    }
+    Files swapped = small.stopped, stale = small.stopped, gap = small.crashed;
+    std::swap(swapped["raft.1"], swapped["raft.2"]);
+    stale["raft.index"] = small.early.at("raft.index");
+    gap["raft.2"].erase(0, small.last_ends / 3);
+    for (const Files* wrong : {&swapped, &stale, &gap}) CHECK(entries_of(*wrong) == -1);
+}
+
+TEST_CASE("storage_bounded") {
+    Scratch scratch;
+    std::optional<Log> log(std::in_place, scratch.path, 500U);
+    CHECK_THROWS_AS(Log{scratch.path}, DiskError);
+    for (std::uint64_t index = 1; index <= 500; ++index) {
+        if (index % 20 == 0) log->storage.compact({{1}, {index - 10}});
+        log->append(1, tiny);
+        REQUIRE(files_in(scratch.path).size() <= 4 + 4);  // Four are segments.
+    }
+    log.reset();
+    CHECK(Log(scratch.path).found.entries.size() == 10);
+}
+
+/// A replica's own snapshot and its leader's reach the disk in either order.
+TEST_CASE("snapshot_overtaken") {
+    Scratch scratch;
+    Storage storage({scratch.path}, [] {});
+    auto at = [](std::uint64_t index) { return Storage::Snapshot{{{1}, {index}}, {}, {}}; };
+    auto synced_index = [&] {
+        storage.sync_and_wait();
+        return storage.snapshot().value().last_included.index.value;
+    };
+    storage.save_snapshot(at(20));
+    CHECK(synced_index() == 20);
+    storage.write_snapshot(at(10));
+    CHECK(synced_index() == 20);
+    storage.save_snapshot(at(30));
+    storage.write_snapshot(at(40));
+    CHECK(synced_index() == 40);
+}
+
+TEST_CASE("recovery_skips_overruled_entries") {
+    struct Counts {
+        int applied = 0;
+        void set_snapshot(const Storage::Snapshot&) {}
+        void apply_transition(const Put&) { ++applied; }
+    };
+    for (std::uint64_t term : {1u, 2u}) {
+        Scratch scratch;
+        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        // A crash came between a leader's snapshot and the cut of the log.
+        log->storage.save_snapshot({{{term}, {2}}, {}});
+        log->append(5, tiny);
+        log.reset();
+        Counts counts;
+        Storage again({.directory = scratch.path, .id = {1}, .on_event = {}}, [] {});
+        replay(again, counts);
+        CHECK(counts.applied == (term == 1 ? 3 : 0));
+    }
+}
+
+// ----- The second format -------------------------------------------------------------------------
+
+TEST_CASE("log_second_format_keeps_the_contract") {
+    for (const std::uint64_t bytes : {std::uint64_t{1}, 3 * block, 1000 * block})
+        check_contract({.directory = {},
+                        .id = {1},
+                        .on_event = {},
+                        .segment_bytes = bytes,
+                        .cluster_version_of_log_blocks = 1},
+                       /*rounds=*/3);
 }
 
 TEST_CASE("log_second_format_waits_for_its_cluster_version") {
@@ -299,6 +518,8 @@ TEST_CASE("log_of_small_batches_is_packed") {
     log.append(1, 10);
     CHECK(files_in(scratch.path, "raft.").size() == 2);
 }
+
+// ----- Direct appends ----------------------------------------------------------------------------
 
 TEST_CASE("log_appends_directly_where_the_system_can") {
     ScratchOnDisk scratch;

@@ -1,24 +1,29 @@
-// Large snapshots pass through the page cache, and what comes back from the disk is checked.
+// Snapshots and checkpoints on a real disk: how much of the page cache they take, that what comes
+// back from the disk is checked, which checkpoints are accepted, and which are removed.
 //
 // Group: node
+#include <fstream>
 #include <set>
 
-#include "little_raft/node/storage/snapshot_draft.hpp"
+#include "little_raft/node/storage/checkpoint_files.hpp"
+#include "little_raft/node/storage/snapshot_file.hpp"
+#include "little_raft/node/storage/snapshot_store.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 
 namespace {
 
-using little_raft::node::detail::disk_step_bytes;
+using namespace little_raft;
+using namespace little_raft::node;
+using namespace little_raft::node::detail;
+namespace fs = std::filesystem;
 
 /// Counts the pages that Linux would keep of its one file.
-struct CachingDisk : little_raft::node::detail::PosixDisk {
+struct CachingDisk : PosixDisk {
     static constexpr std::uint64_t page_bytes = 4096;
     static inline std::set<std::uint64_t> cached_pages, dirty_pages;
     static inline std::uint64_t peak_bytes = 0, bytes_from_disk = 0;
 
-    static little_raft::node::detail::Tuning tuning() {
-        return {.cached_snapshot_bytes = disk_step_bytes};
-    }
+    static Tuning tuning() { return {.cached_snapshot_bytes = disk_step_bytes}; }
     static void clear_cache() {
         cached_pages.clear();
         peak_bytes = bytes_from_disk = 0;
@@ -32,8 +37,8 @@ struct CachingDisk : little_raft::node::detail::PosixDisk {
         return (pages.size() - before) * page_bytes;
     }
 
-    struct File : little_raft::node::File {
-        using Base = little_raft::node::File;
+    struct File : node::File {
+        using Base = node::File;
         using Base::Base;
 
         std::size_t read(std::uint64_t offset, std::span<char> into) const {
@@ -61,16 +66,14 @@ struct CachingDisk : little_raft::node::detail::PosixDisk {
 };
 
 struct DraftFile {
-    using Config = little_raft::Membership;
-    using Reader = little_raft::node::detail::SnapshotReader<Config, CachingDisk>;
+    using Reader = SnapshotReader<Membership, CachingDisk>;
     /// Such pieces end anywhere within pages and steps.
     static constexpr std::size_t piece_bytes = 999'983;
 
     DraftFile() { CachingDisk::clear_cache(); }
 
     static auto open(const std::string& path) {
-        return little_raft::node::detail::open_checked<Config, CachingDisk>(
-            path, little_raft::node::detail::SnapshotCheck::own_file);
+        return open_checked<Membership, CachingDisk>(path, SnapshotCheck::own_file);
     }
     void read_all() const {
         Reader reader(draft.finished());
@@ -82,14 +85,52 @@ struct DraftFile {
     }
     /// Behind the draft's back, so many bytes before the end of its file.
     void damage(std::uint64_t before_end, std::string_view bytes) const {
-        little_raft::node::File file(path + ".new", O_WRONLY);
+        node::File file(path + ".new", O_WRONLY);
         file.seek(file.size() - before_end);
         file.write(bytes);
     }
 
     Scratch scratch;
     std::string path = scratch.path + "/snapshot";
-    little_raft::node::detail::SnapshotDraft<Config, CachingDisk> draft{path, {{{1}, {1}}}};
+    SnapshotDraft<Membership, CachingDisk> draft{path, {{{1}, {1}}}};
+};
+
+struct FailingDisk : PosixDisk {
+    static inline bool fails_after_rename = false, has_renamed = false;
+
+    struct File : node::File {
+        using node::File::File;
+        void sync() {
+            if (fails_after_rename && has_renamed) throw DiskError::of_code("cannot sync", ENOSPC);
+            node::File::sync();
+        }
+    };
+    static void rename(const std::string& from, const std::string& to) {
+        PosixDisk::rename(from, to);
+        has_renamed = true;
+    }
+};
+
+struct CheckpointStore {
+    explicit CheckpointStore(const std::string& path) : directory(path) { snapshots.open({}); }
+
+    /// Returns the checkpoint's directory.
+    std::string save(std::uint64_t index) {
+        FailingDisk::has_renamed = false;
+        const auto name = snapshots.reserve_checkpoint();
+        std::string path = directory + "/" + *name;
+        fs::create_directory(path);
+        std::ofstream(path + "/table") << index;
+        const auto draft = snapshots.begin_own({{{1}, {index}}});
+        draft->set_checkpoint(name, seal_checkpoint<FailingDisk>(path, nullptr, ignore_bytes));
+        draft->finish();
+        snapshots.install(*draft);
+        return path;
+    }
+
+    std::string directory;
+    BasicDirectoryLock<FailingDisk> lock{directory};
+    SnapshotStore<Membership, FailingDisk> snapshots{directory, lock};
 };
 
 }  // namespace
@@ -182,6 +223,100 @@ TEST_CASE("snapshot_files_get_no_checksum_for_what_the_disk_has_changed") {
         file.draft.write(2 * DraftFile::piece_bytes - 5, "right");
     }
     CHECK_THROWS_WITH_AS(file.draft.finish(), doctest::Contains("snapshot.new differs from what"),
-                         little_raft::node::DiskError);
+                         DiskError);
     CHECK(!file.draft.finished());
+}
+
+// ----- Checkpoints -------------------------------------------------------------------------------
+
+TEST_CASE("checkpoints_both_stay_if_the_rename_may_be_lost") {
+    Scratch scratch;
+    {
+        CheckpointStore store(scratch.path);
+        const std::string old = store.save(1);
+        FailingDisk::fails_after_rename = true;
+        CHECK_THROWS_WITH(store.save(2), doctest::Contains("cannot sync"));
+        FailingDisk::fails_after_rename = false;
+        store.snapshots.remove_unused_checkpoints();
+        CHECK(fs::exists(old));
+    }
+    CHECK(CheckpointStore(scratch.path).snapshots.latest()->head().last_included.index.value == 2);
+}
+
+TEST_CASE("checkpoints_that_read_differently_are_not_confirmed") {
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    const std::string path = store.save(1);
+    const auto confirm = [&] {
+        confirm_checkpoint<FailingDisk>(path, store.snapshots.latest()->head().checkpoint.files);
+    };
+    CHECK_NOTHROW(confirm());
+    std::ofstream(path + "/table") << 2;
+    CHECK_THROWS_WITH(confirm(), doctest::Contains("table reads differently"));
+}
+
+TEST_CASE("checkpoints_of_an_operator_stay") {
+    Scratch scratch;
+    const auto make = [&](const char* name) {
+        fs::create_directory(scratch.path + name);
+        return scratch.path + name;
+    };
+    const std::string copy = make("/checkpoint-before-upgrade"),
+                      dated = make("/checkpoint-20240101"),
+                      unfinished = make("/checkpoint-0123456789abcdef.tmp");
+    CheckpointStore(scratch.path).snapshots.remove_leftovers();
+    CHECK(fs::exists(copy));
+    CHECK(fs::exists(dated));
+    CHECK(!fs::exists(unfinished));
+}
+
+TEST_CASE("checkpoints_are_directories_of_files") {
+    Scratch scratch;
+    const std::string path = scratch.path + "/checkpoint";
+    const auto seal = [&] { seal_checkpoint<FailingDisk>(path, nullptr, ignore_bytes); };
+    CHECK_THROWS_WITH(seal(), doctest::Contains("checkpoint() has not made"));
+    fs::create_directories(path + "/tables");
+    CHECK_THROWS_WITH(seal(), doctest::Contains("a checkpoint consists of files"));
+}
+
+TEST_CASE("checkpoints_do_not_read_linked_files_again") {
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    const std::string last = store.save(1), next = scratch.path + "/next";
+    fs::create_directory(next);
+    std::uint64_t bytes_read = 0;
+    const auto seal = [&] {
+        return seal_checkpoint<FailingDisk>(next, store.snapshots.latest().get(),
+                                            [&](std::uint64_t count) { bytes_read += count; });
+    };
+    const std::string known = store.snapshots.latest()->head().checkpoint.files.at(0).sha256;
+    fs::create_hard_link(last + "/table", next + "/table");
+    CHECK(seal().at(0).sha256 == known);
+    CHECK(bytes_read == 0);
+
+    fs::remove(next + "/table");
+    std::ofstream(next + "/table") << 2;
+    CHECK(seal().at(0).sha256 != known);
+    CHECK(bytes_read == 1);
+}
+
+TEST_CASE("checkpoints_with_a_missing_file_are_damaged") {
+    Scratch scratch;
+    fs::remove(CheckpointStore(scratch.path).save(1) + "/table");
+    const SnapshotFile<Membership, FailingDisk> snapshot(scratch.path + "/snapshot");
+    CHECK_THROWS_WITH(snapshot.read(), doctest::Contains("table is missing"));
+}
+
+TEST_CASE("checkpoints_are_not_unpacked_outside_their_directory") {
+    Scratch scratch;
+    CheckpointStore store(scratch.path);
+    store.save(1);
+    const std::string target = scratch.path + "/state";
+    fs::create_directory(target);
+    for (const CheckpointFile& file : {CheckpointFile{"../table", 1}, {"", 1}, {"table", 2}})
+        CHECK_THROWS_WITH(
+            unpack_checkpoint<FailingDisk>(store.snapshots.latest(), {file}, target, ignore_bytes),
+            doctest::Contains("is damaged"));
+    CHECK(fs::is_empty(target));
+    CHECK(!fs::exists(scratch.path + "/table"));
 }
