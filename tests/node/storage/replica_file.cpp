@@ -1,10 +1,9 @@
 // The file `replica`: each fact reaches the disk, and does so before whatever depends on it.
-#include "tests/node/fixtures/simulated_process.hpp"
+#include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
 
-using namespace part_tests;
-using Stored = DrivenMachine::Machine::Storage;
+using namespace storage_tests;
 
 struct Fact {
     const char* name;
@@ -32,24 +31,22 @@ const Fact facts[] = {
      [](const Stored& in) { return in.forgotten().has_value(); },
      [](const Stored& in) { return in.is_forgotten_durable(); }}};
 
-struct Site {
+struct Site : Directory {
     Site() {
-        process.volume.appends = simulation::Volume::Appends::direct_on_loop;
-        open();
-    }
-
-    void open(std::uint64_t id = 1) {
-        StorageOptions options{.directory = "/data", .id = {id}, .on_event = {}};
         options.cluster_version_max = 2;
         options.cluster_version_of_log_blocks = first_cluster_version;
-        storage.emplace(options, [] {});
-        storage->enable_direct_appends();
+        open_as(1);
+    }
+
+    void open_as(std::uint64_t id) {
+        options.id = {id};
+        open().enable_direct_appends();
     }
     void lose_power() {
         process.crash(/*loses_power=*/true);
         storage.reset();
         process.restart();
-        open();
+        open_as(1);
     }
 
     /// It returns as soon as the sync has ended.
@@ -66,8 +63,6 @@ struct Site {
         storage->install(*draft);
     }
 
-    SimulatedProcess process;
-    std::optional<Stored> storage;
     std::uint64_t term = 0;
 };
 
@@ -113,10 +108,38 @@ TEST_CASE("replica_file_takes_only_the_identity_of_a_recovery") {
 TEST_CASE("replica_file_passes_to_another_replica_only_without_promises") {
     Site site;
     site.storage->save_session(7);
-    site.open(/*id=*/2);
+    site.open_as(2);
     CHECK(site.storage->session() == 0);
     SUBCASE("a vote") { site.save_vote(); }
     SUBCASE("a bootstrap mark") { site.storage->save_mark(true); }
     SUBCASE("a snapshot") { site.install_snapshot(); }
-    CHECK_THROWS_WITH(site.open(/*id=*/3), doctest::Contains("belongs to replica 2"));
+    CHECK_THROWS_WITH(site.open_as(3), doctest::Contains("belongs to replica 2"));
+}
+
+TEST_CASE("replica_file_has_the_oldest_format_that_is_safe") {
+    Directory directory;
+    for (const bool has_forgotten : {false, true})
+        for (const std::uint64_t version : {1U, 2U}) {
+            Origin origin{};
+            origin.cluster_version = version;
+            if (has_forgotten) origin.forgotten = Acknowledgement{{1}, {3}, {2}};
+            origin.write_to<SimulatedDisk>("/data");
+            CHECK(bytes_at(directory.process.volume, "/data/replica")
+                      .starts_with(
+                          fmt::format("little_raft replica {}\n", has_forgotten ? 3 : version)));
+            CHECK(to_bytes(Origin::read_from<SimulatedDisk>("/data").value()) == to_bytes(origin));
+
+            directory.process.volume.faults.opens_without_descriptor = 1;
+            CHECK(contains(directory.refusal(), "cannot open"));
+            directory.process.volume.faults.opens_without_descriptor = 1;
+            CHECK(contains(disk_error_of([] { Origin::read_from<SimulatedDisk>("/data"); }),
+                           "cannot open"));
+        }
+}
+
+TEST_CASE("replica_file_keeps_a_lost_acknowledgement_when_it_learns_its_identity") {
+    Directory directory;
+    directory.open().save_forgotten({});
+    directory.storage->save_identity("ours");
+    CHECK(directory.open().forgotten().has_value());
 }

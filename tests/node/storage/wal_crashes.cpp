@@ -2,11 +2,7 @@
 // changes its format, reuses and packs segments, and appends in each of the three ways.
 //
 // Group: node
-#include "little_raft/node/storage/storage.hpp"
-#include "little_raft/node/testing/simulated_disk.hpp"
-#include "little_raft/node/testing/wires.hpp"
-#include "tests/node/fixtures/scratch.hpp"
-#include "tests/node/fixtures/subject.hpp"
+#include "tests/node/fixtures/stored_files.hpp"
 
 #if defined(BLOCK_SIZE) || defined(TMPFS_MAGIC)
 #error "The storage defines macros of the system whose names users' programs may have."
@@ -14,47 +10,36 @@
 
 namespace {
 
-using namespace little_raft;
-using namespace little_raft::node;
-using namespace node::detail::simulation;
-using Storage = DiskStorage<Put, Membership, SimulatedDisk>;
+using namespace storage_tests;
 
 constexpr std::uint64_t entries = 44;
 constexpr Volume::Appends ways[] = {Volume::Appends::through_cache, Volume::Appends::direct_in_job,
                                     Volume::Appends::direct_on_loop};
 
 /// The large commands leave their segments as they are, and the small commands get them packed.
-Put command_at(std::uint64_t index) {
-    return {index, std::string(index / 12 % 2 == 0 ? 150 : 1, static_cast<char>('a' + index % 26))};
+std::string command_at(std::uint64_t index) {
+    return std::to_string(index) + std::string(index / 12 % 2 == 0 ? 150 : 0, 'x');
 }
 
 /// A volume, and the processes that write a log to it one after the other.
-class Site {
+class Site : public SimulatedProcess {
  public:
-    Site(Volume::Appends way, std::uint64_t seed) : random_(seed) { volume.appends = way; }
-    ~Site() { scheduler_.clear(); }
+    Site(Volume::Appends way, std::uint64_t seed) : SimulatedProcess(seed) { volume.appends = way; }
 
     /// Checks what is there, and appends the remaining entries. False: the disk has stopped it.
     bool run() {
-        process_ = std::make_shared<Process>(scheduler_, volume, wires_, 1, random_.next());
-        const InProcess in_process(process_.get());
+        restart();
         try {
-            Storage storage(options(), [] {});
+            Stored storage(options(), [] {});
             storage.enable_direct_appends();
             for (std::uint64_t index = check(storage.load()) + 1; index <= entries; ++index)
                 append(storage, index);
         } catch (const DiskError& error) {
             REQUIRE_MESSAGE(std::string(error.what()).ends_with(std::strerror(EIO)), error.what());
         }
-        return std::exchange(process_->is_alive, false) && acknowledged_ == entries;
+        return is_alive() && acknowledged_ == entries;
     }
 
-    void crash(bool loses_power) {
-        process_->is_alive = false;
-        if (loses_power) volume.lose_power(random_);
-    }
-
-    Volume volume;
     std::string warnings;
     std::set<std::string> names_seen;
     bool compacts = true;
@@ -65,14 +50,15 @@ class Site {
         auto note = [this](const Event& event) {
             if (event.level >= Event::warning) warnings += event.text;
         };
-        return {"/data", {1}, "test", {}, note, 6 * Inode::block_bytes, false, 2, 2};
+        return {"/data", {1}, "test", {}, note, 6 * log_block, false, 2, 2};
     }
 
     /// Returns the last index.
-    std::uint64_t check(const StoredState<Put, Membership>& found) {
+    std::uint64_t check(const StoredState<Proposal, Membership>& found) {
         std::uint64_t index = found.last_included.index.value;
         for (const auto& entry : found.entries)
-            REQUIRE((std::get<Put>(entry.command) == command_at(++index)));
+            REQUIRE(to_bytes(std::get<Proposal>(entry.command)) ==
+                    to_bytes(std::get<Proposal>(entry_with(1, command_at(++index)).command)));
         REQUIRE(index >= acknowledged_);
         const std::string index_file = volume.find("/data/raft.index")->visible;
         const auto origin = Origin::read_from<SimulatedDisk>("/data");
@@ -80,20 +66,16 @@ class Site {
         return acknowledged_ = index;
     }
 
-    void append(Storage& storage, std::uint64_t index) {
+    void append(Stored& storage, std::uint64_t index) {
         if (free_bytes) volume.faults.capacity = volume.bytes_used() + *free_bytes;
         if (index >= 3) storage.raise_cluster_version(2);
         if (compacts && index % 10 == 0) storage.compact({{1}, {index - 2}});
-        storage.append({index}, {{{1}, command_at(index)}});
+        storage.append({index}, {entry_with(1, command_at(index))});
         storage.sync_and_wait();
-        if (process_->is_alive) acknowledged_ = index;
+        if (is_alive()) acknowledged_ = index;
         for (const std::string& name : volume.list("/data")) names_seen.insert(name);
     }
 
-    Random random_;
-    Scheduler scheduler_;
-    Wires wires_{scheduler_, 0};
-    std::shared_ptr<Process> process_;
     std::uint64_t acknowledged_ = 0;
 };
 
@@ -101,12 +83,11 @@ class Site {
 void for_each_operation(const std::function<void(Site&, std::uint64_t operation)>& visit) {
     for (const Volume::Appends way : ways) {
         Site whole(way, 1);
-        whole.volume.faults.operations_until_error = UINT64_MAX;
-        REQUIRE(whole.run());
+        const std::uint64_t operations =
+            count_operations(whole.volume, [&] { REQUIRE(whole.run()); });
         REQUIRE(whole.names_seen.contains("spare.2"));
         REQUIRE(whole.names_seen.contains("raft.6.packed"));
         REQUIRE((whole.volume.direct_appends > 10) == (way == Volume::Appends::direct_on_loop));
-        const std::uint64_t operations = UINT64_MAX - whole.volume.faults.operations_until_error;
         for (std::uint64_t operation = 1; operation <= operations; ++operation) {
             CAPTURE(way);
             CAPTURE(operation);
@@ -117,8 +98,7 @@ void for_each_operation(const std::function<void(Site&, std::uint64_t operation)
 }
 
 void crash_at(Site& site, std::uint64_t operation, bool loses_power) {
-    site.volume.faults.operations_until_crash = operation;
-    site.volume.faults.crash = [&site, loses_power] { site.crash(loses_power); };
+    before_operation(site.volume, operation, [&] { site.crash(loses_power); });
     site.run();
     site.volume.faults = {};
 }
@@ -164,7 +144,7 @@ TEST_CASE("log_starts_on_a_disk_that_spare_files_have_filled") {
 TEST_CASE("log_keeps_no_spare_files_on_a_nearly_full_disk") {
     Site site(Volume::Appends::direct_on_loop, 1);
     site.compacts = false;
-    site.free_bytes = 9 * Inode::block_bytes;
+    site.free_bytes = 9 * log_block;
     REQUIRE(site.run());
     REQUIRE(site.names_seen.contains("raft.6.packed"));
     for (const std::string& name : site.names_seen)

@@ -1,5 +1,5 @@
-// The files of the log: what a start accepts, changes and removes, when a segment ends, and how the
-// log goes on during a shortage of descriptors or room.
+// The files of the log: their formats, what a start accepts, changes and removes, when a segment
+// ends, which spare files stay, and how the log goes on during a shortage of descriptors or room.
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
@@ -335,21 +335,6 @@ TEST_CASE("spare_files_all_go_when_the_disk_is_nearly_full") {
         CHECK(names_in_data(process.volume) == (free_bytes == 200 ? "spare.1 spare.2" : ""));
         CHECK(spares.reuse_as("/data/next") == (free_bytes == 200));
     }
-}
-
-TEST_CASE("packed_copy_is_given_up_once_it_does_not_pay") {
-    const SegmentRecord padded{1, 0, 128};
-    for (const bool follows_large_batches : {false, true})
-        for (const std::size_t excess : {0U, 1U}) {
-            PackedCopy copy(padded, 160, follows_large_batches);
-            const std::string first((follows_large_batches ? 64 : 74) + excess, 'a');
-            copy.add(first, 128);
-            copy.add("b", 256);
-            CHECK(copy.packed_size() == first.size() + 1);
-            CHECK(copy.take().value_or("none") == (excess == 0 ? first + "b" : "none"));
-            CHECK(!copy.take());
-        }
-    CHECK(!PackedCopy({1}, 160).take());
 }
 
 // These bytes are on users' disks.

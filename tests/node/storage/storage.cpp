@@ -1,21 +1,20 @@
-// DiskStorage as its loop sees it: when a sync begins and ends, what a failure stops, which batches
-// are appended directly, and what it tells about its work.
+// DiskStorage on the simulated disk: what it makes of the directory that it opens, when a sync
+// begins and ends, what a failure stops, which batches are appended directly, and what it tells of
+// its work.
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
 
 using namespace storage_tests;
 
-struct Loop {
-    explicit Loop(Volume::Appends way = Volume::Appends::direct_on_loop) : process(way) { open(); }
-
-    void open() {
-        storage.reset();
-        StorageOptions options = options_of_data();
+/// The test takes the place of the loop. The log has the second format.
+struct Loop : Directory {
+    explicit Loop(Volume::Appends way = Volume::Appends::direct_on_loop) : Directory(way) {
         options.cluster_version_of_log_blocks = first_cluster_version;
         options.cluster_version_max = 5;
-        storage.emplace(options, [this] { ++wake_ups; });
+        open();
     }
+
     void vote() { storage->save_vote({++term}, std::nullopt); }
     /// Syncs what was told, and a vote. Returns whether that needed no thread.
     bool sync_directly() {
@@ -54,13 +53,204 @@ struct Loop {
         return storage->snapshot().value_or(snapshot_at(0)).last_included.index.value;
     }
 
-    DataProcess process;
-    int wake_ups = 0;
     std::uint64_t term = 0;
-    std::optional<Stored> storage;
 };
 
 }  // namespace
+
+// ----- The start ---------------------------------------------------------------------------------
+
+TEST_CASE("storage_start_keeps_what_it_is_not_told_again") {
+    Directory directory;
+    const auto start_of = [&](const Start& told) {
+        const Start& start = directory.open(told).start();
+        return start.address + " with " + describe_members(start.members.value());
+    };
+    CHECK(start_of({"a:1", three_voters}) == "a:1 with 1 2 3");
+    CHECK(start_of({}) == "a:1 with 1 2 3");
+    CHECK(start_of({"b:1"}) == "b:1 with 1 2 3");
+    CHECK(start_of({"", std::vector<Member>()}) == "b:1 with ");
+    CHECK(start_of({}) == "b:1 with ");
+    CHECK(directory.log.count("the others look for it") == 0);
+}
+
+TEST_CASE("storage_start_takes_the_address_from_the_log_unless_it_is_told_one") {
+    Directory directory;
+    directory.open({"first:1"});
+    directory.write_members({1}, {voter(2), {{1}, "stored:1"}});
+    CHECK(directory.open().start().address == "stored:1");
+    CHECK(directory.log.count("the others look for it") == 0);
+    CHECK(directory.open({"told:1"}).start().address == "told:1");
+    CHECK(directory.log.count("started at told:1, but the others look for it at stored:1") == 1);
+
+    directory.write_members({2}, {voter(2)});
+    CHECK(directory.open().start().address == "told:1");
+}
+
+TEST_CASE("storage_start_ignores_the_first_command_line_after_a_move") {
+    Directory directory;
+    const Start first{"old:1", three_voters};
+    directory.open(first).expect_move();
+    directory.write_members({1}, {{{1}, "old:1"}});
+    CHECK(Origin::read_from<SimulatedDisk>("/data")->former_addresses.empty());
+    directory.open(first).expect_move();
+    directory.write_members({2}, {{{1}, "new:1"}});
+    CHECK(directory.open(first).start().address == "new:1");
+    CHECK(directory.open({"other:1", three_voters}).start().address == "other:1");
+    CHECK(directory.open({"old:1"}).start().address == "old:1");
+}
+
+TEST_CASE("storage_start_gives_an_unused_directory_only_to_a_replica_with_an_address") {
+    for (const bool is_other_cluster : {false, true}) {
+        Directory directory;
+        directory.open({"a:1", three_voters});
+        if (is_other_cluster)
+            directory.options.cluster = "other";
+        else
+            directory.options.id = {2};
+        CHECK(contains(directory.refusal(), "belongs to replica 1 of cluster 'node'"));
+        CHECK(directory.open({"b:1"}).start().members.value().empty());
+        directory.write_log({1});
+        CHECK(directory.open().has_log());
+
+        directory.options = options_of_data();
+        CHECK(contains(directory.refusal({"a:1"}), "belongs to replica"));
+    }
+}
+
+TEST_CASE("storage_start_refuses_data_without_the_files_that_belong_to_them") {
+    for (const std::string data : {"nothing", "a term", "an entry", "a snapshot"})
+        for (const std::string lost : {"replica", "raft.index"}) {
+            INFO(data, " without ", lost);
+            Directory directory;
+            Stored& storage = directory.open();
+            if (data == "a term") storage.save_vote({1}, std::nullopt);
+            if (data == "an entry") directory.write_log({1});
+            if (data == "a snapshot") storage.write_snapshot(snapshot_at(1));
+            if (data == "a term") storage.sync_and_wait();
+            CHECK(directory.open().has_log() == (data != "nothing"));
+            directory.storage.reset();
+            directory.process.volume.remove("/data/" + lost);
+            CHECK(contains(directory.refusal(), lost + " is missing") ==
+                  (data != "nothing" || lost == "raft.index"));
+            CHECK(has_data<SimulatedDisk>("/data") ==
+                  (lost != "replica" || data == "nothing" || data == "a snapshot"));
+        }
+}
+
+TEST_CASE("storage_start_touches_nothing_of_a_later_cluster_version") {
+    Directory directory;
+    directory.open().raise_cluster_version(3);
+    directory.storage.reset();
+    directory.options.cluster_version_max = 2;
+    std::string refusal;
+    CHECK(count_operations(directory.process.volume, [&] { refusal = directory.refusal(); }) == 0);
+    CHECK(contains(refusal, "version 3, and this program goes up to 2"));
+    directory.options.cluster_version_max = 3;
+    CHECK(directory.refusal() == "");
+}
+
+TEST_CASE("storage_start_is_refused_while_the_directory_or_its_lock_file_is_held") {
+    Directory directory;
+    put_file(directory.process.volume, "/data/lock", "");
+    for (const char* held : {"/data", "/data/lock"}) {
+        SimulatedDisk::File other(held, O_RDONLY);
+        REQUIRE(other.lock());
+        CHECK(directory.refusal() == "/data is in use by another process");
+    }
+    CHECK(directory.refusal() == "");
+}
+
+TEST_CASE("storage_start_tells_how_much_it_recovers") {
+    Directory directory;
+    directory.open().write_snapshot(snapshot_at(1, std::string(200'000, 's')));
+    CHECK(directory.log.lines.empty());
+    directory.storage->append({1}, {entry_with(1, std::string(300'000, 'e'))});
+    directory.storage->sync_and_wait();
+    directory.open();
+    CHECK(directory.log.lines ==
+          Texts{"recovers what is in /data: 0.3 MB of log, 0.2 MB of snapshot"});
+}
+
+TEST_CASE("storage_start_serves_a_restore_only_once_it_has_a_state") {
+    Directory directory;
+    const auto is_unfinished = [&] {
+        return !disk_error_of([&] { directory.open().refuse_unfinished_restore(); }).empty();
+    };
+    CHECK(!is_unfinished());
+    directory.storage->save_identity("old");
+    directory.storage->expect_identity("new");
+    CHECK(is_unfinished());
+    directory.options.restores = true;
+    CHECK(is_unfinished());
+    directory.storage->save_identity("new");
+    directory.storage->write_snapshot(snapshot_at(1));
+    CHECK(!is_unfinished());
+}
+
+TEST_CASE("storage_start_needs_a_snapshot_that_reaches_the_log") {
+    Directory directory;
+    const auto refusal = [&] {
+        return disk_error_of([&] { directory.open().refuse_missing_snapshot(); });
+    };
+    CHECK(refusal() == "");
+    directory.storage->compact({{1}, {5}});
+    directory.storage->sync_and_wait();
+    CHECK(contains(refusal(), "snapshot is missing"));
+    directory.storage->write_snapshot(snapshot_at(4));
+    CHECK(contains(refusal(), "snapshot is older than the log"));
+    for (const std::uint64_t index : {5U, 6U}) {
+        directory.storage->write_snapshot(snapshot_at(index));
+        CHECK(refusal() == "");
+    }
+}
+
+TEST_CASE("storage_start_drops_the_first_entry_only_if_the_snapshot_goes_beyond_it") {
+    struct Row {
+        std::vector<std::uint64_t> terms;
+        std::uint64_t snapshot, compacted, base, entries;
+    };
+    for (const Row& row :
+         {Row{{1, 1, 2}, 2, 0, 1, 2}, Row{{1, 1, 2}, 1, 0, 0, 3}, Row{{1, 1, 2}, 0, 0, 0, 3},
+          Row{{2, 2, 2}, 2, 0, 0, 3}, Row{{1, 1, 1}, 3, 2, 2, 1}, Row{{}, 2, 0, 0, 0}}) {
+        Directory directory;
+        Stored& first = directory.open();
+        if (row.snapshot > 0) first.write_snapshot(snapshot_at(row.snapshot));
+        directory.write_log(row.terms);
+        if (row.compacted > 0) first.compact({{1}, {row.compacted}});
+        first.sync_and_wait();
+        directory.open().drop_first_entry_if_in_snapshot();
+        const auto found = directory.storage->load();
+        CHECK((found.last_included == LogPosition{{row.base > 0 ? 1U : 0U}, {row.base}}));
+        REQUIRE(found.entries.size() == row.entries);
+        if (row.entries > 0) CHECK(found.entries.back().term.value == row.terms.back());
+    }
+}
+
+TEST_CASE("storage_start_follows_the_log_only_from_the_last_entry_of_the_snapshot") {
+    const StoredState<Proposal, Membership> stored{
+        {2},
+        {},
+        {{1}, {3}},
+        {entry_with(1, "4"), {{2}, Membership{three_voters}}, entry_with(2, "6")}};
+    const auto follow = [&](LogPosition snapshot) {
+        std::string seen;
+        const History history =
+            follow_log({snapshot, {{voter(9)}}}, stored, [&](const Proposal&, LogPosition at) {
+                seen += fmt::format("{}/{} ", at.index.value, at.term.value);
+            });
+        return fmt::format("{}up to {} with {}", seen, history.last.index.value,
+                           describe_members(history.membership.members));
+    };
+    CHECK(follow({{1}, {3}}) == "4/1 6/2 up to 6 with 1 2 3");
+    CHECK(follow({{1}, {4}}) == "6/2 up to 6 with 1 2 3");
+    CHECK(follow({{2}, {5}}) == "6/2 up to 6 with 9");
+    CHECK(follow({{3}, {4}}) == "up to 4 with 9");
+    CHECK(follow({{2}, {7}}) == "up to 7 with 9");
+    CHECK(follow({{1}, {2}}) == "up to 2 with 9");
+}
+
+// ----- Syncs -------------------------------------------------------------------------------------
 
 TEST_CASE("disk_storage_tells_its_loop_once_that_a_sync_has_ended") {
     Loop loop;

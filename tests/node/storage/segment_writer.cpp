@@ -1,5 +1,5 @@
-// How a batch gets into the last segment: its buffer, the zeros ahead of it, and direct appends
-// whose outcome the test chooses.
+// How a batch gets into the last segment: its buffer, the zeros ahead of it, its packed copy, and
+// direct appends whose outcome the test chooses.
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
@@ -169,4 +169,19 @@ TEST_CASE("batch_buffer_keeps_much_memory_only_for_large_batches") {
     CHECK(capacity_after({3 * mib, mib / 8}) >= 3 * mib);
     CHECK(capacity_after({3 * mib, mib / 16}) < 100);
     CHECK(capacity_after({11 * mib}) < 100);
+}
+
+TEST_CASE("packed_copy_is_given_up_once_it_does_not_pay") {
+    const SegmentRecord padded{1, 0, 128};
+    for (const bool follows_large_batches : {false, true})
+        for (const std::size_t excess : {0U, 1U}) {
+            PackedCopy copy(padded, 160, follows_large_batches);
+            const std::string first((follows_large_batches ? 64 : 74) + excess, 'a');
+            copy.add(first, 128);
+            copy.add("b", 256);
+            CHECK(copy.packed_size() == first.size() + 1);
+            CHECK(copy.take().value_or("none") == (excess == 0 ? first + "b" : "none"));
+            CHECK(!copy.take());
+        }
+    CHECK(!PackedCopy({1}, 160).take());
 }

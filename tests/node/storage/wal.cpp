@@ -1,13 +1,14 @@
-// The stored log, compared with a plain list on random operations, in each format and each way to
-// append. After each clean stop, damage to the last batch must be noticed.
-#include "tests/node/fixtures/simulated_process.hpp"
+// Term, vote and entries in the stored log: what a cut keeps, which batches a start can read, and a
+// comparison with a plain list.
+#include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
 
-using namespace part_tests;
-using LogStorage = DrivenMachine::Machine::Storage;
-using Appends = simulation::Volume::Appends;
+using namespace storage_tests;
+using Appends = Volume::Appends;
 
+/// Compares the log with a plain list on random operations. After each clean stop, damage to the
+/// last batch must be noticed.
 class Model {
  public:
     Model(std::uint64_t seed, Appends way, bool has_second_format)
@@ -61,7 +62,7 @@ class Model {
             expected_.entries.resize(random_.index(expected_.entries.size() + 1));
         }
         const Index first = last() + 1;
-        LogStorage::Entries added;
+        Stored::Entries added;
         for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) {
             last_text_ = fmt::format("<entry {}>", ++entries_made_);
             added.push_back({expected_.term, Proposal{.command = Batch{{}, last_text_}}});
@@ -90,7 +91,7 @@ class Model {
     void open() {
         storage_.reset();
         process_.restart();
-        StorageOptions options{"/data", {1}, "test", {}, {}, 32 * simulation::Inode::block_bytes};
+        StorageOptions options{"/data", {1}, "test", {}, {}, 32 * log_block};
         if (has_second_format_) options.cluster_version_of_log_blocks = first_cluster_version;
         storage_.emplace(options, [] {});
         storage_->enable_direct_appends();
@@ -114,10 +115,85 @@ class Model {
     StoredState<Proposal, Membership> expected_ = {};
     std::uint64_t entries_made_ = 0;
     std::string last_text_;
-    std::optional<LogStorage> storage_;
+    std::optional<Stored> storage_;
 };
 
 }  // namespace
+
+TEST_CASE("storage_takes_no_entries_at_or_before_the_start_of_its_log") {
+    for (const std::uint64_t first : {2U, 3U, 5U, 6U}) {
+        Directory directory;
+        Stored& storage = directory.open();
+        directory.write_log({1, 1, 1, 1});
+        storage.compact({{1}, {2}});
+        storage.append({first}, {entry_with(2, "new")});
+        const bool continues = first == 3 || first == 5;
+        CHECK(disk_error_of([&] { storage.sync_and_wait(); }).empty() == continues);
+        CHECK(directory.open().load().entries.size() == (continues ? first - 2 : 4));
+    }
+}
+
+TEST_CASE("storage_removes_a_segment_with_its_last_entry") {
+    Directory directory;
+    directory.options.segment_bytes = 1;
+    Stored& first = directory.open();
+    for (const std::uint64_t index : {1U, 3U}) {
+        first.append({index}, {entry_with(1, "a"), entry_with(1, "b")});
+        first.sync_and_wait();
+    }
+    const auto segments_after = [&](std::uint64_t index) {
+        directory.open().compact({{1}, {index}});
+        directory.storage->sync_and_wait();
+        return names_in_data(directory.process.volume, "raft.");
+    };
+    CHECK(segments_after(1) == "raft.1 raft.2 raft.3 raft.index");
+    CHECK(segments_after(2) == "raft.2 raft.3 raft.4 raft.index");
+    CHECK(segments_after(4) == "raft.5 raft.index");
+}
+
+TEST_CASE("storage_keeps_entries_behind_a_snapshot_only_if_the_log_holds_its_last_entry") {
+    // The log has the terms 1 1 3 3 4, and had the term 2 from index 3 on.
+    const std::pair<LogPosition, std::size_t> kept_behind[] = {
+        {{{1}, {2}}, 3}, {{{3}, {3}}, 2}, {{{3}, {4}}, 1}, {{{4}, {5}}, 0},
+        {{{3}, {2}}, 0}, {{{1}, {3}}, 0}, {{{2}, {4}}, 0}, {{{4}, {7}}, 0}};
+    for (const auto& [position, kept] : kept_behind)
+        for (const bool restarts : {false, true}) {
+            Directory directory;
+            directory.open().save_vote({4}, ReplicaId{2});
+            directory.write_log({1, 1, 2, 2, 2, 2});
+            directory.storage->append({3},
+                                      {entry_with(3, "c"), entry_with(3, "d"), entry_with(4, "e")});
+            directory.storage->sync_and_wait();
+            if (restarts) directory.open();
+            directory.storage->compact(position);
+            directory.storage->sync_and_wait();
+            const auto found = directory.open().load();
+            CHECK((found.last_included == position));
+            CHECK(found.entries.size() == kept);
+            CHECK((found.term == Term{4} && found.voted_for == ReplicaId{2}));
+
+            directory.storage->save_vote({5}, std::nullopt);
+            directory.storage->sync_and_wait();
+            CHECK(!directory.open().load().voted_for);
+        }
+}
+
+TEST_CASE("storage_skips_later_fields_of_a_batch_but_refuses_one_without_sense") {
+    using namespace std::string_literals;
+    // Term, no vote, the position before the log, the first index, and no entries.
+    const std::pair<std::string, bool> batches[] = {{"\1\0\1\2\3\0"s, true},
+                                                    {"\1\0\1\2\3\0\7"s, true},
+                                                    {"\1\0\1\2\3\0\xc4"s, false},
+                                                    {"\1\0\1\2\2\0"s, false}};
+    for (const auto& [batch, is_readable] : batches) {
+        Directory directory;
+        directory.open();
+        directory.storage.reset();
+        TextLog(1000).append(batch);
+        CHECK(directory.refusal() ==
+              (is_readable ? "" : "/data holds a log that this program cannot read"));
+    }
+}
 
 TEST_CASE("log_equals_a_list") {
     for (const Appends way :
