@@ -2,12 +2,10 @@
 // its expiry.
 //
 // Group: node
-#include <openssl/pem.h>
-#include <openssl/x509v3.h>
-
 #include <fstream>
 
 #include "little_raft/node/transport/endpoint.hpp"
+#include "tests/node/fixtures/authority.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
 
@@ -15,58 +13,16 @@ namespace {
 
 using namespace little_raft::node;
 using detail::CertificateFacts, detail::CertificateFiles, detail::CertificateWatcher;
-
-constexpr long day = 24 * 60 * 60;
-
-/// A key and its certificate. Those of authorities have no key identifiers.
-struct Issued {
-    struct Terms {
-        const Issued* by = nullptr;  ///< Null: it signs itself.
-        bool is_authority = false;
-        long from_day = -1, until_day = 400;
-        const char* purposes = "serverAuth,clientAuth";
-    };
-
-    Issued(const std::string& name, const Terms& terms)
-        : from(std::time(nullptr) + terms.from_day * day),
-          until(from + (terms.until_day - terms.from_day) * day) {
-        X509* made = certificate.get();
-        X509_set_version(made, 2);
-        ASN1_TIME_set(X509_getm_notBefore(made), from);
-        ASN1_TIME_set(X509_getm_notAfter(made), until);
-        X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_ASC,
-                                   reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
-        X509_set_pubkey(made, key.get());
-        X509_EXTENSION* extension = X509V3_EXT_conf_nid(
-            nullptr, nullptr, terms.is_authority ? NID_basic_constraints : NID_ext_key_usage,
-            terms.is_authority ? "critical,CA:TRUE" : terms.purposes);
-        X509_add_ext(made, extension, -1);
-        X509_EXTENSION_free(extension);
-        const Issued& issuer = terms.by ? *terms.by : *this;
-        X509_set_issuer_name(made, X509_get_subject_name(issuer.certificate.get()));
-        REQUIRE(X509_sign(made, issuer.key.get(), EVP_sha256()) > 0);
-    }
-
-    std::time_t from, until;
-    std::shared_ptr<EVP_PKEY> key{EVP_EC_gen("P-256"), EVP_PKEY_free};
-    std::shared_ptr<X509> certificate{X509_new(), X509_free};
-};
-using Chain = std::vector<const Issued*>;
+using namespace certificate_tests;
 
 struct WrittenFiles {
     /// The chain begins with the replica's own certificate.
     WrittenFiles(const Chain& authorities, const Chain& chain) { write(authorities, chain); }
 
     void write(const Chain& authorities, const Chain& chain) const {
-        const auto ca = create(files.ca), own = create(files.certificate);
-        for (const Issued* each : authorities)
-            PEM_write_bio_X509(ca.get(), each->certificate.get());
-        for (const Issued* each : chain) PEM_write_bio_X509(own.get(), each->certificate.get());
-        PEM_write_bio_PrivateKey(create(files.key).get(), chain.front()->key.get(), nullptr,
-                                 nullptr, 0, nullptr, nullptr);
-    }
-    static std::shared_ptr<BIO> create(const std::string& path) {
-        return {BIO_new_file(path.c_str(), "w"), BIO_free};
+        write_certificates(files.ca, authorities);
+        write_certificates(files.certificate, chain);
+        write_key(files.key, chain.front()->key.get());
     }
 
     asio::ssl::context load() const {
@@ -162,6 +118,14 @@ TEST_CASE("certificate_files_name_the_one_that_is_at_fault") {
                 CHECK(detail::is_about_unavailable_file(error) == (fault != "garbage"));
             }
         }
+}
+
+TEST_CASE("tls_key_of_another_type_than_the_certificate_is_refused") {
+    const Issued authority("authority", {.is_authority = true});
+    Issued own("replica", {&authority});
+    own.key.reset(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"), EVP_PKEY_free);
+    const WrittenFiles written({&authority}, {&own});
+    CHECK_THROWS_WITH(written.load(), doctest::Contains("is not the key of"));
 }
 
 TEST_CASE("certificate_is_demanded_of_the_other_side_only_with_an_authority") {

@@ -1,10 +1,10 @@
-// Messages as bytes, and the connections that carry them.
+// Transports on real sockets: the kit's contracts, large messages, the way of acknowledgements, the
+// start of TLS, and a transport that is put together with the node's other parts.
 //
 // Group: node
-#include "little_raft/node/transport/transport.hpp"
-
 #include "little_raft/node/engine/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
+#include "little_raft/node/transport/transport.hpp"
 #include "little_raft/node/util/deadline.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/subject.hpp"

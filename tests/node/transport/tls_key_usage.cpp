@@ -1,12 +1,11 @@
-// Keys of TLS: updates on connections, with a small limit for each key, and keys that do not fit.
+// Updates of the keys of TLS connections, with a small limit for each key.
 //
 // Group: node
+#include <doctest/doctest.h>
+
 #include "examples/kv/net/client_tls.hpp"
-#include "little_raft/node/transport/certificates.hpp"
 #include "little_raft/node/transport/tls.hpp"
 #include "little_raft/node/transport/tls_session.hpp"
-#include "tests/node/fixtures/authority.hpp"
-#include "tests/node/fixtures/scratch.hpp"
 
 namespace {
 
@@ -155,18 +154,4 @@ TEST_CASE("tls_keys_of_kv_clients_are_updated") {
     }
     CHECK(of_server.updates >= 90);
     CHECK(of_client.updates >= 90);
-}
-
-TEST_CASE("tls_key_of_another_type_than_the_certificate_is_refused") {
-    const TestAuthority authority("authority");
-    const std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)> key(
-        EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"), EVP_PKEY_free);
-    std::unique_ptr<BIO, int (*)(BIO*)> file(BIO_new_file(authority.key().c_str(), "w"), BIO_free);
-    REQUIRE(PEM_write_bio_PrivateKey(file.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr));
-    file.reset();
-
-    const little_raft::node::detail::CertificateFiles files{authority.ca(), authority.certificate(),
-                                                            authority.key()};
-    asio::ssl::context context(asio::ssl::context::tls);
-    CHECK_THROWS_WITH(files.load_into(context), doctest::Contains("is not the key of"));
 }

@@ -1,9 +1,10 @@
 // Real sockets below the transport: their options, how their operations end, and what TLS hides.
 //
 // Group: node
+#include "little_raft/node/transport/asio_network.hpp"
+
 #include <fcntl.h>
 
-#include "little_raft/node/transport/asio_network.hpp"
 #include "tests/node/fixtures/authority.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
