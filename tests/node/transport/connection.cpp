@@ -50,10 +50,6 @@ struct OneConnection {
     Texts taken, endings;
 };
 
-void add_later(frames::FrameWriter& writer, std::size_t size, int& calls) {
-    writer.add_later([size, &calls](std::string& out) { ++calls, out.append(size, 'x'); }, size);
-}
-
 std::string part_of(const std::string& bytes, bool is_last) {
     return std::string(frames::part_magic) + (is_last ? '\1' : '\0') + bytes;
 }
@@ -278,69 +274,4 @@ TEST_CASE("connection_is_busy_beyond_one_part") {
     one.channel->flush();
     CHECK(one.end.take().size() == 3);
     CHECK(!one.channel->is_busy_for(1));
-}
-
-TEST_CASE("frames_that_wait_are_encoded_only_in_their_turn") {
-    for (const std::string key : {"", "key"}) {
-        frames::FrameWriter writer;
-        writer.set_key(key);
-        int calls = 0;
-        add_later(writer, part_max, calls);
-        CHECK(!writer.has_large());
-        add_later(writer, part_max + 1, calls);
-        add_later(writer, part_max, calls);
-        CHECK(writer.has_large());
-        CHECK(writer.queued() == 3 * part_max + 1);
-        CHECK(calls == 0);
-        CHECK(writer.take().size() == 4 + part_max + (key.empty() ? 0 : frames::tag_size));
-        CHECK(calls == 1);
-        CHECK(writer.take().size() < part_max + 100);
-        CHECK(calls == 2);
-        CHECK(writer.has_large());
-        writer.take();
-        CHECK(calls == 3);
-        CHECK(!writer.has_large());
-        CHECK(writer.take().empty());
-        CHECK(writer.queued() == 0);
-    }
-}
-
-TEST_CASE("frames_take_turns_with_the_parts_of_a_large_one") {
-    frames::FrameWriter writer;
-    int calls = 0;
-    add_later(writer, 4 * part_max, calls);
-    std::string turns;
-    for (int i = 0; i < 6; ++i) {
-        writer.add([](std::string& out) { out += "beat"; });
-        turns += writer.take().size() > part_max ? 'P' : 'b';
-    }
-    CHECK(turns == "bPbPbP");
-}
-
-TEST_CASE("frames_get_memory_for_what_arrives_and_not_for_what_they_claim") {
-    for (const std::string& beginning : {std::string("ordinary frame"), part_of("bytes", false)}) {
-        frames::FrameReader reader;
-        reader.set_frame_max(64 << 20);
-        std::string bytes = "...." + beginning;
-        frames::write_length(bytes.data(), 60 << 20);
-        CHECK(bytes.starts_with(std::string("\x03\xc0\0\0", 4)));
-        CHECK(reader.is_empty());
-        bytes.copy(reader.room().data(), bytes.size());
-        CHECK(reader.on_arrived(bytes.size(), [](std::string_view) { return false; }));
-        CHECK(!reader.is_empty());
-        CHECK(reader.room().size() <= part_max);
-    }
-}
-
-TEST_CASE("frames_of_whole_parts_arrive_with_and_without_tags") {
-    for (const std::string key : {"", "key"}) {
-        FarEnd end;
-        end.use_tags(key);
-        int calls = 0;
-        add_later(end.writer, 2 * part_max, calls);
-        for (std::string_view bytes; !(bytes = end.writer.take()).empty();) end.written += bytes;
-        CHECK(end.written.size() ==
-              2 * (frames::part_head_size + part_max + (key.empty() ? 0 : frames::tag_size)));
-        CHECK((end.take() == Texts{std::string(2 * part_max, 'x')}));
-    }
 }

@@ -9,9 +9,9 @@ namespace {
 using namespace transport_tests;
 
 /// Replica 1 dials replica 2.
-struct Dialling {
+struct Dialling : OwnEndpoint {
     explicit Dialling(const std::function<void(TransportOptions<>&)>& change = {})
-        : endpoint{io, options_of_first(log, change)} {
+        : OwnEndpoint(change) {
         dialer->on_frame = [this](std::uint64_t process, std::string_view frame) {
             taken.push_back(std::to_string(process) + " " + std::string(frame));
             return frame != "bad";
@@ -52,10 +52,6 @@ struct Dialling {
         return await_dial();
     }
 
-    NetworkScript script;
-    RecordedLog log;
-    ScriptedExecutor io;
-    Endpoint<Address, ScriptedNetwork> endpoint;
     int welcomes = 0;
     Texts taken;
     std::shared_ptr<Dialer<Address, ScriptedNetwork>> dialer =

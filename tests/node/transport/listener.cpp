@@ -9,9 +9,9 @@ namespace {
 using namespace transport_tests;
 
 /// Replica 1 listens. Replicas 1 to 3 are members, and replica 4 was removed.
-struct Listening {
+struct Listening : OwnEndpoint {
     explicit Listening(const std::function<void(TransportOptions<>&)>& change = {})
-        : endpoint{io, options_of_first(log, change)} {
+        : OwnEndpoint(change) {
         roster.enter({three_voters});
         roster.settle({three_voters, {voter(4)}});
         roster.settle({three_voters});
@@ -43,10 +43,6 @@ struct Listening {
         calls.push_back(std::to_string(id.value) + " " + std::string(what));
     }
 
-    NetworkScript script;
-    RecordedLog log;
-    ScriptedExecutor io;
-    Endpoint<Address, ScriptedNetwork> endpoint;
     Roster<Address> roster;
     Texts calls;  // Of the hooks.
     Listener<Address, ScriptedNetwork> listener{
@@ -59,8 +55,6 @@ struct Listening {
          },
          [this](ReplicaId id) { note(id, listener.find(id) ? "still there" : "gone"); }}};
 };
-
-const std::string our_identity(identity_size, 'o'), their_identity(identity_size, 't');
 
 }  // namespace
 

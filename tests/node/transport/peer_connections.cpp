@@ -1,5 +1,5 @@
-// Whom a transport dials, admits and believes while members and introductions change. The network
-// is simulated.
+// Both ends of the connections between transports, on the simulated network: whom they dial, admit
+// and believe while members and introductions change.
 #include "little_raft/node/cluster/streamed_snapshot.hpp"
 #include "little_raft/node/engine/state/proposal.hpp"
 #include "little_raft/node/testing/simulated_network.hpp"

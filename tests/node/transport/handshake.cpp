@@ -1,10 +1,13 @@
-// What a replica says of itself in a handshake: its format, what the proofs cover, and which
-// replicas fit together.
-#include "tests/node/fixtures/scripted_network.hpp"
+// What a replica says of itself in a handshake: its format, and what the proofs cover.
+#include "little_raft/node/transport/handshake.hpp"
+
+#include "little_raft/node/transport/frames.hpp"
+#include "tests/node/fixtures/parts.hpp"
 
 namespace {
 
-using namespace transport_tests;
+using namespace part_tests;
+using Texts = std::vector<std::string>;
 
 const std::string first_identity(identity_size, '1'), second_identity(identity_size, '2');
 
@@ -49,22 +52,6 @@ Introduction meaning_of(std::size_t groups) {
     if (groups > 12) said.program = {{30, 32, 31}, 33};
     return said;
 }
-
-/// Of replica 1.
-struct OwnEndpoint {
-    explicit OwnEndpoint(const std::function<void(TransportOptions<>&)>& change = {})
-        : endpoint{io, options_of_first(log, change)} {}
-
-    std::string refusal(const Introduction& own, const std::optional<Introduction>& other) {
-        endpoint.introduction = own;
-        return endpoint.refusal_of(other);
-    }
-
-    NetworkScript script;
-    RecordedLog log;
-    ScriptedExecutor io;
-    Endpoint<Address, ScriptedNetwork> endpoint;
-};
 
 }  // namespace
 
@@ -140,68 +127,4 @@ TEST_CASE("handshake_proof_covers_all_that_was_said") {
     frames::Tags tags{"key"};
     for (const char* key : {"key0", "key1"})
         CHECK(tags.next("content") == hmac(key, "content").substr(0, 16));
-}
-
-TEST_CASE("handshake_has_time_for_four_round_trips") {
-    for (const auto& [election, handshake] :
-         {std::pair(100ms, 2000ms), {501ms, 2004ms}, {3000ms, 12000ms}, {60000ms, 12000ms}})
-        CHECK((handshake_timeout_for(election) == handshake));
-}
-
-TEST_CASE("endpoint_has_tls_unless_it_is_told_otherwise_and_has_no_certificate") {
-    for (const bool unencrypted : {false, true})
-        for (const std::string ca : {"", "ca.pem"}) {
-            OwnEndpoint one([&](TransportOptions<>& options) {
-                options.unencrypted = unencrypted;
-                options.tls_ca = ca;
-                options.starts_tls = true;
-            });
-            const bool is_plain = unencrypted && ca.empty();
-            CHECK(one.endpoint.options.tls() == !is_plain);
-            CHECK(one.endpoint.introduction.starts_tls == is_plain);
-        }
-}
-
-TEST_CASE("endpoint_refuses_versions_that_are_too_old") {
-    OwnEndpoint one;
-    const Introduction own{.version_min = 3, .version_max = 5};
-    CHECK(one.refusal(own, Introduction{.version_max = 3}) == "");
-    CHECK(contains(one.refusal(own, Introduction{.version_max = 2}), "too old"));
-    CHECK(one.refusal({}, std::nullopt) == "");
-    CHECK(contains(one.refusal({.identity = first_identity}, std::nullopt), "too old"));
-}
-
-TEST_CASE("endpoint_refuses_another_identity_unless_both_began_together") {
-    // Each letter stands for an identity.
-    struct Case {
-        std::string own, own_mark, other, other_mark;
-        bool fits;
-    };
-    const Case cases[] = {{"", "", "b", "", true},     {"a", "", "", "", true},
-                          {"a", "m", "a", "n", true},  {"a", "", "b", "", false},
-                          {"a", "a", "b", "a", true},  {"a", "b", "b", "b", true},
-                          {"a", "m", "b", "m", false}, {"a", "a", "b", "b", false},
-                          {"a", "b", "b", "", false},  {"a", "", "b", "a", false}};
-    OwnEndpoint one;
-    for (const Case& each : cases) {
-        INFO(each.own, "/", each.own_mark, " ", each.other, "/", each.other_mark);
-        const std::string refusal =
-            one.refusal({.identity = each.own, .mark = {1, each.own_mark}},
-                        Introduction{.identity = each.other, .mark = {2, each.other_mark}});
-        CHECK(refusal.empty() == each.fits);
-        if (!each.fits) CHECK(contains(refusal, "its identity is 61, yours is 62"));
-    }
-}
-
-TEST_CASE("endpoint_names_the_program_that_does_not_fit") {
-    OwnEndpoint one;
-    const Introduction upgraded{.program = ProgramNotice{{1, 2}, 2}};
-    CHECK(one.refusal(upgraded, upgraded) == "");
-    CHECK(contains(one.refusal(upgraded, Introduction{}), "your program has only version 1"));
-    CHECK(contains(one.refusal({}, upgraded), "the program of replica 1 has only version 1"));
-
-    // A program that declares no versions is at the first one, once it has a cluster.
-    const Introduction newcomer{.program = ProgramNotice{{2, 2}, 0}};
-    CHECK(one.refusal({}, newcomer) == "");
-    CHECK(contains(one.refusal({.identity = first_identity}, newcomer), "your program"));
 }

@@ -1,0 +1,57 @@
+// What an operator is told about Raft's events, and how often.
+#include "little_raft/node/transport/event_log.hpp"
+
+#include "tests/node/fixtures/parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+using Texts = std::vector<std::string>;
+
+const Time noon = Time{} + 12h;
+
+}  // namespace
+
+TEST_CASE("event_log_says_how_many_equal_events_it_has_left_out") {
+    RecordedLog log;
+    RaftEventLog events(log.logger());
+    for (const auto after : {0ms, 1ms, 4999ms, 5000ms, 9999ms, 10000ms, 15000ms})
+        events.add({"name", "reason", {}, 999us}, noon + after);
+    CHECK(log.lines == Texts{"name: reason", "name: reason (2 more since the last line)",
+                             "name: reason (1 more since the last line)", "name: reason"});
+    log.lines.clear();
+    events.add({"other", "reason", {}, 1ms}, noon + 15s);
+    events.add({"name", "other", {}, {}}, noon + 15s);
+    events.add({"name", "reason", ReplicaId{2}, 2s}, noon + 15s);
+    CHECK(log.lines ==
+          Texts{"other by 1 ms: reason", "name: other", "name (replica 2) by 2000 ms: reason"});
+}
+
+TEST_CASE("event_log_warns_only_of_trouble") {
+    using Level = node::Event::Level;
+    const std::tuple<const char*, const char*, Level> cases[] = {
+        {"poll_late", "", Level::warning},
+        {"follower_silent", "", Level::warning},
+        {"clock_fell", "", Level::warning},
+        {"stepped_down", "its term is over", Level::info},
+        {"vote_refused", "its log is behind", Level::info},
+        {"vote_refused", "another candidate has the vote", Level::debug},
+        {"message_dropped", "its term is over", Level::debug}};
+    for (const auto& [name, reason, level] : cases) {
+        Level logged = Level::critical;
+        RaftEventLog events({[&](const node::Event& line) { logged = line.level; }});
+        events.add({name, reason, {}, {}}, noon);
+        CHECK(logged == level);
+    }
+}
+
+TEST_CASE("event_log_takes_only_ten_seconds_for_a_pause_with_short_election_timeouts") {
+    node::Event::Level logged = node::Event::critical;
+    RaftEventLog events({[&](const node::Event& line) { logged = line.level; }});
+    events.set_election_timeout(1s);
+    const RaftEvent routine{"vote_refused", "a leader lives", {}, {}};
+    for (int i = 0; i < 5; ++i) events.add(routine, noon + i * 9s);
+    CHECK(logged == node::Event::info);
+    events.add(routine, noon + 46s);
+    CHECK(logged == node::Event::debug);
+}
