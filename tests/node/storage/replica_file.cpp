@@ -99,7 +99,8 @@ TEST_CASE("replica_file_takes_only_the_identity_of_a_recovery") {
     CHECK((site.storage->bootstrap_mark() == BootstrapMark{}));
     CHECK(site.storage->forgotten().has_value());
     site.storage->save_identity("new");
-    CHECK((site.storage->identity() == "new" && !site.storage->forgotten()));
+    CHECK(site.storage->identity() == "new");
+    CHECK(!site.storage->forgotten());
     site.storage->save_identity("old");
     CHECK(contains(site.storage->error(), "belongs to another cluster"));
     CHECK_THROWS_AS(site.install_snapshot(), DiskError);

@@ -263,10 +263,13 @@ TEST_CASE("disk_storage_tells_its_loop_once_that_a_sync_has_ended") {
         CHECK(!storage.sync());
         loop.process.run_for(9ms);
         CHECK(!storage.sync());
-        CHECK((!storage.has_ended() && loop.wake_ups == round - 1));
-        CHECK((storage.waited() >= 9ms && storage.waited() < 10ms));
+        CHECK(!storage.has_ended());
+        CHECK(loop.wake_ups == round - 1);
+        CHECK(storage.waited() >= 9ms);
+        CHECK(storage.waited() < 10ms);
         loop.process.run_for(2ms);
-        CHECK((storage.has_ended() && loop.wake_ups == round));
+        CHECK(storage.has_ended());
+        CHECK(loop.wake_ups == round);
         CHECK(storage.waited() == Duration{});
         CHECK(storage.sync() == true);
         CHECK(syncs_begun == round);

@@ -262,7 +262,10 @@ TEST_CASE("power_loss_leaves_no_entry_without_the_cluster_version_that_it_needs"
         Stored again(options, [] {});
         const auto found = again.load();
         if (has_second_format || !found.entries.empty()) CHECK(again.cluster_version() == 3);
-        if (is_synced) CHECK((has_second_format && found.entries.size() == 2));
+        if (is_synced) {
+            CHECK(has_second_format);
+            CHECK(found.entries.size() == 2);
+        }
         CHECK(found.voted_for.has_value() == !found.entries.empty());
     });
     storage.save_vote({1}, ReplicaId{2});

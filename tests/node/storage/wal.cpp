@@ -170,7 +170,8 @@ TEST_CASE("storage_keeps_entries_behind_a_snapshot_only_if_the_log_holds_its_las
             const auto found = directory.open().load();
             CHECK((found.last_included == position));
             CHECK(found.entries.size() == kept);
-            CHECK((found.term == Term{4} && found.voted_for == ReplicaId{2}));
+            CHECK(found.term == Term{4});
+            CHECK(found.voted_for == ReplicaId{2});
 
             directory.storage->save_vote({5}, std::nullopt);
             directory.storage->sync_and_wait();

@@ -171,7 +171,8 @@ TEST_CASE("tcp_stream_waits_until_its_socket_has_room_for_the_tls_handshake") {
         REQUIRE(!two.read(read, std::min(unread - read.size(), filler.size())));
     two.acceptor.start_tls(false, "a key", into(second));
     run_until(two.io, [&] { return first && second; });
-    CHECK((!*first && !*second));
+    CHECK(!*first);
+    CHECK(!*second);
 }
 
 TEST_CASE("tcp_stream_shows_its_bytes_only_without_tls") {
@@ -183,7 +184,8 @@ TEST_CASE("tcp_stream_shows_its_bytes_only_without_tls") {
             two.dialer.start_tls(true, "a key", into(first));
             two.acceptor.start_tls(false, "a key", into(second));
             run_until(two.io, [&] { return first && second; });
-            REQUIRE((!*first && !*second));
+            REQUIRE(!*first);
+            REQUIRE(!*second);
         }
         CHECK(two.dialer.write("private words", [](std::error_code) {}));
         two.dialer.close();
@@ -230,7 +232,8 @@ TEST_CASE("tcp_stream_ends_each_operation_when_it_is_closed") {
         CHECK(!has_written);
         two.dialer.close();
         run_until(two.io, [&] { return has_read && has_written; });
-        CHECK((*has_read && *has_written));
+        CHECK(*has_read);
+        CHECK(*has_written);
     }
     Streams two(true);
     two.dialer.start(true, into(two.dialer_started));
@@ -272,7 +275,8 @@ TEST_CASE("tcp_stream_is_not_broken_by_an_openssl_error_of_somebody_else") {
             .start(dialled, into(dialled ? two.dialer_started : two.acceptor_started));
     }
     run_until(two.io, [&] { return two.dialer_started && two.acceptor_started; });
-    CHECK((!*two.dialer_started && !*two.acceptor_started));
+    CHECK(!*two.dialer_started);
+    CHECK(!*two.acceptor_started);
 }
 
 TEST_CASE("resolver_answers_each_question_until_it_stops") {
@@ -281,7 +285,9 @@ TEST_CASE("resolver_answers_each_question_until_it_stops") {
     auto resolver = std::make_unique<detail::Resolver>(io);
     const auto ask = [&](std::uint16_t port) {
         resolver->start(own_host(), port, [&, port](std::error_code error, const auto& found) {
-            CHECK((!error && found.size() == 1 && found.front().port() == port));
+            REQUIRE(!error);
+            REQUIRE(found.size() == 1);
+            CHECK(found.front().port() == port);
             answers.push_back(port);
         });
     };

@@ -92,7 +92,8 @@ TEST_CASE("certificate_lasts_as_long_as_the_first_of_its_chain_to_expire") {
         const Issued own("replica", {&authority});
         const Issued& first = days_of_authority == 10 ? authority : own;
         const CertificateFacts facts = WrittenFiles({&authority}, {&own}).facts();
-        CHECK((facts.valid_from == first.from && facts.valid_until == first.until));
+        CHECK(facts.valid_from == first.from);
+        CHECK(facts.valid_until == first.until);
         CHECK(facts.is_valid_now);
         for (const long from_day : {-3, 1}) {
             const Issued untimely("replica", {&authority, false, from_day, from_day + 2});
@@ -160,7 +161,8 @@ TEST_CASE("certificate_files_show_a_change_of_each_of_them") {
     CHECK(CertificateFiles{{}, {}, pipe_path}.stamp() == CertificateFiles{}.stamp());
 
     const CertificateFiles absolute = CertificateFiles{"", "relative", files.key}.absolute();
-    CHECK((absolute.ca.empty() && absolute.key == files.key));
+    CHECK(absolute.ca.empty());
+    CHECK(absolute.key == files.key);
     CHECK(absolute.certificate == (std::filesystem::current_path() / "relative").string());
 }
 

@@ -72,15 +72,18 @@ TEST_CASE("dialer_proves_who_it_is_with_its_own_secret_and_a_new_nonce") {
     one.endpoint.introduction.next_id = 9;
     AcceptedDial first = one.challenge();
     CHECK(first.end.dialled == "127.0.0.2:7000");
-    CHECK((first.end.has_tls && first.end.is_tls_client));
+    CHECK(first.end.has_tls);
+    CHECK(first.end.is_tls_client);
     CHECK(first.said.cluster == "ours");
-    CHECK((first.said.from == 1 && first.said.to == 2));
+    CHECK(first.said.from == 1);
+    CHECK(first.said.to == 2);
     CHECK(first.said.address == "127.0.0.1:7000");
     CHECK(Introduction::parse_nonce(first.said.dialer_nonce).value().next_id == 9);
     CHECK(first.proof == first.said.proof(shared_secret, "dialer"));
     CHECK(!one.dialer->is_welcomed());
     first.welcome();
-    CHECK((one.welcomes == 1 && one.endpoint.counters.connects == 1));
+    CHECK(one.welcomes == 1);
+    CHECK(one.endpoint.counters.connects == 1);
 
     first.end.hang_up();
     CHECK(!one.dialer->is_welcomed());
@@ -89,7 +92,8 @@ TEST_CASE("dialer_proves_who_it_is_with_its_own_secret_and_a_new_nonce") {
     CHECK(second.said.dialer_nonce != first.said.dialer_nonce);
     second.end.send(two_fields(first.said.proof(shared_secret, "acceptor"), {}));
     CHECK(second.end.is_closed);
-    CHECK((one.welcomes == 1 && one.endpoint.counters.connects == 1));
+    CHECK(one.welcomes == 1);
+    CHECK(one.endpoint.counters.connects == 1);
     CHECK(one.log.count("it does not know the secret") == 1);
 }
 
@@ -335,7 +339,8 @@ TEST_CASE("dialer_dials_again_if_the_connection_ends_as_a_ping_is_due") {
 TEST_CASE("dialer_uses_nothing_that_the_earliest_version_lacks") {
     Dialling one;
     one.welcome();
-    CHECK((one.dialer->knows_introductions() && one.dialer->takes_parts()));
+    CHECK(one.dialer->knows_introductions());
+    CHECK(one.dialer->takes_parts());
     one.end().hang_up();
     one.await_dial();
     FarEnd& end = one.welcome(std::nullopt);

@@ -87,8 +87,10 @@ TEST_CASE("introduction_keeps_each_choice_of_optional_parts") {
         CHECK(said.abilities == own.abilities);
         CHECK(said.you_acknowledged.has_value() == own.you_acknowledged.has_value());
         CHECK(said.takes_acknowledgements == own.takes_acknowledgements);
-        CHECK((said.placement == own.placement && said.program == own.program));
-        CHECK((said.starts_tls == own.starts_tls && !said.you_vote));
+        CHECK((said.placement == own.placement));
+        CHECK((said.program == own.program));
+        CHECK(said.starts_tls == own.starts_tls);
+        CHECK(!said.you_vote);
     }
 }
 

@@ -71,7 +71,8 @@ TEST_CASE("listener_knows_a_dialer_from_its_proof_until_its_end") {
     Listening one;
     one.endpoint.introduction.next_id = 8;
     IncomingDial dial(2, Introduction{.next_id = 9});
-    CHECK((dial.end.has_tls && !dial.end.is_tls_client));
+    CHECK(dial.end.has_tls);
+    CHECK(!dial.end.is_tls_client);
     CHECK(Introduction::parse_nonce(dial.said.acceptor_nonce).value().next_id == 8);
     CHECK(!one.listener.find({2}));
     dial.said.address = "elsewhere:5";
@@ -213,10 +214,13 @@ TEST_CASE("listener_answers_in_the_secret_that_the_dialer_has_used") {
 TEST_CASE("listener_keeps_only_the_latest_connection_of_a_replica") {
     Listening one;
     const FarEnd &of_third = one.admit(3), &first = one.admit(2), &second = one.admit(2);
-    CHECK((first.is_closed && !second.is_closed && !of_third.is_closed));
+    CHECK(first.is_closed);
+    CHECK(!second.is_closed);
+    CHECK(!of_third.is_closed);
     CHECK(one.calls == Texts{"3 admitted", "2 admitted", "2 gone", "2 admitted"});
     one.listener.hang_up_on({3});
-    CHECK((of_third.is_closed && !second.is_closed));
+    CHECK(of_third.is_closed);
+    CHECK(!second.is_closed);
 }
 
 TEST_CASE("listener_tells_a_process_of_its_twin_before_it_hangs_up") {
@@ -267,8 +271,11 @@ TEST_CASE("listener_hangs_up_only_on_those_of_other_clusters") {
     const IncomingDial greeting(7);
     one.endpoint.introduction.identity = our_identity;
     one.listener.hang_up_on_other_clusters();
-    CHECK((theirs.is_closed && earliest_version.is_closed));
-    CHECK((!ours.is_closed && !undecided.is_closed && !greeting.end.is_closed));
+    CHECK(theirs.is_closed);
+    CHECK(earliest_version.is_closed);
+    CHECK(!ours.is_closed);
+    CHECK(!undecided.is_closed);
+    CHECK(!greeting.end.is_closed);
 }
 
 TEST_CASE("listener_has_a_limit_of_connections") {
@@ -307,7 +314,8 @@ TEST_CASE("listener_closes_everything_when_it_stops") {
         one.log.lines.clear();
         one.listener.stop();
         one.script.run();
-        CHECK((admitted.is_closed && greeting.is_closed));
+        CHECK(admitted.is_closed);
+        CHECK(greeting.is_closed);
         CHECK(one.listener.sessions().empty());
         CHECK(one.script.listens_at.empty());
         CHECK(!one.script.expire_next_timer());

@@ -256,7 +256,8 @@ TEST_CASE("peers_ask_to_join_only_while_they_are_told_to") {
         [&](ReplicaId, const Address&) { return std::to_string(++requests); });
     peers[2].ask_to_join({address_of(1).text()});
     peers.run_for(10s);
-    CHECK((requests >= 10 && requests < 30));
+    CHECK(requests >= 10);
+    CHECK(requests < 30);
     peers[2].ask_to_join({});
     peers.run_for(50ms);
     requests = 0;

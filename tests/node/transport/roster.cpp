@@ -25,10 +25,14 @@ TEST_CASE("roster_has_the_addresses_of_the_membership_in_force") {
     for (const auto& [id, address] : roster.members())
         found += fmt::format("{}={} ", id.value, address.host);
     CHECK(found == "1=127.0.0.1 2=moved 3=127.0.0.3 5=127.0.0.5 ");
-    CHECK((roster.is_stranger({9}) && !roster.is_stranger({3})));
+    CHECK(roster.is_stranger({9}));
+    CHECK(!roster.is_stranger({3}));
     CHECK(roster.find_member({1})->learner);
     CHECK(roster.find_member({2})->address == "moved:1");
-    CHECK((roster.votes({1}) && roster.votes({4}) && !roster.votes({5}) && !roster.votes({9})));
+    CHECK(roster.votes({1}));
+    CHECK(roster.votes({4}));
+    CHECK(!roster.votes({5}));
+    CHECK(!roster.votes({9}));
 }
 
 TEST_CASE("roster_lets_only_a_sole_voter_vote_alone") {
@@ -75,11 +79,15 @@ TEST_CASE("roster_keeps_a_removal_until_the_replica_is_a_member_again") {
     establish(roster, {first_two, three_voters});
     establish(roster, {first_two});
     establish(roster, {{voter(1)}, first_two});
-    CHECK((roster.is_removed({3}) && !roster.is_removed({2}) && !roster.is_removed({9})));
+    CHECK(roster.is_removed({3}));
+    CHECK(!roster.is_removed({2}));
+    CHECK(!roster.is_removed({9}));
     establish(roster, {{voter(1)}});
-    CHECK((roster.is_removed({3}) && roster.is_removed({2})));
+    CHECK(roster.is_removed({3}));
+    CHECK(roster.is_removed({2}));
     roster.enter({{voter(1), learner(3)}, {voter(1)}});
-    CHECK((!roster.is_removed({3}) && roster.is_removed({2})));
+    CHECK(!roster.is_removed({3}));
+    CHECK(roster.is_removed({2}));
 }
 
 TEST_CASE("roster_knows_former_members_after_a_snapshot") {
@@ -88,7 +96,9 @@ TEST_CASE("roster_knows_former_members_after_a_snapshot") {
     roster.enter({first_two});
     CHECK(!roster.is_removed({3}));
     roster.settle({first_two});
-    CHECK((roster.is_removed({3}) && !roster.is_removed({2}) && !roster.is_removed({4})));
+    CHECK(roster.is_removed({3}));
+    CHECK(!roster.is_removed({2}));
+    CHECK(!roster.is_removed({4}));
 }
 
 TEST_CASE("cluster_view_remembers_the_last_leader_and_hands_a_transfer_over_once") {

@@ -108,7 +108,8 @@ std::pair<std::size_t, std::size_t> exchange_text(const std::string& text,
         if (server.sent < client.sent) server.write(text);
         server.read_all();
     }
-    CHECK((client.received == text && server.received == text));
+    CHECK((client.received == text));
+    CHECK((server.received == text));
     return {client.updates, server.updates};
 }
 

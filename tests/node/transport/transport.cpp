@@ -66,7 +66,8 @@ TEST_CASE("transport_dials_each_other_member_once") {
     report(one, joint, MembershipState::queued);
     report(one, {three_voters}, MembershipState::committed);
     CHECK(states == std::vector{MembershipState::queued, MembershipState::committed});
-    CHECK((!second.is_closed && third.is_closed));
+    CHECK(!second.is_closed);
+    CHECK(third.is_closed);
     one.script.pass(1s);
     CHECK(one.script.lookups ==
           Texts{"127.0.0.2:7000", "127.0.0.3:7000", "127.0.0.7:7000", "127.0.0.4:7000"});
@@ -83,7 +84,8 @@ TEST_CASE("transport_dials_a_guest_while_that_is_connected") {
     CHECK(one.log.count("let in as a guest") == 1);
     CHECK((one.transport.announced_address({9}) == address_of(9)));
     one.script.pass(3s);
-    CHECK((!in.is_closed && !out.is_closed));
+    CHECK(!in.is_closed);
+    CHECK(!out.is_closed);
     in.hang_up();
     CHECK(out.is_closed);
     CHECK(!one.transport.is_connected({9}));
@@ -118,10 +120,13 @@ TEST_CASE("transport_parts_from_a_removed_member_two_seconds_after_the_change") 
     one.script.pass(1s);
     report(one, {first_two}, MembershipState::applied);
     one.script.pass(1999ms);
-    CHECK((!to_third.is_closed && !from_third.is_closed));
+    CHECK(!to_third.is_closed);
+    CHECK(!from_third.is_closed);
     one.script.pass(1ms);
-    CHECK((to_third.is_closed && from_third.is_closed));
-    CHECK((!to_second.is_closed && !from_second.is_closed));
+    CHECK(to_third.is_closed);
+    CHECK(from_third.is_closed);
+    CHECK(!to_second.is_closed);
+    CHECK(!from_second.is_closed);
     CHECK(!one.transport.announced_address({3}));
     CHECK(!one.transport.was_removed());
     CHECK(IncomingDial(3).greet() == refusal_of_removed(3));
@@ -206,7 +211,9 @@ TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
     }
     FarEnd& in = one.incoming(3, Introduction{.question = 6});
     const Introduction answer = told_on(one, third);
-    CHECK((answer.answer == 6 && answer.takes_acknowledgements && !answer.you_acknowledged));
+    CHECK(answer.answer == 6);
+    CHECK(answer.takes_acknowledgements);
+    CHECK(!answer.you_acknowledged);
     in.send(Introduction{.question = 7}.text());
     CHECK(told_on(one, third).answer == 7);
     CHECK(one.sent_on(second).empty());
@@ -220,7 +227,8 @@ TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
     CHECK(one.sent_on(second).empty());
 
     one.transport.introduce({.next_id = 9});
-    CHECK((told_on(one, second).next_id == 9 && told_on(one, third).next_id == 9));
+    CHECK(told_on(one, second).next_id == 9);
+    CHECK(told_on(one, third).next_id == 9);
 }
 
 TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
@@ -277,7 +285,8 @@ TEST_CASE("transport_sends_nothing_more_to_a_version_that_has_become_too_old") {
     CHECK(!second.is_closed);
     const FarEnd& third = one.outgoing(3, Introduction{.version_max = 3});
     one.transport.require_cluster_version(3);
-    CHECK((second.is_closed && !third.is_closed));
+    CHECK(second.is_closed);
+    CHECK(!third.is_closed);
 }
 
 TEST_CASE("transport_knows_whether_all_members_know_of_identities") {
@@ -327,7 +336,8 @@ TEST_CASE("transport_asks_each_address_to_join_on_one_connection") {
     one.transport.ask_to_join({address_of(8).text(), address_of(9).text()});
     CHECK(one.transport.asks_to_join());
     CHECK(dropped.is_closed);
-    CHECK((one.dials_to(8) == 1 && one.dials_to(9) == 1));
+    CHECK(one.dials_to(8) == 1);
+    CHECK(one.dials_to(9) == 1);
 
     AcceptedDial dial{one.dial_to(8)};
     dial.challenge();
@@ -381,7 +391,8 @@ TEST_CASE("transport_refuses_a_former_member_that_only_the_machine_remembers") {
     establish(one, {three_voters});
     CHECK(IncomingDial(4).greet() == refusal_of_removed(4));
     one.script.pass(2s);
-    CHECK((former.is_closed && !guest.is_closed));
+    CHECK(former.is_closed);
+    CHECK(!guest.is_closed);
 }
 
 TEST_CASE("transport_has_a_majority_by_the_connections_that_it_has_dialled") {
@@ -551,7 +562,9 @@ TEST_CASE("transport_asks_for_a_poll_whenever_something_has_arrived") {
     CHECK(one.received().empty());
 
     in.send("no message");
-    CHECK((in.is_closed && one.news == 7 && one.transport.counters().malformed == 1));
+    CHECK(in.is_closed);
+    CHECK(one.news == 7);
+    CHECK(one.transport.counters().malformed == 1);
 }
 
 TEST_CASE("transport_counts_what_it_keeps_from_a_guest_and_stays_connected") {
