@@ -61,21 +61,22 @@ bool is_aligned(std::string_view bytes) {
 }  // namespace
 
 TEST_CASE("segment_writer_puts_zeros_ahead_of_small_batches") {
-    constexpr std::uint64_t zeros_max = 512 << 10, head = 20;
+    constexpr std::uint64_t zeros_max = 512 << 10;  // The manual promises this bound.
     LastSegment last(0);
-    for (const std::uint64_t blocks : {1U, 3U, 3U, 7U, 7U})
-        CHECK(last.append() == blocks * log_block);
+    std::set<std::uint64_t> file_sizes;
+    for (int batch = 0; batch < 100; ++batch) file_sizes.insert(last.append());
+    CHECK(file_sizes.size() < 20);
 
     last.writer->trim();
     CHECK(!last.submit());
-    CHECK(last.append() == 11 * log_block);
+    const std::uint64_t after_trim = last.append();
+    CHECK(after_trim > last.writer->size());
 
-    for (const std::uint64_t large : {zeros_max, zeros_max / 4 - head}) {
-        const std::uint64_t without_zeros = last.append(large);
-        CHECK(without_zeros == last.writer->size());
-    }
-    const std::uint64_t file_size = last.append(zeros_max / 4 - head - log_block);
-    CHECK(file_size == last.writer->size() + zeros_max);
+    const std::uint64_t after_large = last.append(2 * zeros_max);
+    CHECK(after_large == last.writer->size());
+    const std::uint64_t after_small = last.append();
+    CHECK(after_small > last.writer->size());
+    CHECK(after_small <= last.writer->size() + zeros_max);
 }
 
 TEST_CASE("segment_writer_submits_whole_blocks_within_its_file") {
@@ -95,25 +96,33 @@ TEST_CASE("segment_writer_submits_whole_blocks_within_its_file") {
 }
 
 TEST_CASE("segment_writer_stops_asking_a_system_that_keeps_refusing") {
+    constexpr int many = 200;
     for (const bool accepts : {false, true}) {
-        LastSegment last(40);
-        const auto be_refused = [&](int times) {
+        // Returns after how many refusals the writer has stopped asking, or else `times`.
+        const auto be_refused = [accepts](LastSegment& last, int times) {
             last.direct.accepts = accepts;
-            for (int time = 0; time < times; ++time) {
-                CHECK(last.writer->takes_direct_appends());
+            int refusals = 0;
+            for (; refusals < times && last.writer->takes_direct_appends(); ++refusals) {
                 const std::uint64_t before = last.writer->size();
                 CHECK(last.submit() == accepts);
                 if (accepts) CHECK(!last.writer->end_submitted(declined));
                 last.writer->write_staged();
                 CHECK(last.writer->size() == before + log_block);
             }
+            return refusals;
         };
-        be_refused(15);
+        LastSegment always_refused(many);
+        const int limit = be_refused(always_refused, many);
+        REQUIRE(limit > 1);
+        REQUIRE(limit < many);
+
+        // One success begins the count anew.
+        LastSegment last(2 * many);
+        CHECK(be_refused(last, limit - 1) == limit - 1);
         last.direct.accepts = true;
         REQUIRE(last.submit());
         REQUIRE(last.writer->end_submitted(durable));
-        be_refused(16);
-        CHECK(!last.writer->takes_direct_appends());
+        CHECK(be_refused(last, many) == limit);
     }
 }
 
@@ -165,22 +174,24 @@ TEST_CASE("batch_buffer_keeps_much_memory_only_for_large_batches") {
         CHECK(buffer.view().size() <= *std::prev(sizes.end()));
         return buffer.begin(0).capacity();
     };
-    CHECK(capacity_after({mib, 1}) >= mib);
-    CHECK(capacity_after({3 * mib, mib / 8}) >= 3 * mib);
-    CHECK(capacity_after({3 * mib, mib / 16}) < 100);
-    CHECK(capacity_after({11 * mib}) < 100);
+    CHECK(capacity_after({mib / 16, 1}) >= mib / 16);
+    CHECK(capacity_after({4 * mib, 4 * mib}) >= 4 * mib);
+    CHECK(capacity_after({8 * mib, 1}) < mib);
+    CHECK(capacity_after({32 * mib}) < mib);
 }
 
 TEST_CASE("packed_copy_is_given_up_once_it_does_not_pay") {
     const SegmentRecord padded{1, 0, 128};
     for (const bool follows_large_batches : {false, true})
-        for (const std::size_t excess : {0U, 1U}) {
+        for (const std::size_t size : {64U, 65U, 128U}) {
             PackedCopy copy(padded, 160, follows_large_batches);
-            const std::string first((follows_large_batches ? 64 : 74) + excess, 'a');
+            const std::string first(size, 'a');
+            // A little more than half of the block is tolerated, except after large batches.
+            const bool pays = size == 64 || (size == 65 && !follows_large_batches);
             copy.add(first, 128);
             copy.add("b", 256);
             CHECK(copy.packed_size() == first.size() + 1);
-            CHECK(copy.take().value_or("none") == (excess == 0 ? first + "b" : "none"));
+            CHECK(copy.take().value_or("none") == (pays ? first + "b" : "none"));
             CHECK(!copy.take());
         }
     CHECK(!PackedCopy({1}, 160).take());

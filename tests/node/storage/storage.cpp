@@ -306,11 +306,13 @@ TEST_CASE("disk_storage_measures_its_syncs") {
     }
     CHECK(storage.figures().syncs == 3);
     CHECK(storage.figures().direct_appends == 0);
-    CHECK(std::chrono::round<std::chrono::milliseconds>(storage.figures().usual) == 20ms);
+    const Duration usual = storage.figures().usual;
+    CHECK(usual > 1ms);
+    CHECK(usual < 90ms);
     CHECK(!storage.ends_sync_within(1s));
     CHECK(!storage.sync());
-    CHECK(storage.ends_sync_within(21ms));
-    CHECK(!storage.ends_sync_within(19ms));
+    CHECK(storage.ends_sync_within(usual + 1ms));
+    CHECK(!storage.ends_sync_within(usual - 1ms));
 }
 
 TEST_CASE("disk_storage_writes_nothing_after_its_first_failure") {

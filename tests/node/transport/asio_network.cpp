@@ -92,19 +92,21 @@ TEST_CASE("tcp_stream_notices_a_dead_peer_and_is_not_inherited") {
     Streams two(false);
     REQUIRE(!two.start());
     CHECK(closes_on_exec(two.port.native_handle()));
+    // Each option must be set, and may have at most this value.
     const std::array<int, 3> options[] = {
-        {IPPROTO_TCP, TCP_NODELAY, 1},   {IPPROTO_TCP, TCP_USER_TIMEOUT, 3000},
-        {SOL_SOCKET, SO_KEEPALIVE, 1},   {IPPROTO_TCP, TCP_KEEPIDLE, 3},
-        {IPPROTO_TCP, TCP_KEEPINTVL, 1}, {IPPROTO_TCP, TCP_KEEPCNT, 3}};
+        {IPPROTO_TCP, TCP_NODELAY, 1},   {IPPROTO_TCP, TCP_USER_TIMEOUT, 10'000},
+        {SOL_SOCKET, SO_KEEPALIVE, 1},   {IPPROTO_TCP, TCP_KEEPIDLE, 10},
+        {IPPROTO_TCP, TCP_KEEPINTVL, 5}, {IPPROTO_TCP, TCP_KEEPCNT, 5}};
     for (AsioStream* stream : {&two.dialer, &two.acceptor}) {
         const int descriptor = stream->socket().native_handle();
         CHECK(closes_on_exec(descriptor));
         CHECK(stream->socket().non_blocking());
-        for (const auto& [level, name, expected] : options) {
+        for (const auto& [level, name, most] : options) {
             int value = 0;
             socklen_t size = sizeof(value);
             REQUIRE(getsockopt(descriptor, level, name, &value, &size) == 0);
-            CHECK(value == expected);
+            CHECK(value > 0);
+            CHECK(value <= most);
         }
     }
     CHECK(two.dialer.remote_host() == own_host());

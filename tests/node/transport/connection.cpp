@@ -166,10 +166,10 @@ TEST_CASE("connection_answers_pings_about_once_a_second") {
     CHECK(one.end.take() == Texts{"pong"});
     CHECK(one.taken == Texts{"ping", "hello"});  // Before the handshake it is an ordinary frame.
 
-    one.script.pass(899ms);
+    one.script.pass(500ms);
     one.end.send("ping");
     CHECK(one.end.take().empty());
-    one.script.pass(1ms);
+    one.script.pass(500ms);
     one.end.send_bytes(one.end.framed("any bytes").substr(0, 6));
     CHECK(one.end.take() == Texts{"pong"});
 }

@@ -8,6 +8,10 @@ namespace {
 
 using namespace transport_tests;
 
+using OwnDialer = Dialer<Address, ScriptedNetwork>;
+constexpr long shortest_pause = OwnDialer::backoff_min / 1ms,
+               longest_pause = OwnDialer::backoff_max / 1ms;
+
 /// Replica 1 dials replica 2.
 struct Dialling : OwnEndpoint {
     explicit Dialling(const std::function<void(TransportOptions<>&)>& change = {})
@@ -54,10 +58,9 @@ struct Dialling : OwnEndpoint {
 
     int welcomes = 0;
     Texts taken;
-    std::shared_ptr<Dialer<Address, ScriptedNetwork>> dialer =
-        std::make_shared<Dialer<Address, ScriptedNetwork>>(
-            endpoint, ReplicaId{2}, address_of(2), [this] { return endpoint.introduction; },
-            [this] { welcomes += dialer->is_welcomed(); });
+    std::shared_ptr<OwnDialer> dialer = std::make_shared<OwnDialer>(
+        endpoint, ReplicaId{2}, address_of(2), [this] { return endpoint.introduction; },
+        [this] { welcomes += dialer->is_welcomed(); });
 };
 
 const std::string usual_protocol = TransportOptions<>{}.protocol;
@@ -114,7 +117,7 @@ TEST_CASE("dialer_says_nothing_after_a_wrong_challenge") {
         CHECK(end.take().empty());
         CHECK(one.log.count(complaint) == 1);
         CHECK(one.log.lines.size() == 1);
-        CHECK(one.await_dial() == 50);
+        CHECK(one.await_dial() == shortest_pause);
     }
 }
 
@@ -151,16 +154,16 @@ TEST_CASE("dialer_believes_in_its_removal_until_the_next_reply") {
 
 TEST_CASE("dialer_doubles_its_pause_until_it_is_welcomed") {
     Dialling one;
-    for (const long pause : {50, 100, 200, 400, 800, 1000, 1000})
-        CHECK(one.refuse_and_await_dial() == pause);
+    for (long pause = shortest_pause; pause < 4 * longest_pause; pause *= 2)
+        CHECK(one.refuse_and_await_dial() == std::min(pause, longest_pause));
     one.script.random_number = 0;
-    CHECK(one.refuse_and_await_dial() == 500);
+    CHECK(one.refuse_and_await_dial() == longest_pause / 2);
     one.script.random_number = 50;
     one.challenge().refuse("no");
-    CHECK(one.await_dial() == 1000);
+    CHECK(one.await_dial() == longest_pause);
     one.welcome().hang_up();
-    CHECK(one.await_dial() == 50);
-    CHECK(one.refuse_and_await_dial() == 100);
+    CHECK(one.await_dial() == shortest_pause);
+    CHECK(one.refuse_and_await_dial() == 2 * shortest_pause);
 }
 
 TEST_CASE("dialer_logs_a_failure_once_until_it_is_welcomed") {
@@ -204,7 +207,7 @@ TEST_CASE("dialer_explains_a_failure_of_tls") {
         one.end().hang_up();
         CHECK(one.log.count("TLS: bad") == 1);
         CHECK(one.log.count("same secret") == (ca.empty() ? 1 : 0));
-        CHECK(one.await_dial() == 50);
+        CHECK(one.await_dial() == shortest_pause);
     }
 }
 
@@ -220,7 +223,7 @@ TEST_CASE("dialer_gives_up_a_handshake_that_takes_too_long") {
         CHECK(end.is_closed);
         CHECK(one.log.count(steps == 0 ? "connecting timed out after 5000 ms"
                                        : "handshake timed out after 5000 ms") == 1);
-        CHECK(one.await_dial() == 50);
+        CHECK(one.await_dial() == shortest_pause);
         one.welcome().hang_up();
         CHECK(one.log.count("timed out") == 1);
     }
@@ -254,7 +257,7 @@ TEST_CASE("dialer_tries_each_address_of_a_name_before_it_pauses") {
     one.end().hang_up();
     CHECK(one.log.count("was closed") == 1);
     one.script.found_by_lookup = Texts{"moved"};
-    CHECK(one.await_dial() == 50);
+    CHECK(one.await_dial() == shortest_pause);
     CHECK(one.end().dialled == "moved");
 }
 
@@ -265,7 +268,7 @@ TEST_CASE("dialer_asks_again_for_a_name_that_is_unknown") {
     one.script.found_by_lookup = Texts{};
     one.dialer->dial();
     one.script.run();
-    CHECK(one.await_dial() == 50);
+    CHECK(one.await_dial() == shortest_pause);
     CHECK(one.script.lookups == Texts(2, "for 127.0.0.2:7000:9"));
     CHECK(one.log.count(make_error_code(std::errc::host_unreachable).message()) == 1);
     CHECK(one.script.ends.empty());
@@ -290,7 +293,7 @@ TEST_CASE("dialer_hurries_unless_the_other_side_has_spoken") {
         one.script.pass(0s);
     }
     CHECK(one.script.ends.size() == 9);
-    CHECK(one.refuse_and_await_dial() == 50);
+    CHECK(one.refuse_and_await_dial() == shortest_pause);
 
     AcceptedDial dial = one.challenge();
     one.dialer->dial_at_once();
@@ -318,7 +321,7 @@ TEST_CASE("dialer_gives_up_after_ten_pings_without_an_answer") {
     one.script.pass(1ms);
     CHECK(end.is_closed);
     CHECK(one.log.count("nothing passes") == 1);
-    CHECK(one.await_dial() == 50);
+    CHECK(one.await_dial() == shortest_pause);
 
     FarEnd& next = one.welcome();
     for (int i = 0; i < 30; ++i) {
@@ -333,7 +336,7 @@ TEST_CASE("dialer_dials_again_if_the_connection_ends_as_a_ping_is_due") {
     FarEnd& end = one.welcome();
     REQUIRE(one.script.expire_next_timer());
     end.send("bad");
-    CHECK(one.await_dial() == 50);
+    CHECK(one.await_dial() == shortest_pause);
 }
 
 TEST_CASE("dialer_uses_nothing_that_the_earliest_version_lacks") {
@@ -405,7 +408,7 @@ TEST_CASE("dialer_backs_off_when_it_hears_of_a_twin") {
     Dialling one;
     for (const std::string where : {"here\n", "here\n", "there"}) {
         one.welcome().send(std::string(twin_magic) + where);
-        CHECK(one.await_dial() == 1000);
+        CHECK(one.await_dial() == longest_pause);
     }
     CHECK(one.log.count("replica 2 says: here\\x0a. Stop") == 1);
     CHECK(one.log.count("replica 2 says: there") == 1);

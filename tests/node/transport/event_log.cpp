@@ -15,14 +15,14 @@ const Time noon = Time{} + 12h;
 TEST_CASE("event_log_says_how_many_equal_events_it_has_left_out") {
     RecordedLog log;
     RaftEventLog events(log.logger());
-    for (const auto after : {0ms, 1ms, 4999ms, 5000ms, 9999ms, 10000ms, 15000ms})
+    for (const auto after : {0ms, 1ms, 2ms, 60'000ms, 60'001ms, 120'000ms, 180'000ms})
         events.add({"name", "reason", {}, 999us}, noon + after);
     CHECK(log.lines == Texts{"name: reason", "name: reason (2 more since the last line)",
                              "name: reason (1 more since the last line)", "name: reason"});
     log.lines.clear();
-    events.add({"other", "reason", {}, 1ms}, noon + 15s);
-    events.add({"name", "other", {}, {}}, noon + 15s);
-    events.add({"name", "reason", ReplicaId{2}, 2s}, noon + 15s);
+    events.add({"other", "reason", {}, 1ms}, noon + 180s);
+    events.add({"name", "other", {}, {}}, noon + 180s);
+    events.add({"name", "reason", ReplicaId{2}, 2s}, noon + 180s);
     CHECK(log.lines ==
           Texts{"other by 1 ms: reason", "name: other", "name (replica 2) by 2000 ms: reason"});
 }

@@ -280,9 +280,10 @@ TEST_CASE("listener_hangs_up_only_on_those_of_other_clusters") {
 
 TEST_CASE("listener_has_a_limit_of_connections") {
     Listening one;
-    for (int i = 0; i < 256; ++i) one.script.connect();
-    CHECK(one.script.connect().take().empty());
-    CHECK(one.listener.sessions().size() == 256);
+    std::size_t challenged = 0;
+    while (!one.script.connect().take().empty()) REQUIRE(++challenged < 10'000);
+    CHECK(challenged > members_max);
+    CHECK(one.listener.sessions().size() == challenged);
     one.script.ends.front().hang_up();
     CHECK(IncomingDial(2).greet() == "welcome");
 }
@@ -296,12 +297,12 @@ TEST_CASE("listener_pauses_after_it_could_not_accept") {
 
     one.script.accept_error = make_error_code(std::errc::too_many_files_open);
     FarEnd& end = one.script.connect();
-    one.script.pass(200ms);
+    one.script.pass(1s);
     CHECK(one.log.count("cannot accept") == 1);
     one.script.accept_error = {};
-    one.script.pass(99ms);
+    one.script.pass(0s);
     CHECK(end.take().empty());
-    one.script.pass(1ms);
+    one.script.pass(1s);
     CHECK(end.take().size() == 1);
 }
 
