@@ -285,7 +285,7 @@ TEST_CASE("schedule_counts_a_request_as_met_by_a_snapshot_of_what_was_applied_th
     CHECK(asks(15, 50));
 }
 
-TEST_CASE("schedule_waits_for_an_election_timeout_and_four_heartbeats_for_each_lower_id") {
+TEST_CASE("schedule_waits_for_an_election_timeout_and_longer_for_each_lower_id") {
     Limits limits = every(10, false);
     limits.heartbeat_timeout = 10ms;
     limits.election_timeout_range = {1s, 2s};

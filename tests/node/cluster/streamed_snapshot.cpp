@@ -125,7 +125,7 @@ TEST_CASE("sender_gives_out_the_snapshot_in_chunks_of_any_size") {
     CHECK(leader.log.lines.empty());
 }
 
-TEST_CASE("sender_reads_four_blocks_ahead_once_and_wakes_the_loop_for_each") {
+TEST_CASE("sender_reads_some_blocks_ahead_once_and_wakes_the_loop_for_each") {
     constexpr int blocks = 64;
     Sending leader;
     const std::string data = numbers_of_size(blocks * block);
@@ -156,7 +156,7 @@ TEST_CASE("sender_keeps_a_block_until_its_last_byte_is_sent") {
     CHECK(leader.await(0) == data);
 }
 
-TEST_CASE("sender_keeps_32_blocks_for_all_followers") {
+TEST_CASE("sender_keeps_a_bounded_number_of_blocks_for_all_followers") {
     constexpr std::uint64_t few = 16, many = 128;
     for (const std::uint64_t blocks : {few, many}) {
         Sending leader;
@@ -210,7 +210,7 @@ TEST_CASE("sender_checks_the_files_before_the_place_where_a_transfer_resumes") {
     CHECK(leader.await(2 * block) == "");
 }
 
-TEST_CASE("sender_tries_again_a_second_after_a_shortage") {
+TEST_CASE("sender_tries_again_some_time_after_a_shortage") {
     Sending leader;
     leader.save_with_checkpoint();
     leader.begin();

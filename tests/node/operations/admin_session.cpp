@@ -4,9 +4,8 @@
 // Group: node
 #include <doctest/doctest.h>
 
-#include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft/node/engine/operator_ports_of_node.hpp"
-#include "tests/node/util/waiting.hpp"
+#include "tests/node/fixtures/waiting.hpp"
 
 namespace {
 

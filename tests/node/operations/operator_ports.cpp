@@ -9,7 +9,7 @@
 
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
-#include "tests/node/util/waiting.hpp"
+#include "tests/node/fixtures/waiting.hpp"
 
 namespace {
 

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/node/util/waiting.hpp"
+#include "tests/node/fixtures/waiting.hpp"
 
 namespace {
 

@@ -8,7 +8,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "tests/node/util/waiting.hpp"
+#include "tests/node/fixtures/waiting.hpp"
 
 using namespace thread_tests;
 

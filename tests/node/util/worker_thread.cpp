@@ -6,7 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "little_raft/node/util/host.hpp"
-#include "tests/node/util/waiting.hpp"
+#include "tests/node/fixtures/waiting.hpp"
 
 using namespace thread_tests;
 

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_OPERATOR_PORTS_OF_NODE_HPP
 #define LITTLE_RAFT_NODE_OPERATOR_PORTS_OF_NODE_HPP
 
+#include "../api/erased_machine.hpp"
 #include "../api/options.hpp"
 #include "../api/request.hpp"
 #include "../operations/operator_ports.hpp"
