@@ -1,27 +1,39 @@
-// What a backup contains, and how its call ends at each step.
+// What a backup contains, when it begins to write, what it leaves beside its file, and how its call
+// ends at each step.
 #include "little_raft/node/engine/snapshots/backups.hpp"
 
-#include "tests/node/fixtures/simulated_process.hpp"
+#include "tests/node/fixtures/state_with_files.hpp"
 
 namespace {
 
 using namespace part_tests;
 
-struct BackingUp {
-    BackingUp() {
+struct BackupSite {
+    BackupSite() {
         process.make_directory("/backups");
         replica.begin_cluster();
         replica.apply_command("old");
     }
 
+    void add_hook(Service& service) {
+        service.save = [this, save = service.save] {
+            if (failure) std::rethrow_exception(std::exchange(failure, nullptr));
+            return save();
+        };
+    }
     void ask(Ending& ending, const char* file = "/backups/file") {
-        backups.add(ending.call(Call::backup, process.now() + 10s, file));
+        deadline = process.now() + 10s;
+        backups.add(ending.call(Call::backup, deadline, file));
     }
     /// As a leader does when a majority has answered.
     void confirm_reads() {
         REQUIRE(replica.machine.ask_for_reads());
         REQUIRE(replica.machine.get_pending_reads().size() == 1);
         replica.machine.apply_read({});
+    }
+    void ask_and_confirm(Ending& ending, const char* file = "/backups/file") {
+        ask(ending, file);
+        confirm_reads();
     }
     void run_for(Duration time) {
         for (const Time end = process.now() + time; process.now() < end;) {
@@ -32,17 +44,33 @@ struct BackingUp {
         }
     }
     bool has_file() const { return SimulatedDisk::exists("/backups/file"); }
+    void write() {
+        backups.advance(process.now());
+        replica.run_for(1s);
+        backups.advance(process.now());
+    }
+    std::vector<NodeSnapshotWork> work() const {
+        std::vector<NodeSnapshotWork> all;
+        backups.list_snapshot_work(all);
+        return all;
+    }
+    static auto open(const char* file = "/backups/file") {
+        return open_checked<Membership, SimulatedDisk>(file, SnapshotCheck::own_file);
+    }
 
     SimulatedProcess process;
-    DrivenMachine replica{process, "/data"};
+    std::exception_ptr failure;  ///< Of the machine's next save.
+    DrivenMachine replica{process, "/data", std::bind_front(&BackupSite::add_hook, this)};
+    Time deadline;
     Ending first, second;
-    BasicBackups<SimulatedEnvironment> backups{replica.machine, replica.status, "/data"};
+    BasicBackups<SimulatedEnvironment> backups{replica.machine, replica.status, "/data",
+                                               shape_with<WideValue>(), replica.log.logger()};
 };
 
 }  // namespace
 
 TEST_CASE("backup_has_what_was_committed_before_it_began") {
-    BackingUp site;
+    BackupSite site;
     site.ask(site.first);
     site.run_for(3s);
     CHECK((site.first.is_open() && !site.has_file()));
@@ -62,18 +90,16 @@ TEST_CASE("backup_has_what_was_committed_before_it_began") {
 }
 
 TEST_CASE("backup_that_fails_leaves_no_file_and_blocks_no_other_backup") {
-    BackingUp site;
+    BackupSite site;
     std::string expected = "not_done";
     SUBCASE("no majority confirms the read") { site.ask(site.first); }
     SUBCASE("the state is never at rest") {
-        site.ask(site.first);
-        site.confirm_reads();
+        site.ask_and_confirm(site.first);
         site.replica.stop_inside_entry();
     }
     SUBCASE("the disk is full") {
         site.process.volume.faults.capacity = 0;
-        site.ask(site.first);
-        site.confirm_reads();
+        site.ask_and_confirm(site.first);
         expected = "refused";
     }
     SUBCASE("its place is the replica's directory") {
@@ -90,10 +116,9 @@ TEST_CASE("backup_that_fails_leaves_no_file_and_blocks_no_other_backup") {
 }
 
 TEST_CASE("backup_on_a_hung_disk_ends_at_its_deadline") {
-    BackingUp site;
+    BackupSite site;
     site.process.hang_disk(20s);
-    site.ask(site.first);
-    site.confirm_reads();
+    site.ask_and_confirm(site.first);
     site.run_for(9s);
     CHECK(site.first.is_open());
     site.run_for(1s);
@@ -102,4 +127,112 @@ TEST_CASE("backup_on_a_hung_disk_ends_at_its_deadline") {
     CHECK(site.second.is("not_done", "another backup"));
     site.run_for(15s);
     CHECK((site.has_file() && site.backups.is_idle()));
+}
+
+TEST_CASE("backup_names_what_is_applied_and_the_types_of_its_program") {
+    BackupSite site;
+    Status& status = site.replica.status;
+    status.term = {4};
+    status.commit_index = status.last_log_index = {50};
+    site.ask_and_confirm(site.first);
+    site.write();
+    REQUIRE(site.first.kind == "done");
+    CHECK((site.open()->head().last_included == LogPosition{{4}, status.last_applied}));
+    CHECK(!site.replica.storage.open_snapshot());
+    using Types = StoredTypes<SimulatedDisk>;
+    CHECK_NOTHROW(Types::check_backup("/backups/file", shape_with<WideValue>()));
+    CHECK_THROWS(Types::check_backup("/backups/file", shape_with<std::string>()));
+    DrivenMachine restored(site.process, "/restored");
+    restored.machine.load_backup(site.open());
+    CHECK(restored.machine.cluster_version() == first_cluster_version);
+}
+
+TEST_CASE("backup_follows_another_however_that_has_ended") {
+    BackupSite site;
+    site.ask_and_confirm(site.first, "/backups/first");
+    std::string kind = "refused", words;
+    SUBCASE("done") { kind = "done"; }
+    SUBCASE("the machine throws") {
+        site.failure = std::make_exception_ptr(std::runtime_error(words = "no save"));
+    }
+    SUBCASE("the machine throws what is no exception") {
+        site.failure = std::make_exception_ptr(7);
+    }
+    SUBCASE("it fails after its deadline") {
+        site.process.volume.faults.capacity = 0;
+        site.backups.advance(site.process.now());
+        site.backups.advance(site.deadline);
+        kind = "unknown";
+    }
+    site.write();
+    CHECK(site.first.is(kind, words));
+    CHECK((site.backups.is_idle() && site.work().empty()));
+    site.process.volume.faults = {};
+    site.ask_and_confirm(site.second);
+    site.write();
+    CHECK((site.second.kind == "done" && site.open()));
+    CHECK(SimulatedDisk::exists("/backups/first") == (kind == "done"));
+}
+
+TEST_CASE("backup_is_not_disturbed_by_a_second_call_while_it_reads") {
+    BackupSite site;
+    site.backups.add(site.first.call(Call::backup, site.process.now() + 1s, "/backups/file"));
+    site.backups.add(site.second.call(Call::backup, never, "/backups/other"));
+    CHECK((site.second.kind == "not_done" && !site.backups.is_idle()));
+    site.write();
+    CHECK((site.first.is_open() && site.work().empty()));
+    site.replica.machine.expire_reads(site.process.now(), "no leader");
+    CHECK((site.first.is("not_done", "no leader") && site.backups.is_idle()));
+}
+
+TEST_CASE("backup_waits_for_the_state_until_its_deadline") {
+    for (const bool is_in_time : {false, true}) {
+        BackupSite site;
+        site.ask_and_confirm(site.first);
+        const auto other_job = site.replica.machine.jobs().borrow_machine([] {});
+        site.backups.advance(site.deadline - 2ms);
+        CHECK((site.first.is_open() && site.work().empty()));
+        site.replica.run_for(1s);
+        site.backups.advance(site.deadline - (is_in_time ? 1ms : 0ms));
+        site.write();
+        CHECK(site.first.kind == (is_in_time ? "done" : "not_done"));
+        CHECK(SimulatedDisk::exists("/backups/file") == is_in_time);
+    }
+}
+
+TEST_CASE("backup_that_is_written_by_its_deadline_is_done") {
+    BackupSite site;
+    site.process.hang_disk(7s);
+    site.ask_and_confirm(site.first);
+    site.write();
+    site.replica.run_for(5s);
+    site.backups.advance(site.deadline - 1ms);
+    CHECK((site.first.is_open() && site.replica.log.count("writes a backup") == 1));
+    site.replica.run_for(2s);
+    REQUIRE(site.work().size() == 1);
+    CHECK(site.work()[0].kind == NodeSnapshotWork::backup);
+    CHECK(site.work()[0].bytes_done == site.open()->size());
+    site.backups.advance(site.deadline);
+    CHECK(site.first.kind == "done");
+}
+
+TEST_CASE("backup_writes_into_no_file_that_somebody_else_has_prepared") {
+    BackupSite site;
+    const auto prepared = site.process.volume.create("/backups/file.new");
+    site.ask_and_confirm(site.first);
+    site.write();
+    CHECK((site.first.kind == "done" && prepared->visible.empty()));
+}
+
+TEST_CASE("backup_that_fails_keeps_the_earlier_file_and_gets_no_types") {
+    BackupSite site;
+    SimulatedDisk::File("/backups/file", O_WRONLY | O_CREAT).write("earlier");
+    site.process.volume.before_rename = [](const std::string&, const std::string& to) {
+        if (to == "/backups/file") throw DiskError("cannot rename");
+    };
+    site.ask_and_confirm(site.first);
+    site.write();
+    CHECK(site.first.is("refused", "cannot rename"));
+    CHECK(SimulatedDisk::list("/backups").size() == 1);
+    CHECK(site.process.volume.find("/backups/file")->visible == "earlier");
 }

@@ -1,8 +1,10 @@
 // What a directory remembers of the types of earlier programs, and which commands and snapshots a
-// program then refuses.
+// program then refuses. This covers StoredTypes, TypeGuard and the check of a directory.
 #include "little_raft/node/engine/state/stored_types.hpp"
 
+#include "little_raft/node/engine/state/type_guard.hpp"
 #include "little_raft/node/engine/versions/directory_check.hpp"
+#include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/scripted_state.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
@@ -89,6 +91,20 @@ struct Guarded {
     Service service;
     TypeGuard guard{service};
 };
+
+struct Pair {
+    int first = 0, second = 0;
+};
+struct Single {
+    int first = 0;
+};
+
+/// A struct whose first member refers to a part that does not exist.
+Shape shape_with_missing_part() {
+    Shape shape = ShapeBuilder::shape_of<Pair>();
+    shape[0].children[0] = static_cast<std::uint32_t>(shape.size());
+    return shape;
+}
 
 }  // namespace
 
@@ -237,4 +253,44 @@ TEST_CASE("type_guard_checks_a_snapshot_against_the_type_that_may_have_written_i
     CHECK((site.refuses_snapshot("", 3, true) && !site.refuses_snapshot("", 3, false)));
     CHECK(!site.refuses_snapshot(site.guard.describe_snapshot(), 3, true));
     CHECK(!Guarded({.accepts_snapshots = true}).refuses_snapshot(of_wide, 3, false));
+}
+
+TEST_CASE("malformed_shape_of_a_member_counts_as_unknown") {
+    const Shape sound = ShapeBuilder::shape_of<Pair>(), malformed = shape_with_missing_part();
+    CHECK(parse_shape(to_bytes(MachineShape{sound, sound})).command.size() == sound.size());
+    CHECK(parse_shape(to_bytes(MachineShape{malformed, sound})).command.empty());
+    CHECK(parse_shape(to_bytes(MachineShape{sound, malformed})).state.empty());
+}
+
+TEST_CASE("malformed_types_of_a_snapshot_count_as_unknown") {
+    const Shape own = ShapeBuilder::shape_of<Single>(), sound = ShapeBuilder::shape_of<Pair>();
+    Service service;
+    service.shape = to_bytes(MachineShape{own, own});
+    service.command_usage = std::make_shared<TypeUsage>(ShapeBuilder::type_of<Single>());
+    auto load = [&](const SnapshotTypes& types) {
+        const std::string state = to_bytes(Pair{1, 2});
+        TypeGuard(service).on_snapshot(to_bytes(types), {1}, false)([&](const auto& check) {
+            StreamReader in(state);
+            check(in);
+        });
+    };
+    CHECK_THROWS_WITH(load({.state = {sound}}), doctest::Contains("member 2"));
+    CHECK_THROWS_WITH(load({.commands = {sound, {{2}, {}}}}), doctest::Contains("member 2"));
+    CHECK_NOTHROW(load({.state = {shape_with_missing_part()}}));
+    CHECK_NOTHROW(load({.commands = {shape_with_missing_part(), {{}, {}}}}));
+    CHECK_NOTHROW(load({.commands = {sound, {}}}));
+    CHECK_NOTHROW(load({.commands = {sound, {{3}, {}}}}));
+}
+
+TEST_CASE("malformed_types_file_is_refused") {
+    const Shape sound = ShapeBuilder::shape_of<Pair>(), malformed = shape_with_missing_part();
+    auto check = [&](const MachineShape& stored) {
+        Scratch scratch;
+        StoredTypes<PosixDisk>::record_backup(scratch.path + "/backup", to_bytes(stored));
+        StoredTypes<PosixDisk>::check_backup(scratch.path + "/backup",
+                                             to_bytes(MachineShape{sound, sound}));
+    };
+    CHECK_NOTHROW(check({sound, sound}));
+    CHECK_THROWS_WITH(check({malformed, sound}), doctest::Contains("backup.types is damaged"));
+    CHECK_THROWS_WITH(check({sound, malformed}), doctest::Contains("backup.types is damaged"));
 }

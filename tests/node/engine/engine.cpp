@@ -1,10 +1,11 @@
 // What surrounds a node's loop: its thread or the user's context, its end, and its process.
 //
 // Group: node
+#include "little_raft/node/engine/engine.hpp"
+
 #include <asio/executor_work_guard.hpp>
 #include <csignal>
 
-#include "little_raft/node/engine/engine.hpp"
 #include "little_raft/node/engine/loop_executor.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 

@@ -1,10 +1,36 @@
-// Which alarms a replica raises and stores, and at which entries it takes a digest of its state.
+// How replicas compare their answers, which alarms they raise, and how they store those.
+#include "little_raft/node/engine/checks/divergence.hpp"
+
 #include "little_raft/node/engine/checks/divergence_file.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
 
 using namespace part_tests;
+
+/// Replica 1, which follows replica 2.
+struct Answering {
+    Answering() { view.establish({three_voters}); }
+
+    void apply(std::uint64_t digest) { history.add(++status.last_applied, digest); }
+    /// The reports that it sends, as "to:after-last=digest ".
+    std::string advance(Duration later = {}) {
+        comparison.advance(now += later, view);
+        return std::exchange(sent, {});
+    }
+
+    ScriptedView view;
+    Status status = status_with_leader(2);
+    Time now = Time(1h);
+    AnswerHistory history;
+    Divergences divergences{{1}, {}};
+    std::string sent;
+    AnswerComparison comparison{
+        history, {}, status, divergences, [this](ReplicaId to, const AnswerReport& report) {
+            sent += fmt::format("{}:{}-{}={} ", to.value, report.after.value, report.last.value,
+                                report.digest);
+        }};
+};
 
 struct Alarmed : SimulatedProcess {
     Alarmed() { make_directory("/data"); }
@@ -26,6 +52,35 @@ struct Alarmed : SimulatedProcess {
 };
 
 }  // namespace
+
+TEST_CASE("answers_are_reported_once_between_leader_and_follower") {
+    Answering replica;
+    for (const std::uint64_t digest : {1u, 2u}) replica.apply(digest);
+    CHECK(replica.advance() == "2:0-2=3 ");
+    replica.apply(4);
+    CHECK(replica.advance(499ms) == "");
+    CHECK(replica.advance(1ms) == "2:2-3=4 ");
+    CHECK(replica.advance(1s) == "");
+    replica.status.leader = ReplicaId{1};
+    replica.apply(8);
+    CHECK(replica.advance(1s) == "2:3-4=8 3:0-4=15 ");
+}
+
+TEST_CASE("answers_are_compared_once_their_range_is_applied") {
+    Answering replica;
+    replica.advance();
+    replica.apply(1);
+    replica.comparison.on({2}, {0, {0}, {2}, 3});
+    replica.comparison.on({2}, {0, {2}, {3}, 5});
+    replica.comparison.on({3}, {/*program=*/1, {2}, {3}, 5});
+    CHECK(replica.advance() == "");
+    replica.apply(2);
+    CHECK(replica.advance() == "");
+    replica.apply(4);
+    CHECK(replica.advance() == "2:2-3=4 ");
+    const NodeDivergence found = replica.divergences.all().at(0);
+    CHECK((found.first_command == 3'000'001 && found.last_command == 3'999'999));
+}
 
 TEST_CASE("alarms_are_the_first_of_each_kind_for_each_replica_and_are_stored") {
     Alarmed site;
@@ -93,44 +148,4 @@ TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
     CHECK(advance_to(10 + AnswerHistory::entries_max / 8) == "");
     CHECK(advance_to(11 + AnswerHistory::entries_max / 8) == "2:10-8203 ");
     CHECK(advance_to(12 + AnswerHistory::entries_max / 8) == "");
-}
-
-TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
-    SimulatedProcess process;
-    DrivenMachine replica(process, "/data", [&](Service& made) {
-        made.digest_state = [] { return StateDigest{7}; };
-        made.digests_off_loop = true;
-    });
-    auto& digests = replica.machine.digests();
-    const auto takes_digest = [&] {
-        replica.apply({.command = VerifyState{}});
-        return digests.result_at(replica.status.last_applied).digest.has_value();
-    };
-    digests.begin_after({1}, {2});
-    CHECK(!takes_digest());
-    SUBCASE("it is replayed") { CHECK(!takes_digest()); }
-    SUBCASE("a later leader has replaced it") {
-        replica.status.term = {2};
-        CHECK(takes_digest());
-    }
-    CHECK(takes_digest());
-    digests.pass_over({5});
-    digests.pass_over({4});
-    CHECK((!takes_digest() && !takes_digest() && takes_digest()));
-
-    CHECK(!digests.take({7}));
-    replica.machine.advance();
-    CHECK((replica.machine.is_raft_state_busy() && !replica.machine.is_at_rest()));
-    digests.pass_over({7});
-    CHECK((takes_digest() && replica.machine.is_at_rest()));
-
-    CHECK(!digests.take({8}));
-    digests.on_snapshot();
-    CHECK(!digests.waits_to_begin());
-    replica.machine.state().runner().skip_up_to({"cluster", 8'000'001});
-    CHECK((!takes_digest() && takes_digest()));
-    for (int count = 0; count < 127; ++count) takes_digest();
-    CHECK((!digests.result_at({8}).digest && digests.result_at({9}).digest));
-    takes_digest();
-    CHECK(!digests.result_at({9}).digest);
 }

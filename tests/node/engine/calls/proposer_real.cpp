@@ -1,4 +1,5 @@
 // What becomes of commands when proposals are lost, repeated or late, and when sessions expire.
+// The proposer works with a machine that has real files and threads.
 //
 // Group: node
 #include "little_raft/node/engine/machine.hpp"
@@ -210,33 +211,6 @@ TEST_CASE("pipeline_is_bounded") {
     CHECK(in_flight == node::detail::Tuning().in_flight_max);
 }
 
-TEST_CASE("batch_in_steps") {
-    for (bool gets_snapshot : {false, true}) {
-        std::string text;
-        node::detail::ReplicatedState state(
-            {[&](auto bytes) { return Answer{text += bytes}; },
-             [&] { return to_saved_state(text); }, [&](auto bytes) { text = bytes; }},
-            [](const auto&) {});
-        auto apply_a_step = [&](const Proposal& entry) {
-            return state.apply(entry, [] { return true; });
-        };
-        std::string commands;
-        Writer(commands).bytes("a").bytes("b");
-        const Proposal batch{{1}, 1, 1, Batch{SharedBytes(commands)}};
-        CHECK(apply_a_step({{}, 7, 0, OpenSession{}}));
-        const std::string before = state.save_own();
-        CHECK(!apply_a_step(batch));
-        CHECK(text == "a");
-        if (gets_snapshot) {
-            state.load_own(before);
-            text.clear();
-            CHECK(!apply_a_step(batch));
-        }
-        for (int copies = 0; copies < 2; ++copies) CHECK(apply_a_step(batch));
-        CHECK(text == "ab");
-    }
-}
-
 TEST_CASE("commands_are_appended_once") {
     Opened side;
     const Proposal batch = side.next();
@@ -287,18 +261,6 @@ TEST_CASE("commands_skipped") {
     const Proposal batch = side.next();
     for (int copies = 0; copies < 2; ++copies) side.apply(batch);
     CHECK(side.state == "ac");
-}
-
-TEST_CASE("read_joins_no_earlier_round") {
-    Side side;
-    side.machine.add_read(side.call(Call::read, ""));
-    CHECK(side.machine.ask_for_reads());
-    CHECK(side.machine.get_pending_reads().size() == 1);
-    side.machine.add_read(side.call(Call::read, ""));
-    CHECK(!side.machine.ask_for_reads());
-    side.machine.apply_read({});
-    CHECK(side.heard == ";");
-    CHECK(side.machine.ask_for_reads());
 }
 
 TEST_CASE("commands_given_up_keep_their_room") {

@@ -1,11 +1,37 @@
-// A database that is kept after a crash has nothing beyond its position, whichever operation the
-// crash has hit. Otherwise the replay would repeat a timer.
+// When a start keeps an on-disk machine's database, and when it replaces the database. A database
+// that is kept after a crash has nothing beyond its position. Otherwise the replay would repeat a
+// timer.
 #include "little_raft/node/engine/state/database.hpp"
+
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
 
 using namespace part_tests;
+
+/// The database is one file, which holds its position.
+struct Stored : SimulatedProcess {
+    Stored() { make_directory("/data"); }
+
+    void store(const std::string& position) {
+        SimulatedDisk::make_directories("/data/state");
+        SimulatedDisk::File(file, O_WRONLY | O_CREAT | O_TRUNC).write(position + " ");
+    }
+    static std::string position() {
+        if (!SimulatedDisk::exists(file)) return "";
+        const std::string text = SimulatedDisk::File(file, O_RDONLY).read_all();
+        return text.substr(0, text.size() - 1);
+    }
+    Database<SimulatedDisk>& start(bool has_timers) {
+        database.emplace(DatabaseCalls{[](const std::string&) {}, {}, position, [] {}},
+                         "/data/state");
+        if (has_timers) database->track_timers();
+        return *database;
+    }
+
+    static constexpr const char* file = "/data/state/file";
+    std::optional<Database<SimulatedDisk>> database;
+};
 
 /// Each effect is a durable file. Its name is its number, with a "+" if it stores the position.
 struct Site : SimulatedProcess {
@@ -84,6 +110,74 @@ struct Site : SimulatedProcess {
 };
 
 }  // namespace
+
+TEST_CASE("database_is_rebuilt_after_a_timer_that_stored_no_position") {
+    for (const bool stores_position : {false, true}) {
+        Stored site;
+        site.start(true).open("ours");
+        site.store("ours:1");
+        CHECK(site.database->run_timer({2, {1}, "ours"}, [&] {
+            if (stores_position) site.store("ours:2");
+        }) == stores_position);
+        site.start(true).open("ours");
+        CHECK(site.position() == (stores_position ? "ours:2" : ""));
+    }
+}
+
+TEST_CASE("database_marks_its_first_timer_in_doubt_after_each_replacement") {
+    Stored site;
+    const TimerMark<SimulatedDisk> mark("/data/state.timers");
+    site.start(true).open("ours");
+    for (int round = 0; round < 2; ++round) {
+        CHECK((mark.read() == mark.covered && site.volume.find("/data")->is_durable()));
+        site.database->run_timer({2, {1}, "ours"}, [&] {
+            CHECK(site.volume.find("/data/state.timers")->durable == "n");
+            site.store("ours:2");
+        });
+        site.volume.find("/data/state.timers")->sync();
+        site.database->discard();
+    }
+    site.database->run_timer({2, {1}, "ours"}, [] {});
+    site.database->discard();
+    CHECK(mark.read() == mark.covered);
+}
+
+TEST_CASE("database_without_a_mark_is_rebuilt_unless_it_is_foreign_or_has_no_timers") {
+    const auto is_kept = [](const std::string& position, bool has_timers) {
+        Stored site;
+        site.store(position);
+        site.start(has_timers).open("ours");
+        return SimulatedDisk::exists(site.file);
+    };
+    CHECK((!is_kept("ours:5", true) && !is_kept("", true)));
+    CHECK((is_kept("other:5", true) && is_kept("ours:5", false)));
+}
+
+TEST_CASE("database_is_restored_unless_it_is_its_own_and_reaches_the_snapshot") {
+    // The checkpoint has no files, so a restore fails for the lack of a position.
+    const auto is_restored = [](const std::string& has, const DatabasePosition& needs,
+                                bool has_timers_without_position = false) {
+        Stored site;
+        DrivenMachine leader(site, "/leader");
+        leader.storage.write_snapshot({});
+        site.store(has);
+        try {
+            site.start(false).open(leader.storage.open_snapshot(),
+                                   {{}, needs, {}, has_timers_without_position}, "ours",
+                                   ignore_bytes);
+        } catch (const std::runtime_error& failure) {
+            return contains(failure.what(), "another position");
+        }
+        CHECK(site.position() == has);
+        return false;
+    };
+    CHECK((!is_restored("ours:5", {"ours", 5}) && !is_restored("ours:6", {"ours", 5})));
+    CHECK((is_restored("ours:4", {"ours", 5}) && is_restored("", {"ours", 5})));
+    CHECK((is_restored("old:5", {"old", 5}) && !is_restored("ours:4", {"old", 5})));
+    CHECK(is_restored("ours:6", {"ours", 5}, true));
+    for (const char* wrong : {"5", "ours:", "ours:0", "ours:x"})
+        CHECK_THROWS(DatabasePosition::parse(wrong));
+}
 
 TEST_CASE("database_has_nothing_beyond_its_position_after_a_crash") {
     for (std::uint64_t seed = 0; seed < 16; ++seed) {

@@ -1,7 +1,8 @@
 // When the version of the user's machine may rise, who holds it back, and what a new replica's
-// calls wait for.
-#include "little_raft/node/engine/versions/stored_programs.hpp"
+// calls wait for. Also the register of programs and release_version(), while leaders and members
+// change.
 #include "little_raft/node/engine/versions/upgrades.hpp"
+
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
@@ -38,6 +39,32 @@ struct Rising {
         raises(later);
         return upgrades.admits_calls();
     }
+    /// Returns what it has sent and proposed.
+    std::string advance(Duration later = {}) {
+        upgrades.advance(now += later);
+        upgrades.expire(now, "the time is over");
+        for (const Proposal& proposal : replica.machine.get_pending_transitions()) {
+            if (proposal.holds<RaiseNodeVersion>()) done += "raises ";
+            if (const auto* record = std::get_if<RecordPrograms>(&proposal.command))
+                for (const auto& [id, program] : record->programs)
+                    done += fmt::format("records {} ", id.value);
+        }
+        return std::exchange(done, {});
+    }
+    void note_sent(ReplicaId to, const PeerMessage& message) {
+        const bool is_release = std::holds_alternative<VersionRelease>(message);
+        done += fmt::format("{} {} ", is_release ? "asks" : "tells", to.value);
+    }
+    void hear(std::uint64_t from, PeerMessage message) {
+        CHECK(upgrades.on_member_message({from}, message));
+    }
+    void record(std::uint64_t id, const MemberProgram& program = {{1, 2}}) {
+        replica.apply({.command = RecordPrograms{{{{id}, program}}}});
+    }
+    void elect(std::uint64_t id) {
+        ++replica.status.term.value;
+        replica.status.leader = ReplicaId{id};
+    }
 
     SimulatedProcess process;
     DrivenMachine replica{process, "/data", [](Service& made) { made.version_max = 2; }};
@@ -46,16 +73,30 @@ struct Rising {
     TransportCounters counters;
     Introductions members;
     Time now = Time(1h);
+    std::string done;
     Ending release;
     std::uint64_t published_version = 0;
     std::vector<NodeMemberVersion> published;
-    EngineContext<SimulatedEnvironment> context{
-        options, replica.status, view, counters, replica.machine, {}, [](ReplicaId, auto&) {}};
+    EngineContext<SimulatedEnvironment> context{options,
+                                                replica.status,
+                                                view,
+                                                counters,
+                                                replica.machine,
+                                                {},
+                                                std::bind_front(&Rising::note_sent, this)};
     Upgrades<SimulatedEnvironment, Introductions> upgrades{
         context, members, replica.storage, [this](std::uint64_t version, const auto& all) {
             published_version = version;
             published = all;
         }};
+};
+
+/// The cluster has begun, and replica 3 holds version 1.
+struct Held : Rising {
+    Held() {
+        replica.begin_cluster();
+        members.start(3, {1, 2, 1});
+    }
 };
 
 }  // namespace
@@ -131,9 +172,7 @@ TEST_CASE("upgrade_keeps_the_calls_of_a_new_replica_waiting_for_a_limited_time")
 }
 
 TEST_CASE("release_on_a_leader_stays_open_until_the_version_has_risen") {
-    Rising site;
-    site.replica.begin_cluster();
-    site.members.start(3, {1, 2, 1});
+    Held site;
     site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
     site.replica.status.leader.reset();
     CHECK(!site.raises());
@@ -147,22 +186,88 @@ TEST_CASE("release_on_a_leader_stays_open_until_the_version_has_risen") {
     CHECK((site.release.kind == "done" && site.upgrades.is_idle()));
 }
 
-TEST_CASE("stored_programs_show_the_latest_record_of_each_member") {
-    SimulatedProcess process;
-    DrivenMachine replica(process, "/data");
-    replica.begin_cluster();
-    replica.apply({.command = RecordPrograms{{{{1}, {{1, 1}}}, {{2}, {{1, 1}}}}}});
-    replica.machine.create_snapshot(replica.status.last_applied, {1}, {three_voters});
-    replica.run_for(5s);
-    StoredPrograms<SimulatedDisk> programs(/*has_database=*/false);
-    const auto observer = programs.observer();
-    observer.on_snapshot(nullptr);
-    observer.on_snapshot(replica.storage.open_snapshot());
-    CHECK(programs.text(1, three_voters) == "");
-    observer.on_transition({.command = TimerTick{}});
-    observer.on_transition({.command = RecordPrograms{{{{2}, {{1, 2, 1}}}, {{4}, {{1, 2}}}}}});
-    CHECK(programs.text(1, {voter(4), voter(1), voter(2), voter(3)}) ==
-          "node version: 1\nmember versions: 4=2 1=1 2=2 (holds 1) 3=unknown\n"
-          "upgrade waits for: 1 2 3\n");
-    CHECK(programs.text(2, {voter(4)}) == "node version: 2\nmember versions: 4=2\n");
+TEST_CASE("register_hears_of_a_program_until_its_record_is_right") {
+    Held site;
+    site.elect(2);
+    CHECK(site.advance() == "tells 2 ");
+    CHECK(site.advance(999ms) == "");
+    CHECK(site.advance(1ms) == "tells 2 ");
+    site.elect(3);
+    site.view.disconnected = {3};
+    CHECK(site.advance() == "");
+    site.view.disconnected = {};
+    CHECK(site.advance() == "tells 3 ");
+    site.record(1);
+    CHECK(site.advance(1s) == "");
+    site.record(1, MemberProgram{});  // Of an earlier process.
+    CHECK(site.advance() == "tells 3 ");
+}
+
+TEST_CASE("register_gets_no_outdated_record") {
+    Held site;
+    site.hear(2, MemberProgram{{1, 2}});
+    CHECK(site.advance() == "records 1 records 2 ");
+    site.record(1);
+    CHECK(site.advance() == "records 2 ");
+    SUBCASE("it is recorded") { site.record(2); }
+    SUBCASE("the member has left") { site.view.change_to({voter(1), voter(3)}); }
+    SUBCASE("another replica has led meanwhile") {
+        site.elect(3);
+        site.advance();
+        site.hear(2, MemberProgram{{1, 2}});
+        site.elect(1);
+    }
+    CHECK(site.advance() == "");
+}
+
+TEST_CASE("release_is_not_remembered_by_the_leader") {
+    Held site;
+    site.record(1);
+    site.members.said.erase(2);
+    site.hear(3, VersionRelease{2});
+    CHECK(site.advance() == "");
+    site.members.start(2, {1, 2});
+    CHECK(site.advance() == "");
+    site.hear(3, VersionRelease{1});
+    CHECK(site.advance() == "");
+    site.hear(3, VersionRelease{2});
+    CHECK(site.advance() == "raises ");
+}
+
+TEST_CASE("release_is_repeated_until_it_ends") {
+    Held site;
+    site.record(1);
+    site.elect(2);
+    site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
+    CHECK(site.advance() == "asks 2 ");
+    CHECK(site.advance(99ms) == "");
+    CHECK(site.advance(1ms) == "asks 2 ");
+    SUBCASE("with the upgrade") {
+        site.replica.apply({.command = RaiseNodeVersion{2}});
+        site.advance();
+        CHECK(site.release.kind == "done");
+    }
+    SUBCASE("at its deadline") {
+        site.advance(9900ms);
+        CHECK(site.release.kind == "unknown");
+    }
+    CHECK(site.advance(1s) == "");
+    CHECK(site.upgrades.is_idle());
+}
+
+TEST_CASE("release_is_not_done_while_a_member_lacks_the_version") {
+    Held site;
+    site.record(1);
+    site.members.said.erase(2);
+    site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
+    CHECK((site.advance() == "" && site.release.is_open()));
+    SUBCASE("it stays down") {
+        site.advance(10s);
+        CHECK(site.release.is("not_done", "replica 2 is not connected"));
+    }
+    SUBCASE("it starts the old program") {
+        site.members.start(2, {1, 1});
+        site.advance();
+        CHECK(site.release.is("not_done", "replica 2 runs a program of version 1"));
+    }
 }

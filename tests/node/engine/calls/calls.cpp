@@ -1,6 +1,7 @@
 // The way of commands and reads to the leader: when they are sent and sent again, and which reads
 // are refused for their load.
 #include "little_raft/node/engine/calls/calls.hpp"
+
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {

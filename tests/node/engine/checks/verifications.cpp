@@ -1,5 +1,6 @@
-// How replicas compare their answers and their states, when reports are late, lost or repeated.
+// How replicas compare their states, when reports are late, lost or repeated.
 #include "little_raft/node/engine/checks/verifications.hpp"
+
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
@@ -63,30 +64,6 @@ struct Verifying {
          [this](ReplicaId to, const MissedEntries& missed) {
              told_of_missed += fmt::format("{}:{} ", to.value, missed.last.value);
          }}};
-};
-
-/// Replica 1, which follows replica 2.
-struct Answering {
-    Answering() { view.establish({three_voters}); }
-
-    void apply(std::uint64_t digest) { history.add(++status.last_applied, digest); }
-    /// The reports that it sends, as "to:after-last=digest ".
-    std::string advance(Duration later = {}) {
-        comparison.advance(now += later, view);
-        return std::exchange(sent, {});
-    }
-
-    ScriptedView view;
-    Status status = status_with_leader(2);
-    Time now = Time(1h);
-    AnswerHistory history;
-    Divergences divergences{{1}, {}};
-    std::string sent;
-    AnswerComparison comparison{
-        history, {}, status, divergences, [this](ReplicaId to, const AnswerReport& report) {
-            sent += fmt::format("{}:{}-{}={} ", to.value, report.after.value, report.last.value,
-                                report.digest);
-        }};
 };
 
 }  // namespace
@@ -170,33 +147,4 @@ TEST_CASE("verify_tells_each_returning_member_what_it_has_missed") {
     site.advance();
     site.advance();
     CHECK(site.told_of_missed == "2:0 3:0 3:2 ");
-}
-
-TEST_CASE("answers_are_reported_once_between_leader_and_follower") {
-    Answering replica;
-    for (const std::uint64_t digest : {1u, 2u}) replica.apply(digest);
-    CHECK(replica.advance() == "2:0-2=3 ");
-    replica.apply(4);
-    CHECK(replica.advance(499ms) == "");
-    CHECK(replica.advance(1ms) == "2:2-3=4 ");
-    CHECK(replica.advance(1s) == "");
-    replica.status.leader = ReplicaId{1};
-    replica.apply(8);
-    CHECK(replica.advance(1s) == "2:3-4=8 3:0-4=15 ");
-}
-
-TEST_CASE("answers_are_compared_once_their_range_is_applied") {
-    Answering replica;
-    replica.advance();
-    replica.apply(1);
-    replica.comparison.on({2}, {0, {0}, {2}, 3});
-    replica.comparison.on({2}, {0, {2}, {3}, 5});
-    replica.comparison.on({3}, {/*program=*/1, {2}, {3}, 5});
-    CHECK(replica.advance() == "");
-    replica.apply(2);
-    CHECK(replica.advance() == "");
-    replica.apply(4);
-    CHECK(replica.advance() == "2:2-3=4 ");
-    const NodeDivergence found = replica.divergences.all().at(0);
-    CHECK((found.first_command == 3'000'001 && found.last_command == 3'999'999));
 }

@@ -1,5 +1,6 @@
 // The table of idempotency keys, compared with a list that counts its bytes anew each time.
 #include "little_raft/node/engine/state/key_table.hpp"
+
 #include "tests/node/fixtures/parts.hpp"
 
 namespace {

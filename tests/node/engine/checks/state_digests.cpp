@@ -1,0 +1,46 @@
+// At which entries a replica takes a digest of its state, and for how long it keeps the result.
+#include "little_raft/node/engine/checks/state_digests.hpp"
+
+#include "tests/node/fixtures/simulated_process.hpp"
+
+using namespace part_tests;
+
+TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
+    SimulatedProcess process;
+    DrivenMachine replica(process, "/data", [&](Service& made) {
+        made.digest_state = [] { return StateDigest{7}; };
+        made.digests_off_loop = true;
+    });
+    auto& digests = replica.machine.digests();
+    const auto takes_digest = [&] {
+        replica.apply({.command = VerifyState{}});
+        return digests.result_at(replica.status.last_applied).digest.has_value();
+    };
+    digests.begin_after({1}, {2});
+    CHECK(!takes_digest());
+    SUBCASE("it is replayed") { CHECK(!takes_digest()); }
+    SUBCASE("a later leader has replaced it") {
+        replica.status.term = {2};
+        CHECK(takes_digest());
+    }
+    CHECK(takes_digest());
+    digests.pass_over({5});
+    digests.pass_over({4});
+    CHECK((!takes_digest() && !takes_digest() && takes_digest()));
+
+    CHECK(!digests.take({7}));
+    replica.machine.advance();
+    CHECK((replica.machine.is_raft_state_busy() && !replica.machine.is_at_rest()));
+    digests.pass_over({7});
+    CHECK((takes_digest() && replica.machine.is_at_rest()));
+
+    CHECK(!digests.take({8}));
+    digests.on_snapshot();
+    CHECK(!digests.waits_to_begin());
+    replica.machine.state().runner().skip_up_to({"cluster", 8'000'001});
+    CHECK((!takes_digest() && takes_digest()));
+    for (int count = 0; count < 127; ++count) takes_digest();
+    CHECK((!digests.result_at({8}).digest && digests.result_at({9}).digest));
+    takes_digest();
+    CHECK(!digests.result_at({9}).digest);
+}

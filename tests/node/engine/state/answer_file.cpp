@@ -1,0 +1,78 @@
+// The file beside a database that keeps the answers of idempotency keys across restarts.
+#include "little_raft/node/engine/state/answer_file.hpp"
+
+#include "tests/node/fixtures/simulated_process.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+struct Answered : SimulatedProcess {
+    Answered() {
+        make_directory("/data");
+        start();
+    }
+    void start(bool writes = true, const std::string& cluster = "ours") {
+        file.reset();
+        table.emplace(Tuning{});
+        file.emplace("/data", *table, log.logger()).begin(cluster, writes);
+    }
+    void add(const std::string& key) { table->add(key, {"answer " + key}); }
+    /// The keys whose answers a new process finds.
+    std::string found(const std::string& cluster = "ours") {
+        start(true, cluster);
+        std::string keys;
+        for (const char* key : {"a", "b", "c", "d"})
+            if (table->find_answer({{}, key})) keys += key;
+        return keys;
+    }
+
+    RecordedLog log;
+    std::optional<KeyTable> table;
+    std::optional<AnswerFile<SimulatedDisk>> file;
+};
+
+}  // namespace
+
+TEST_CASE("answer_file_goes_on_after_a_restart_for_its_own_cluster_only") {
+    Answered site;
+    site.add("a");
+    site.start();
+    site.add("b");
+    site.start(/*writes=*/false);
+    site.add("c");
+    CHECK((site.found() == "ab" && site.found("other") == ""));
+    site.add("d");
+    CHECK((site.found("other") == "d" && site.log.lines.empty()));
+    site.file.reset();
+    CHECK(!site.table->on_answer);
+}
+
+TEST_CASE("answer_file_is_cut_at_a_damaged_record") {
+    Answered site;
+    for (const char* key : {"a", "b", "c"}) site.add(key);
+    std::string& bytes = site.volume.find("/data/answers")->visible;
+    bytes.at(bytes.find("answer b")) = 'A';
+    CHECK(site.found() == "a");
+    site.add("d");
+    CHECK((site.found() == "ad" && site.log.count("torn or damaged") == 1));
+}
+
+TEST_CASE("answer_file_loses_only_the_answers_that_it_cannot_write") {
+    Answered site;
+    site.add("a");
+    site.volume.faults.capacity = site.volume.bytes_used() + 3;
+    for (const char* key : {"b", "c"}) site.add(key);
+    site.volume.faults.capacity.reset();
+    SUBCASE("there is room again") {
+        site.add("d");
+        site.volume.faults.operations_until_error = 1;
+        site.add("e");
+        CHECK((site.found() == "ad" && site.log.count("will not survive") == 2));
+    }
+    SUBCASE("the file was removed to make room") {
+        SimulatedDisk::remove("/data/answers");
+        site.add("d");
+        CHECK(site.found() == "d");
+    }
+}
