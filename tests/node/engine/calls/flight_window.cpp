@@ -1,5 +1,4 @@
-// How one measurement changes the window of the work in flight. ../admission.cpp tests where many
-// measurements lead.
+// The window of the work in flight.
 #include "little_raft/node/engine/calls/flight_window.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
@@ -7,6 +6,26 @@
 namespace {
 
 using namespace part_tests;
+
+/// A cluster that gets a full window in each round trip.
+struct FullWindow {
+    /// Returns the latency.
+    Duration round_trip(Duration idle, Duration per_command) {
+        const std::uint64_t commands = std::max<std::uint64_t>(size(), 1);
+        window.on_proposed(++sequence, work_of(commands, 0), commands, now);
+        const Duration latency = std::max(idle, per_command * static_cast<int>(commands));
+        window.on_apply_step(commands, per_command * static_cast<int>(commands));
+        window.on_applied(1, work_of(commands, 0));
+        window.on_settled(sequence, work_of(commands, 0));
+        window.take_measurement(now += latency, 10s);
+        return latency;
+    }
+    std::uint64_t size() const { return window.size() / work_of(1, 0); }
+
+    FlightWindow window{16, 500ms};
+    std::uint64_t sequence = 0;
+    Time now = Time(1h);
+};
 
 /// Its session is open, which took the `idle` latency. The window has room for 16 commands.
 struct Measured {
@@ -51,6 +70,43 @@ struct Measured {
 };
 
 }  // namespace
+
+TEST_CASE("window_bounds_the_work_in_time") {
+    FullWindow cluster;
+    for (const Duration per_command : {Duration(10us), Duration(20ms), Duration(500us)}) {
+        for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, per_command);
+        for (int round = 0; round < 20; ++round) {
+            const Duration latency = cluster.round_trip(1ms, per_command);
+            CHECK(latency > 150ms);
+            CHECK(latency < 450ms);
+        }
+    }
+}
+
+TEST_CASE("window_grows_again_when_the_idle_latency_has_risen") {
+    for (const Duration idle : {290ms, 310ms, 600ms, 3000ms}) {
+        FullWindow cluster;
+        for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, 1ms);
+        for (int round = 0; round < 30; ++round) cluster.round_trip(idle, 1ms);
+        CHECK(cluster.size() >= static_cast<std::uint64_t>(idle / 1ms) * 3 / 4);
+    }
+}
+
+TEST_CASE("window_shrinks_after_a_pause") {
+    FullWindow cluster;
+    for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, 10us);
+    cluster.window.prepare(cluster.now + 10ms);
+    CHECK(cluster.size() > 10'000);
+    cluster.window.prepare(cluster.now + 2s);
+    CHECK(cluster.size() < 32);
+}
+
+TEST_CASE("window_shrinks_as_soon_as_commands_become_costly") {
+    FullWindow cluster;
+    for (int round = 0; round < 10; ++round) cluster.round_trip(1ms, 10us);
+    for (int step = 0; step < 50; ++step) cluster.window.on_apply_step(2, 2ms);
+    CHECK(cluster.size() < 2'000);
+}
 
 TEST_CASE("window_limits_the_latency_by_the_timeouts") {
     const struct {

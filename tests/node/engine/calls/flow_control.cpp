@@ -64,23 +64,6 @@ struct Backlog : Flow {
     }
 };
 
-/// A queue that stays non-empty.
-struct Draining {
-    Draining() { admission.on_backlog(now); }
-
-    /// Returns the work that it then expects to do in a second, or 0.
-    long drain(std::initializer_list<std::uint64_t> amounts, Duration each = 100ms) {
-        for (const std::uint64_t done : amounts) {
-            admission.on_done(done);
-            admission.on_backlog(now += each);
-        }
-        return admission.knows_speed() ? std::lround(1000.0s / admission.time_for(1000)) : 0;
-    }
-
-    Time now = Time(1h);
-    Admission admission;
-};
-
 }  // namespace
 
 TEST_CASE("flow_bounds_the_bytes_of_waiting_commands") {
@@ -243,32 +226,4 @@ TEST_CASE("flow_begins_with_a_small_batch_after_a_pause") {
         flow.add_many(100);
         CHECK(flow.propose() == (pause < 1s ? 100 : 19));
     }
-}
-
-TEST_CASE("admission_takes_the_best_of_four_rounds_for_its_speed") {
-    Draining queue;
-    CHECK(queue.drain({50, 50, 50, 50, 50}, 50ms) == 0);  // Two of these make a round.
-    CHECK(queue.drain({50}, 50ms) == 1000);
-    CHECK(queue.drain({200}) == 2000);
-    CHECK(queue.drain({10, 10, 10}) == 2000);
-    CHECK(queue.drain({10}) == 100);
-    CHECK(queue.admission.time_for(UINT64_MAX) == 24h);
-    CHECK(Draining().drain({100, 120, 124}) == 1240);
-    CHECK(Draining().drain({100, 120, 126}) == 0);
-}
-
-TEST_CASE("admission_keeps_the_queue_short_for_timeouts_that_it_has_refused") {
-    Draining queue;
-    queue.drain({100, 100, 100});
-    Admission& admission = queue.admission;
-    CHECK(!admission.admits(7001, 7s));
-    CHECK(!admission.admits(501, 1s));
-    for (const Duration left : {3s, 7s, 8s}) {
-        CHECK(admission.admits(999, left));
-        CHECK(!admission.admits(1001, left));
-    }
-    CHECK(admission.admits(8000, 8100ms));
-    admission.reset();
-    queue.drain({0, 100, 100, 100});
-    CHECK(admission.admits(6999, 7s));
 }

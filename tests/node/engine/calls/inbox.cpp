@@ -73,3 +73,27 @@ TEST_CASE("inbox_keeps_a_call_from_a_callback_for_the_next_turn") {
         [](const Call&) { FAIL("there is only a command"); });
     CHECK((box.wakes == 2 && box.take() == std::vector<std::string>{"b"}));
 }
+
+TEST_CASE("waiting_calls_of_operators_pass_a_full_inbox") {
+    int wakes = 0;
+    Inbox inbox(100, [&] { ++wakes; });
+    const auto is_taken = [&](Call::Kind kind) {
+        Call call{kind, std::string(100, 'x')};
+        return inbox.put(call) == Inbox::Put::taken;
+    };
+    for (int round = 1; round <= 2; ++round) {
+        CHECK(is_taken(Call::submit));
+        for (const auto kind : {Call::submit, Call::read, Call::read_local, Call::log_error})
+            CHECK(!is_taken(kind));
+        for (const auto kind : {Call::add, Call::remove, Call::transfer, Call::backup, Call::stop,
+                                Call::verify, Call::release_version})
+            CHECK(is_taken(kind));
+        CHECK(wakes == round);
+        std::string order;
+        inbox.take_each([&](PendingCommand&, std::string_view) { order += 'c'; },
+                        [&](Call&) { order += 'o'; });
+        CHECK(order == "cooooooo");
+    }
+    inbox.close();
+    CHECK(!is_taken(Call::stop));
+}
