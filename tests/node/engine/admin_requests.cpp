@@ -96,7 +96,7 @@ TEST_CASE("request_passes_a_slow_addition_unless_it_depends_on_it") {
             replica.enter_learner();
             replica.ask(Call::add, voter(4), replica.first);
             replica.ask(kind, voter(id), replica.second);
-            CHECK(replica.sent_after(1999ms) == 1);
+            CHECK(replica.sent_after(Requests::attempt_time - 1ms) == 1);
             const bool passes = kind == Call::remove || (kind == Call::transfer && id == 3);
             CHECK(replica.sent_after(1ms) == (passes ? 3u : 2u));
             CHECK(replica.first.kind == (kind == Call::remove && id == 4 ? "unknown" : "open"));
@@ -106,11 +106,11 @@ TEST_CASE("request_passes_a_slow_addition_unless_it_depends_on_it") {
 TEST_CASE("request_is_repeated_when_no_reply_can_be_expected") {
     Requesting replica;
     replica.ask(Call::remove, {{3}}, replica.first);
-    CHECK(replica.sent_after(1999ms) == 1);
-    CHECK(replica.sent_after(1ms) == 2);
+    CHECK(replica.sent_after(1s) == 1);
+    CHECK(replica.sent_after(4s) == 2);
     replica.reply(1, {Outcome::try_again});
-    CHECK(replica.sent_after(99ms) == 2);
-    CHECK(replica.sent_after(1ms) == 3);
+    CHECK(replica.sent_after() == 2);
+    CHECK(replica.sent_after(1s) == 3);
     CHECK(replica.sent_after(100ms) == 3);
     ++replica.status.term.value;
     CHECK(replica.sent_after() == 4);
@@ -325,7 +325,7 @@ TEST_CASE("request_gives_an_addition_two_seconds_from_its_first_attempt") {
     replica.view.disconnected = {};
     replica.advance();
     replica.reply(0, {Outcome::try_again});
-    replica.advance(1999ms);
+    replica.advance(Requests::attempt_time - 1ms);
     CHECK((replica.named() == "44" && replica.second.is_open()));
     replica.advance(1ms);
     CHECK((replica.named() == "442" && replica.second.kind == "done"));

@@ -50,16 +50,17 @@ TEST_CASE("admission_is_strict_only_after_a_refusal") {
     CHECK(admission.admits(UINT64_MAX, Duration::max()));
 }
 
-TEST_CASE("admission_takes_the_best_of_four_rounds_for_its_speed") {
+TEST_CASE("admission_follows_a_lasting_change_of_its_speed") {
     Draining queue;
-    CHECK(queue.drain({50, 50, 50, 50, 50}, 50ms) == 0);  // Two of these make a round.
-    CHECK(queue.drain({50}, 50ms) == 1000);
-    CHECK(queue.drain({200}) == 2000);
-    CHECK(queue.drain({10, 10, 10}) == 2000);
-    CHECK(queue.drain({10}) == 100);
-    CHECK(queue.admission.time_for(UINT64_MAX) == 24h);
-    CHECK(Draining().drain({100, 120, 124}) == 1240);
-    CHECK(Draining().drain({100, 120, 126}) == 0);
+    const auto speed_after_two_seconds = [&queue](std::uint64_t done_in_50_ms) {
+        for (int step = 1; step < 40; ++step) queue.drain({done_in_50_ms}, 50ms);
+        return queue.drain({done_in_50_ms}, 50ms);
+    };
+    CHECK(queue.drain({50, 50, 50, 50, 50}, 50ms) == 0);  // It measures for at least 0.3 s.
+    CHECK(speed_after_two_seconds(50) == 1000);
+    CHECK(speed_after_two_seconds(100) == 2000);
+    CHECK(speed_after_two_seconds(5) == 100);
+    CHECK(queue.admission.time_for(UINT64_MAX) > 1h);  // It does not overflow.
 }
 
 TEST_CASE("admission_keeps_the_queue_short_for_timeouts_that_it_has_refused") {

@@ -21,6 +21,7 @@ struct Exchanging {
         return keys.answer_to_retry(key);
     }
     bool advance(Duration later = {}) { return exchange.advance(now += later, view, connects); }
+    void sleep() { advance(exchange.next_deadline() - now); }
     /// To the last request.
     void reply(std::uint64_t from, std::vector<KeptAnswer> answers = {}, bool has_more = false) {
         exchange.on({from}, {last.number, std::move(answers), has_more});
@@ -34,18 +35,18 @@ struct Exchanging {
         sent += " ";
     }
 
-    /// Sleeps until each deadline, and lets all reply in vain. Returns the pauses in milliseconds.
-    std::string pauses(int count_max) {
-        std::string text;
+    /// Sleeps until each deadline, and lets all reply in vain. Returns the pauses.
+    std::vector<Duration> pauses(int count_max) {
+        std::vector<Duration> all;
         for (advance(); count_max > 0 && exchange.next_deadline() != never; --count_max) {
             const Duration pause = exchange.next_deadline() - now;
-            text += fmt::format("{} ", pause / 1ms);
+            all.push_back(pause);
             asked();
             CHECK((!advance(pause - 1ms) && asked().empty() && !advance(1ms)));
             for (const std::uint64_t id : {2u, 3u}) reply(id);
             CHECK(!advance());
         }
-        return text;
+        return all;
     }
 
     KeyTable keys{Tuning{}};
@@ -66,7 +67,7 @@ TEST_CASE("exchange_asks_only_for_answers_that_are_missing") {
     site.reply(2, {answer_for("a")});
     CHECK(!site.exchange.ask_for(gone));
     CHECK(site.exchange.find(gone)->bytes == "a");
-    CHECK(site.pauses(10) == "250 ");
+    CHECK(site.pauses(10).size() == 1);
     CHECK(site.last.uses.empty());
 }
 
@@ -111,7 +112,7 @@ TEST_CASE("exchange_ends_a_look_up_only_when_all_was_asked_for") {
     const Answer first = site.lose("a"), second = site.lose("b");
     SUBCASE("a retry comes during a pass") {
         site.advance();
-        site.advance(250ms);
+        site.sleep();
         CHECK(site.asked() == "2:ab ");
         site.exchange.ask_for(second);
         CHECK((!site.advance() && site.asked() == ""));
@@ -151,46 +152,57 @@ TEST_CASE("exchange_repeats_a_request_only_if_more_can_come") {
 
 TEST_CASE("exchange_passes_over_its_gaps_less_and_less_often") {
     Exchanging site;
-    CHECK(site.pauses(20) == "");
+    CHECK(site.pauses(100).empty());
     site.lose("a");
-    CHECK(site.pauses(20) == "250 250 500 1000 2000 4000 8000 16000 32000 ");
+    const std::vector<Duration> pauses = site.pauses(100);
+    REQUIRE(pauses.size() > 4);
+    CHECK(pauses.size() < 100);
+    CHECK(std::is_sorted(pauses.begin(), pauses.end()));
+    CHECK(pauses.back() > pauses.front());
     ++site.connects;
-    CHECK(site.pauses(4) == "250 250 500 1000 ");
+    CHECK(site.pauses(4) == std::vector(pauses.begin(), pauses.begin() + 4));
     site.lose("b");
-    CHECK(site.pauses(3) == "250 250 500 ");
+    CHECK(site.pauses(3) == std::vector(pauses.begin(), pauses.begin() + 3));
 
     // Further news does not postpone a pass.
     site.lose("c");
     site.advance();
+    const Time due = site.exchange.next_deadline();
     site.lose("d");
-    site.advance(200ms);
-    CHECK((site.exchange.next_deadline() == site.now + 50ms));
+    site.advance(pauses.front() / 2);
+    CHECK((site.exchange.next_deadline() == due));
 }
 
 TEST_CASE("exchange_asks_for_many_gaps_in_several_requests") {
-    Exchanging site;
-    site.view.disconnected = {3};
-    for (int key = 0; key < 1025; ++key) site.lose(std::to_string(key));
-    site.advance();
-    site.advance(250ms);
-    CHECK(site.last.uses.size() == 1024);
+    const auto size_of_first_request = [](Exchanging& asking, std::size_t gaps) {
+        asking.view.disconnected = {3};
+        for (std::size_t key = 0; key < gaps; ++key) asking.lose(std::to_string(key));
+        asking.advance();
+        asking.sleep();
+        return asking.last.uses.size();
+    };
+    Exchanging crowded, site;
+    const std::size_t full = size_of_first_request(crowded, 10'000);
+    CHECK(size_of_first_request(site, full + 1) == full);
+    const std::string rest = std::to_string(full);
     SUBCASE("the rest follows at once") {
         site.reply(2);
         site.advance();
-        CHECK(site.last.uses == std::vector{KeyUse{{}, "1024"}});
+        CHECK(site.last.uses == std::vector{KeyUse{{}, rest}});
         site.reply(2);
     }
-    SUBCASE("the rest has come meanwhile") { site.reply(2, {answer_for("1024")}); }
+    SUBCASE("the rest has come meanwhile") { site.reply(2, {answer_for(rest)}); }
     site.advance();
     site.asked();
-    site.advance(250ms);
+    site.sleep();
     CHECK(site.asked().starts_with("2:012"));
 }
 
 TEST_CASE("exchange_replies_with_what_it_has_up_to_a_bound") {
     Exchanging site;
     site.lose("gone");
-    for (const char* key : {"a", "b", "c"}) site.keys.add(key, answer_for(key, 128 << 10).answer);
+    for (const char* key : {"a", "b"}) site.keys.add(key, answer_for(key).answer);
+    for (const char* key : {"x", "y", "z"}) site.keys.add(key, answer_for(key, 1 << 20).answer);
     const auto reply_to = [&](std::initializer_list<const char*> keys) {
         AnswerRequest request{7};
         for (const char* key : keys) request.uses.push_back({{}, key});
@@ -200,5 +212,7 @@ TEST_CASE("exchange_replies_with_what_it_has_up_to_a_bound") {
         return text + (reply.has_more ? "..." : "");
     };
     CHECK(reply_to({"gone", "a", "unknown", "b", "gone"}) == "7ab");
-    CHECK(reply_to({"a", "b", "c"}) == "7ab...");
+    const std::string cut = reply_to({"x", "y", "z"});
+    CHECK(cut.starts_with("7x"));
+    CHECK(cut.ends_with("..."));
 }

@@ -129,7 +129,8 @@ TEST_CASE("calls_begin_with_a_small_window_only_in_a_new_term") {
         for (int count = 0; count < 100; ++count) site.submit();
         site.ask_leader();
         site.apply_sent();
-        CHECK((is_new_term ? site.replica.text.size() <= 16 : site.replica.text.size() == 100));
+        CHECK((is_new_term ? site.replica.text.size() <= Tuning().first_window
+                           : site.replica.text.size() == 100));
     }
 }
 

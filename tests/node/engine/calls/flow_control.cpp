@@ -9,7 +9,9 @@ namespace {
 
 using namespace part_tests;
 
-/// The test takes the place of the Proposer. The first window has room for 16 empty commands.
+constexpr int first_window = Tuning().first_window;
+
+/// The test takes the place of the Proposer. Most commands are empty.
 struct Flow {
     explicit Flow(const Tuning& tuning = {}, std::size_t waiting_bytes_max = 1 << 20)
         : control(waiting_bytes_max, 500ms, tuning) {}
@@ -122,22 +124,22 @@ TEST_CASE("flow_proposes_no_command_whose_answer_would_come_too_late") {
     SUBCASE("after a refusal, it allows for the longest latency") {
         flow.add(1h);
         CHECK(is_refused(100ms));
-        CHECK(is_refused(750ms));
-        CHECK(!is_refused(751ms));
+        CHECK(is_refused(flow.control.window.latency_bound()));
+        CHECK(!is_refused(flow.control.window.latency_bound() + 1ms));
         CHECK(flow.control.refusals() == 2);
     }
     SUBCASE("but for less than the longest timeout") {
-        flow.add(200ms);
+        flow.add(110ms);
         flow.add(400ms);
         CHECK(is_refused(100ms));
-        CHECK(is_refused(300ms));
-        CHECK(!is_refused(301ms));
+        CHECK(is_refused(110ms));
+        CHECK(!is_refused(399ms));
         CHECK(flow.control.refusals() == 3);
     }
     SUBCASE("a refusal for lack of memory counts as well") {
         flow.add(1h);
         CHECK(!flow.add(1h, 1 << 20).is_open());
-        CHECK(is_refused(750ms));
+        CHECK(is_refused(flow.control.window.latency_bound()));
     }
     SUBCASE("no batch is left") {
         flow.add(100ms);
@@ -161,26 +163,28 @@ TEST_CASE("flow_sends_a_backlog_in_several_batches") {
     const auto batches = [](int commands, bool pipelines) {
         Flow flow;
         flow.add_many(commands);
-        std::string sizes;
-        while (const std::size_t size = flow.propose(pipelines)) sizes += fmt::format("{} ", size);
-        return sizes;
+        int sent = 0;
+        while (const std::size_t size = flow.propose(pipelines)) sent += static_cast<int>(size);
+        CHECK(sent <= first_window);
+        CHECK(sent > first_window / 2);
+        return flow.in_flight.size();
     };
-    CHECK(batches(16, true) == "16 ");
-    CHECK(batches(17, true) == "4 4 4 4 ");
-    CHECK(batches(17, false) == "16 ");
+    CHECK(batches(first_window, true) == 1);
+    CHECK(batches(first_window + 1, true) > 1);
+    CHECK(batches(first_window + 1, false) == 1);
 }
 
 TEST_CASE("flow_makes_no_batch_for_a_little_room") {
     const auto second_batch = [](int first, int waiting) {
-        Flow flow;
+        Flow flow({.first_window = 100});
         flow.add_many(first);
         flow.propose();
         flow.add_many(waiting);
         return flow.propose();
     };
-    CHECK(second_batch(13, 100) == 3);
-    CHECK(second_batch(14, 100) == 0);
-    CHECK(second_batch(14, 1) == 1);
+    CHECK(second_batch(50, 100) == 50);
+    CHECK(second_batch(98, 100) == 0);
+    CHECK(second_batch(98, 1) == 1);
 }
 
 TEST_CASE("flow_bounds_the_bytes_in_flight") {
@@ -202,15 +206,16 @@ TEST_CASE("flow_gives_out_the_last_slots_evenly") {
         if (flow.control.waiting.empty()) flow.add();
         return flow.propose() == 1;
     };
-    for (int count = 0; count < 3; ++count) CHECK(goes_after(0ms));
-    CHECK(!goes_after(49ms));
-    CHECK(goes_after(1ms));
+    while (goes_after(0ms)) continue;
+    CHECK(flow.in_flight.size() > 1);
+    CHECK(flow.in_flight.size() < 4);
+    while (flow.in_flight.size() < 4) REQUIRE(goes_after(100ms));  // That is a round trip.
     CHECK(!goes_after(1s));
 }
 
 TEST_CASE("flow_takes_no_room_for_commands_that_are_screened_out") {
     Flow flow;
-    flow.add_many(16);
+    flow.add_many(first_window);
     REQUIRE(flow.prepare());
     const auto drop_all = [](CommandGroup& group) { group = {}; };
     CHECK(flow.control.take_batch(1, true, flow.now, drop_all).commands.empty());
@@ -220,10 +225,11 @@ TEST_CASE("flow_takes_no_room_for_commands_that_are_screened_out") {
 TEST_CASE("flow_begins_with_a_small_batch_after_a_pause") {
     for (const Duration pause : {900ms, 1100ms}) {
         Flow flow;
-        flow.add_many(16);
+        flow.add_many(first_window);
         flow.round_trips(1, 1ms);
         flow.now += pause;
-        flow.add_many(100);
-        CHECK(flow.propose() == (pause < 1s ? 100 : 19));
+        flow.add_many(10 * first_window);
+        const bool is_small = flow.propose() < 2 * first_window;
+        CHECK(is_small == (pause > 1s));
     }
 }

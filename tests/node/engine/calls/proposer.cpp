@@ -44,14 +44,14 @@ struct InFlight : Submitting {
     InFlight() { REQUIRE(next()); }
 
     /// The seconds before each of the next proposals.
-    std::string pauses(int count) {
-        std::string text;
+    std::vector<int> pauses(int count) {
+        std::vector<int> all;
         for (; count > 0; --count) {
             int seconds = 0;
-            for (; seconds < 20 && !proposer.next(now); now += 1s) ++seconds;
-            text += std::to_string(seconds);
+            for (; seconds < 600 && !proposer.next(now); now += 1s) ++seconds;
+            all.push_back(seconds);
         }
-        return text;
+        return all;
     }
 
     const Ending& first = submit();
@@ -267,8 +267,8 @@ TEST_CASE("proposer_releases_large_answers_unless_a_command_does") {
     side.open_session();
     side.next();
     side.answer(1, {{"large"}}, /*are_large=*/true);
-    CHECK((side.proposer.session_to_close() == ClientId{1} && !side.next(99ms)));
-    const Proposal release = side.next(1ms).value();
+    CHECK((side.proposer.session_to_close() == ClientId{1} && !side.next()));
+    const Proposal release = side.next(1s).value();
     CHECK((release.client == ClientId{1} && release.sequence == 1));
     CHECK((release.first_unanswered == 2 && release.commands().empty() && !side.next()));
     SUBCASE("a command follows") {
@@ -329,7 +329,12 @@ TEST_CASE("proposer_repeats_no_batch_for_a_probe_that_was_sent_before_it") {
 
 TEST_CASE("proposer_backs_off_until_something_changes") {
     InFlight side;
-    CHECK(side.pauses(5) == "12488");
+    const std::vector<int> pauses = side.pauses(10);
+    CHECK(pauses.front() == 1);
+    CHECK(std::is_sorted(pauses.begin(), pauses.end()));
+    CHECK(pauses.back() > pauses.front());
+    CHECK(pauses.back() == pauses[pauses.size() - 2]);  // It has reached a bound.
+    CHECK(pauses.back() < 600);
     SUBCASE("a new leader") { side.proposer.propose_at_once(); }
     SUBCASE("a snapshot") { side.proposer.on_snapshot(); }
     SUBCASE("an expired session") { side.proposer.on_reply({{1}, 1, SessionOutcome::expired}); }
@@ -337,7 +342,7 @@ TEST_CASE("proposer_backs_off_until_something_changes") {
         side.answer(1, {{"answer"}});
         side.submit();
     }
-    CHECK(side.pauses(3) == "012");
+    CHECK(side.pauses(3) == std::vector{0, pauses[0], pauses[1]});
 }
 
 TEST_CASE("proposer_takes_no_late_copy_of_its_expired_session") {

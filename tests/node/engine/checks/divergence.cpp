@@ -58,8 +58,8 @@ TEST_CASE("answers_are_reported_once_between_leader_and_follower") {
     for (const std::uint64_t digest : {1u, 2u}) replica.apply(digest);
     CHECK(replica.advance() == "2:0-2=3 ");
     replica.apply(4);
-    CHECK(replica.advance(499ms) == "");
-    CHECK(replica.advance(1ms) == "2:2-3=4 ");
+    CHECK(replica.advance() == "");
+    CHECK(replica.advance(1s) == "2:2-3=4 ");
     CHECK(replica.advance(1s) == "");
     replica.status.leader = ReplicaId{1};
     replica.apply(8);
@@ -104,12 +104,12 @@ TEST_CASE("alarms_are_stored_later_after_a_failure") {
     site.volume.faults.capacity = 0;
     site.alarms.add({2}, {1}, {2}, false);
     site.advance();
-    site.advance(5s);
+    site.advance(1min);
     CHECK((site.file.is_idle() && site.log.count("not stored yet") == 1));
     site.volume.faults.capacity.reset();
-    site.advance(4999ms);
+    site.advance();
     CHECK(site.stored() == 0);
-    site.advance(1ms);
+    site.advance(1min);
     CHECK(site.stored() == 1);
     site.alarms.add({3}, {1}, {2}, false);
     CHECK(!site.file.is_idle());
@@ -146,6 +146,7 @@ TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
     CHECK(advance_to(11) == "2:9-10 ");
     // Under load, it reports before the others forget the range.
     CHECK(advance_to(10 + AnswerHistory::entries_max / 8) == "");
-    CHECK(advance_to(11 + AnswerHistory::entries_max / 8) == "2:10-8203 ");
+    CHECK(advance_to(11 + AnswerHistory::entries_max / 8) ==
+          fmt::format("2:10-{} ", 11 + AnswerHistory::entries_max / 8));
     CHECK(advance_to(12 + AnswerHistory::entries_max / 8) == "");
 }

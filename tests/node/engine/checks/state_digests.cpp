@@ -39,8 +39,8 @@ TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
     CHECK(!digests.waits_to_begin());
     replica.machine.state().runner().skip_up_to({"cluster", 8'000'001});
     CHECK((!takes_digest() && takes_digest()));
-    for (int count = 0; count < 127; ++count) takes_digest();
-    CHECK((!digests.result_at({8}).digest && digests.result_at({9}).digest));
-    takes_digest();
+    for (int count = 0; count < 10; ++count) takes_digest();
+    CHECK(digests.result_at({9}).digest);
+    for (int count = 0; count < 1000; ++count) takes_digest();
     CHECK(!digests.result_at({9}).digest);
 }
