@@ -165,7 +165,8 @@ TEST_CASE("request_for_a_transfer_is_refused_only_if_no_attempt_has_begun") {
 TEST_CASE("request_for_a_transfer_to_the_leader_reaches_the_leader") {
     Requesting replica;
     replica.ask(Call::transfer, {{2}}, replica.first);
-    CHECK((replica.first.kind == "done" && replica.sent.size() == 1));
+    CHECK(replica.first.kind == "done");
+    CHECK(replica.sent.size() == 1);
     replica.status.leader = ReplicaId{1};
     ReplicaId chosen;
     replica.administration.transfer.on_transfer = [&](ReplicaId id, Time) { chosen = id; };
@@ -196,7 +197,8 @@ TEST_CASE("request_goes_to_each_new_leader_under_a_new_number") {
     Requesting replica;
     replica.status.leader.reset();
     replica.ask(Call::add, learner(4), replica.first);
-    CHECK((replica.sent.empty() && !replica.requests.is_idle()));
+    CHECK(replica.sent.empty());
+    CHECK(!replica.requests.is_idle());
     for (const std::uint64_t leader : {2u, 3u}) {
         ++replica.status.term.value;
         replica.status.leader = ReplicaId{leader};
@@ -213,14 +215,17 @@ TEST_CASE("request_waits_for_the_one_before_it_and_takes_none_of_its_replies") {
     replica.ask(Call::add, voter(4), replica.first);
     replica.ask(Call::add, voter(5), replica.second);
     replica.ask(Call::transfer, {{2}}, replica.third);
-    CHECK((replica.named() == "4" && replica.third.is_open()));
+    CHECK(replica.named() == "4");
+    CHECK(replica.third.is_open());
     replica.reply(0, {});
-    CHECK((replica.first.kind == "done" && replica.named() == "45"));
+    CHECK(replica.first.kind == "done");
+    CHECK(replica.named() == "45");
     replica.reply(0, {});
     replica.reply(0, {Outcome::refused});
     CHECK(replica.second.is_open());
     replica.reply(1, {Outcome::refused});
-    CHECK((replica.second.kind == "refused" && replica.third.kind == "done"));
+    CHECK(replica.second.kind == "refused");
+    CHECK(replica.third.kind == "done");
     CHECK(replica.requests.is_idle());
 }
 
@@ -230,7 +235,8 @@ TEST_CASE("request_that_has_expired_is_not_sent_again_and_frees_the_next") {
     replica.now += 1s;
     replica.ask(Call::remove, {{3}}, replica.second);
     replica.advance(9s);
-    CHECK((replica.first.kind == "unknown" && replica.second.is_open()));
+    CHECK(replica.first.kind == "unknown");
+    CHECK(replica.second.is_open());
     CHECK(replica.named() == "43");
 }
 
@@ -326,9 +332,11 @@ TEST_CASE("request_gives_an_addition_two_seconds_from_its_first_attempt") {
     replica.advance();
     replica.reply(0, {Outcome::try_again});
     replica.advance(Requests::attempt_time - 1ms);
-    CHECK((replica.named() == "44" && replica.second.is_open()));
+    CHECK(replica.named() == "44");
+    CHECK(replica.second.is_open());
     replica.advance(1ms);
-    CHECK((replica.named() == "442" && replica.second.kind == "done"));
+    CHECK(replica.named() == "442");
+    CHECK(replica.second.kind == "done");
     CHECK(replica.first.is_open());
 }
 
@@ -351,7 +359,8 @@ TEST_CASE("request_that_needs_an_earlier_addition_holds_back_those_behind_it") {
     replica.ask(Call::remove, {{1}}, last);
     replica.advance(2s);
     CHECK(replica.named() == expected);
-    CHECK((replica.first.is_open() && replica.second.is_open()));
+    CHECK(replica.first.is_open());
+    CHECK(replica.second.is_open());
     replica.advance(10s);
 }
 
@@ -365,7 +374,8 @@ TEST_CASE("request_for_a_transfer_is_not_repeated_to_its_target") {
     ++replica.status.term.value;
     replica.status.leader = ReplicaId{3};
     replica.advance(1s);
-    CHECK((replica.first.kind == "done" && replica.receivers == "22"));
+    CHECK(replica.first.kind == "done");
+    CHECK(replica.receivers == "22");
 }
 
 TEST_CASE("request_of_the_leader_itself_needs_no_connection") {
@@ -388,15 +398,18 @@ TEST_CASE("request_of_another_replica_is_answered_to_it_by_the_leader_alone") {
     Requesting replica;
     const AdminRequest removal{77, Call::remove, {{2}}};
     replica.requests.on({3}, removal, replica.now);
-    CHECK((!replica.advance() && replica.administration.is_idle()));
+    CHECK(!replica.advance());
+    CHECK(replica.administration.is_idle());
     replica.status.leader = ReplicaId{1};
     replica.requests.on({3}, removal, replica.now);
-    CHECK((replica.advance() && replica.sent.empty()));
+    CHECK(replica.advance());
+    CHECK(replica.sent.empty());
     replica.view.change_to(replica.view.on_change_possible().value().members);
     CHECK(describe_members(replica.view.membership().members) == "1 3");
     REQUIRE(replica.receivers == "3");
     const AdminReply reply = std::get<AdminReply>(replica.sent[0]);
-    CHECK((reply.number == 77 && reply.outcome.kind == Outcome::done));
+    CHECK(reply.number == 77);
+    CHECK(reply.outcome.kind == Outcome::done);
 }
 
 TEST_CASE("request_that_holds_already_must_hold_in_each_detail") {

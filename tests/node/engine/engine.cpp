@@ -62,11 +62,13 @@ TEST_CASE("engine_ends_all_calls_when_it_shuts_down") {
                 engine.halt();
             else
                 CHECK(engine.shut_down());
-            REQUIRE((has_ended(before) && engine.status().stopped));
+            REQUIRE(has_ended(before));
+            REQUIRE(engine.status().stopped);
         }
         std::future<std::string> after = submit_to(engine);
         REQUIRE(has_ended(after));
-        CHECK((before.get().starts_with("not done") && after.get().starts_with("not done")));
+        CHECK(before.get().starts_with("not done"));
+        CHECK(after.get().starts_with("not done"));
         CHECK(engine.wait() == 0);
     }
 }
@@ -119,7 +121,8 @@ TEST_CASE("engine_calls_no_event_hook_after_a_callback_has_destroyed_it") {
             return life.expired();
         }));
         CHECK(has_kept_machine.get_future().get());
-        CHECK((early_events > 0 && late_events == 0));
+        CHECK(early_events > 0);
+        CHECK(late_events == 0);
     }
 }
 
@@ -149,14 +152,16 @@ TEST_CASE("engine_carries_out_no_recovery_for_a_library_user") {
 TEST_CASE("engine_runs_handlers_on_a_shared_context_under_its_lock") {
     asio::io_context io;
     const LoopExecutor executor(io), copy = executor, other(io);
-    CHECK((executor == copy && !(executor == other)));
+    CHECK(executor == copy);
+    CHECK(!(executor == other));
     CHECK(executor.exclude_handlers().owns_lock());
     std::mutex& mutex = *copy.exclude_handlers().mutex();
     const auto is_locked = [&mutex] { return !std::unique_lock(mutex, std::try_to_lock); };
     std::weak_ptr<int> life;
     std::string order;
     executor.execute([&] {
-        CHECK((copy.is_in_handler() && !other.is_in_handler()));
+        CHECK(copy.is_in_handler());
+        CHECK(!other.is_in_handler());
         CHECK(std::async(std::launch::async, is_locked).get());
         auto object = std::make_shared<int>();
         life = object;
@@ -164,7 +169,8 @@ TEST_CASE("engine_runs_handlers_on_a_shared_context_under_its_lock") {
         copy.execute([&] { order += life.expired() ? "second" : "too early"; });
         order += life.expired() ? "too late" : "first, ";
     });
-    CHECK((order.empty() && !executor.is_in_handler()));
+    CHECK(order.empty());
+    CHECK(!executor.is_in_handler());
     io.run();
     CHECK(order == "first, second");
 }

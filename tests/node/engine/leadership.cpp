@@ -63,7 +63,8 @@ struct Leading {
 
 TEST_CASE("leadership_begins_once_the_cluster_has_its_identity") {
     Leading leader;
-    CHECK((leader.advance() == -1 && leader.told.empty()));
+    CHECK(leader.advance() == -1);
+    CHECK(leader.told.empty());
     leader.replica.begin_cluster();
     leader.advance();
     leader.advance();
@@ -95,7 +96,9 @@ TEST_CASE("leadership_of_a_replica_that_does_not_lead_does_nothing") {
     SUBCASE("a leader that stops") { is_stopping = true; }
     CHECK(replica.advance(1s, is_stopping) == -1);
     replica.leadership.end();
-    CHECK((replica.told.empty() && replica.looks == 0 && !replica.has_proposed()));
+    CHECK(replica.told.empty());
+    CHECK(replica.looks == 0);
+    CHECK(!replica.has_proposed());
 }
 
 TEST_CASE("leadership_ends_as_soon_as_the_leader_begins_to_stop") {
@@ -103,7 +106,8 @@ TEST_CASE("leadership_ends_as_soon_as_the_leader_begins_to_stop") {
     leader.replica.begin_cluster();
     leader.advance();
     leader.advance(0s, /*is_stopping=*/true);
-    CHECK((leader.told.size() == 2 && !leader.told.back()));
+    REQUIRE(leader.told.size() == 2);
+    CHECK(!leader.told.back());
 }
 
 TEST_CASE("leadership_of_a_machine_without_hooks_never_wakes") {
@@ -138,8 +142,10 @@ TEST_CASE("leadership_asks_for_the_next_timer_only_after_a_change_and_a_pause") 
     leader.advance(1s);
     CHECK(leader.looks == 1);
     leader.set_timer(std::nullopt);
-    CHECK((leader.advance(9ms) == 1 && leader.looks == 1));
-    CHECK((leader.advance(1ms) == -1 && leader.looks == 2));
+    CHECK(leader.advance(9ms) == 1);
+    CHECK(leader.looks == 1);
+    CHECK(leader.advance(1ms) == -1);
+    CHECK(leader.looks == 2);
     CHECK(leader.advance(1ms) == -1);
 }
 
@@ -164,7 +170,8 @@ TEST_CASE("leadership_warns_once_of_a_skipped_timer_and_fires_an_earlier_one") {
     leader.advance();
     CHECK(leader.replica.log.count("skipped a timer") == 0);
     leader.replica.apply_command("own");
-    CHECK((leader.advance(1s) == -1 && leader.advance(1s) == -1));
+    CHECK(leader.advance(1s) == -1);
+    CHECK(leader.advance(1s) == -1);
     CHECK(leader.replica.log.count("skipped a timer") == 1);
     *leader.due -= 1s;
     leader.replica.apply_command("earlier");

@@ -57,7 +57,8 @@ TEST_CASE("loop_answers_without_waiting_for_a_tick") {
         for (const Call::Kind kind : {Call::read, Call::read_local}) {
             const Ending& read = cluster.ask(other, {kind});
             CHECK(cluster.wait_for(read) < prompt);
-            CHECK((read.kind == "done" && cluster[other].text == text));
+            CHECK(read.kind == "done");
+            CHECK(cluster[other].text == text);
         }
     }
     cluster.ask(1, {Call::log_error, "a callback threw"});
@@ -119,7 +120,8 @@ TEST_CASE("loop_wakes_for_timers_and_watches") {
     cluster.finish(1, {Call::submit, "first"});
     cluster.finish(1, {Call::submit, "second"});
     CHECK(cluster.wait_for(for_command) < prompt);
-    CHECK((for_timer.kind == "done" && for_command.kind == "done"));
+    CHECK(for_timer.kind == "done");
+    CHECK(for_command.kind == "done");
 
     const Ending& in_vain = cluster.ask(1, cluster.watch(1, "never"), 300ms);
     CHECK(is_between(cluster.wait_for(in_vain), 300ms, 325ms));
@@ -154,7 +156,8 @@ TEST_CASE("loop_says_why_a_call_is_late") {
     SUBCASE("before the cluster begins") {
         cluster.start(2);
         CHECK(is_late_because(2, "waits for all members of a new cluster"));
-        CHECK((!cluster[2].status().takes_part && !cluster[2].status().lost_disk));
+        CHECK(!cluster[2].status().takes_part);
+        CHECK(!cluster[2].status().lost_disk);
         cluster.start_joining(4);
         CHECK(is_late_because(4, "is no member"));
     }
@@ -222,7 +225,8 @@ TEST_CASE("loop_leaves_no_call_open_at_its_end") {
             not_done.push_back(&cluster.ask(1, {kind, "/backups/file"}));
         Call watch = cluster.watch(1, "never");
         watch.ended = [&](auto, auto) {
-            CHECK((site.status().stopped && site.ends == 0));
+            CHECK(site.status().stopped);
+            CHECK(site.ends == 0);
             CHECK(cluster.ask(1, {Call::read}).is("not_done", "has stopped"));
         };
         not_done.push_back(&cluster.ask(1, std::move(watch)));
@@ -234,12 +238,16 @@ TEST_CASE("loop_leaves_no_call_open_at_its_end") {
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         for (const Ending* call : unknown) CHECK(call->is("unknown", why));
         for (const Ending* call : not_done) CHECK(call->is("not_done", why));
-        CHECK((site.ends == 1 && work == "<>" && site.log.count(why) == 1));
+        CHECK(site.ends == 1);
+        CHECK(work == "<>");
+        CHECK(site.log.count(why) == 1);
         CHECK(site.alarms == std::vector<std::string>(fault.empty() ? 0 : 1, "critical: " + why));
         cluster.run_for(50ms);
         const NodeStatus status = site.status();
-        CHECK((status.stopped && status.fault == fault));
-        CHECK((status.raft.role == Role::follower && !status.raft.leader));
+        CHECK(status.stopped);
+        CHECK(status.fault == fault);
+        CHECK(status.raft.role == Role::follower);
+        CHECK(!status.raft.leader);
     }
 }
 
@@ -261,7 +269,8 @@ TEST_CASE("loop_stops_after_the_calls_that_are_under_way") {
             CHECK(cluster.finish(2, {later, "x"}).is("not_done", "this replica stops"));
         cluster.run_for(100ms);
         CHECK(watch.is("not_done", "this replica stops"));
-        CHECK((under_way.is_open() && cluster[2].ends == 0));
+        CHECK(under_way.is_open());
+        CHECK(cluster[2].ends == 0);
         CHECK(cluster.wait_until([&] { return cluster[2].ends == 1; }) < 400ms);
         CHECK(under_way.kind == "done");
     }
@@ -277,7 +286,8 @@ TEST_CASE("loop_hands_over_when_it_stops") {
         cluster.ask(1, {Call::read});
         cluster.ask(1, {Call::stop});
         cluster.run_for(50ms);
-        CHECK((work == "<>" && cluster[1].ends == 0));
+        CHECK(work == "<>");
+        CHECK(cluster[1].ends == 0);
         cluster.ask(2, {Call::submit, "x"});
     }
     SUBCASE("in a destructor") {
@@ -287,7 +297,8 @@ TEST_CASE("loop_hands_over_when_it_stops") {
         cluster[1].loop.reset();
     }
     cluster.run_for(300ms);
-    CHECK((work == "<>" && cluster[1].ends == 1));
+    CHECK(work == "<>");
+    CHECK(cluster[1].ends == 1);
     CHECK(cluster[2].status().raft.leader.value_or(ReplicaId{1}) != ReplicaId{1});
 }
 
@@ -306,14 +317,16 @@ TEST_CASE("loop_counts_and_logs_the_calls_that_it_refuses") {
     CHECK(shed.is_open());  // A callback runs on the loop.
     cluster.run_for(1100ms);
     CHECK(shed.is("not_done", "too many calls wait"));
-    CHECK((site.status().overload_refusals == 2 && site.log.count("overloaded") == 1));
+    CHECK(site.status().overload_refusals == 2);
+    CHECK(site.log.count("overloaded") == 1);
     CHECK(cluster.finish(1, {Call::submit, "z"}).text == "z");
     fill_inbox();
     cluster.ask(1, {Call::read});
     cluster.end(1);
     CHECK(site.status().overload_refusals == 3);
     const Report report = site.monitor->report();
-    CHECK((report.overload.value().refusals == 3 && report.commands == 1));
+    CHECK(report.overload.value().refusals == 3);
+    CHECK(report.commands == 1);
 }
 
 TEST_CASE("loop_shows_the_expected_wait_until_it_ends") {
@@ -360,7 +373,8 @@ TEST_CASE("loop_compares_states_and_reports_a_divergence") {
     const auto verify = [&] {
         return from_bytes<NodeVerification>(cluster.finish(2, {Call::verify}).text).value();
     };
-    CHECK((verify().same.size() == 2 && cluster[2].status().divergences.empty()));
+    CHECK(verify().same.size() == 2);
+    CHECK(cluster[2].status().divergences.empty());
     cluster[1].text = "other";
     CHECK(verify().different == std::vector<ReplicaId>{{1}});
     cluster.run_for(100ms);
@@ -395,7 +409,8 @@ TEST_CASE("loop_shows_a_backup_while_it_is_written") {
     CHECK(site.status().snapshot_work[0].kind == NodeSnapshotWork::backup);
     SUBCASE("to its end") {
         cluster.run_for(300ms);
-        CHECK((backup.kind == "done" && site.status().snapshot_work.empty()));
+        CHECK(backup.kind == "done");
+        CHECK(site.status().snapshot_work.empty());
     }
     SUBCASE("until the replica ends") {
         cluster.end(1);
@@ -443,7 +458,8 @@ TEST_CASE("loop_shows_the_versions_of_the_members") {
     CHECK(cluster[2].status().node_version == 1);
     const Ending& release = cluster.ask(2, {Call::release_version});
     CHECK(cluster.wait_for(release) < 20ms + prompt);
-    CHECK((release.kind == "done" && cluster[2].status().node_version == 2));
+    CHECK(release.kind == "done");
+    CHECK(cluster[2].status().node_version == 2);
     cluster.end(2);
     const Report report = cluster[2].monitor->report();
     CHECK(report.node_version == 2u);
@@ -513,7 +529,8 @@ TEST_CASE("loop_takes_no_orders_from_a_replica_that_is_no_member") {
     stranger.send_bytes("no message");
     stranger.send(Proposal{{}, 1, 0, OpenSession{}});
     stranger.send(AdminRequest{1, Call::remove, voter(2)});
-    CHECK((cluster[1].status().raft.last_log_index == last && stranger.heard.empty()));
+    CHECK(cluster[1].status().raft.last_log_index == last);
+    CHECK(stranger.heard.empty());
     // A new member may be unknown here yet, so its question about the types is answered.
     stranger.send(ShapeNotice{shape_with<Wide>(), true});
     CHECK(std::get<ShapeNotice>(stranger.heard.at(0)).shape == shape_with<Wide>());

@@ -145,7 +145,8 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
     int changes = 0;
     site.machine.on_cluster_change = [&] { ++changes; };
     site.replica.begin_cluster();
-    CHECK((storage.identity() == std::string(identity_size, 'i') && changes == 2));
+    CHECK(storage.identity() == std::string(identity_size, 'i'));
+    CHECK(changes == 2);
     CHECK(storage.cluster_version() == latest_cluster_version);
     site.replica.apply({.command = RaiseNodeVersion{3}});
     CHECK(storage.node_version() == 1);
@@ -154,16 +155,19 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
         CHECK(site.step_is(RaftApplyStep::not_now, upgrade));
         CHECK(site.machine.state().cluster.node_version == 1);
         site.replica.run_for(1s);
-        CHECK((site.step_is(RaftApplyStep::done, upgrade) && storage.durable_node_version() == 2));
+        CHECK(site.step_is(RaftApplyStep::done, upgrade));
+        CHECK(storage.durable_node_version() == 2);
     }
     SUBCASE("a recovery records nothing") {
         site.machine.leave_node_version_unrecorded();
-        CHECK((site.step_is(RaftApplyStep::done, upgrade) && storage.node_version() == 1));
+        CHECK(site.step_is(RaftApplyStep::done, upgrade));
+        CHECK(storage.node_version() == 1);
     }
     SUBCASE("a replay does not lower the directory's version") {
         site.replica.storage.save_node_version(3);
         site.replica.apply(upgrade);
-        CHECK((storage.node_version() == 3 && site.machine.snapshot_facts().replay_steps == 0));
+        CHECK(storage.node_version() == 3);
+        CHECK(site.machine.snapshot_facts().replay_steps == 0);
     }
     CHECK(site.machine.state().cluster.node_version == 2);
 }
@@ -177,29 +181,35 @@ TEST_CASE("machine_tells_its_storage_of_a_snapshot_that_it_starts_from") {
     site.replica.run_for(5s);
     DrivenMachine other(site.process, "/other", [](Service& made) { made.version_max = 2; });
     other.machine.load_backup(site.replica.storage.open_snapshot());
-    CHECK((other.storage.identity().empty() && other.machine.next_id() == 8));
+    CHECK(other.storage.identity().empty());
+    CHECK(other.machine.next_id() == 8);
     other.machine.load_stored(site.replica.storage.open_snapshot());
     CHECK(other.storage.identity() == site.replica.storage.identity());
-    CHECK((other.storage.node_version() == 2 && other.storage.cluster_version() == 4));
+    CHECK(other.storage.node_version() == 2);
+    CHECK(other.storage.cluster_version() == 4);
 }
 
 TEST_CASE("machine_pauses_a_slow_batch_and_serves_no_read_meanwhile") {
     Applying site;
     const Proposal entry{.command = Batch{batch_of({"a", "slow", "b"})}};
-    CHECK((site.step_is(RaftApplyStep::partly, entry) && site.replica.text == "aslow"));
+    CHECK(site.step_is(RaftApplyStep::partly, entry));
+    CHECK(site.replica.text == "aslow");
     site.machine.add_read(site.read.call(Call::read_local));
     site.serve();
-    CHECK((site.read.is_open() && site.machine.has_reads()));
+    CHECK(site.read.is_open());
+    CHECK(site.machine.has_reads());
     CHECK(site.step_is(RaftApplyStep::done, entry));
     site.serve();
-    CHECK((site.read.kind == "done" && !site.machine.has_reads()));
+    CHECK(site.read.kind == "done");
+    CHECK(!site.machine.has_reads());
 }
 
 TEST_CASE("machine_asks_again_for_reads_whose_round_was_abandoned") {
     Applying site;
     site.machine.add_read(site.read.call(Call::read));
     for (const bool is_confirmed : {false, true}) {
-        CHECK((site.machine.ask_for_reads() && site.machine.get_pending_reads().size() == 1));
+        CHECK(site.machine.ask_for_reads());
+        CHECK(site.machine.get_pending_reads().size() == 1);
         CHECK(site.machine.get_pending_reads().empty());
         is_confirmed ? site.machine.apply_read({}) : site.machine.abandon_read({});
         CHECK(site.read.is_open() != is_confirmed);
@@ -214,7 +224,8 @@ TEST_CASE("machine_keeps_a_watch_until_its_condition_holds_or_its_time_is_over")
         std::make_unique<std::function<bool()>>([&] { return !site.replica.text.empty(); });
     site.machine.add_read(std::move(watch));
     site.serve();
-    CHECK((site.read.is_open() && site.machine.first_watch_deadline() == deadline));
+    CHECK(site.read.is_open());
+    CHECK(site.machine.first_watch_deadline() == deadline);
     SUBCASE("it holds") {
         site.replica.apply_command("a");
         site.serve();
@@ -232,8 +243,10 @@ TEST_CASE("machine_applies_nothing_once_it_has_stopped") {
     SUBCASE("it threw what is no std::exception") { site.replica.apply_command("fails"); }
     site.replica.apply_command("a");
     CHECK(site.step_is(RaftApplyStep::done, {.command = RaiseNodeVersion{2}}));
-    CHECK((site.replica.text.empty() && site.replica.storage.node_version() == 1));
-    CHECK((!site.machine.error().empty() && !site.machine.is_at_rest()));
+    CHECK(site.replica.text.empty());
+    CHECK(site.replica.storage.node_version() == 1);
+    CHECK(!site.machine.error().empty());
+    CHECK(!site.machine.is_at_rest());
 }
 
 TEST_CASE("read_joins_no_earlier_round") {
@@ -342,7 +355,8 @@ TEST_CASE("machine_does_nothing_after_a_fault") {
     });
     Ending read;
     replica.machine.add_read(read.call(Call::read));
-    REQUIRE((replica.machine.ask_for_reads() && replica.machine.get_pending_reads().size() == 1));
+    REQUIRE(replica.machine.ask_for_reads());
+    REQUIRE(replica.machine.get_pending_reads().size() == 1);
     for (int entries = 0; entries < 2; ++entries) replica.apply_command("a");
     CHECK(calls == 1);
     CHECK(contains(replica.storage.error(), "broken"));

@@ -1,5 +1,5 @@
 // An index of the log that has the right checksum and decodes, but that contradicts itself.
-#include "little_raft/node/storage/storage.hpp"
+#include "little_raft/node/storage/segments.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 
 using namespace little_raft::node;

@@ -238,14 +238,17 @@ TEST_CASE("offline_alone_makes_a_new_cluster_of_all_that_is_stored") {
     Stopped site;
     site.open().save_forgotten({{7}, {30}, {20}});
     const std::string said = site.run({.alone = true, .skip = {"1.1.1"}, .index_gap = 100});
-    CHECK((site.log.count("skipping command 1.1.1") == 1 && site.log.count("applying") == 0));
+    CHECK(site.log.count("skipping command 1.1.1") == 1);
+    CHECK(site.log.count("applying") == 0);
     CHECK(contains(said, "with the state up to entry 5."));
     for (const std::uint64_t id : {1u, 2u, 3u})
         CHECK(contains(said, fmt::format("Never start replica {} at {}", id,
                                          address_of(id).text())) == (id != 1));
     const Origin origin = site.origin();
-    CHECK((origin.identity.size() == identity_size && origin.identity != old_identity));
-    CHECK((origin.session == 0 && !origin.forgotten));
+    CHECK(origin.identity.size() == identity_size);
+    CHECK(origin.identity != old_identity);
+    CHECK(origin.session == 0);
+    CHECK(!origin.forgotten);
     CHECK(origin.former_addresses.contains(address_of(1).text()));
     const std::string inspected = site.inspect();
     CHECK(line_of(inspected, "members") == "1=127.0.0.1:7000");
@@ -331,7 +334,8 @@ TEST_CASE("offline_restore_refuses_what_it_cannot_use") {
         reason = "it cannot load";
     }
     const std::string said = site.restore();
-    CHECK((said.starts_with("refused") && contains(said, reason)));
+    CHECK(said.starts_with("refused"));
+    CHECK(contains(said, reason));
     CHECK(!SimulatedDisk::exists("/restored/snapshot"));
 }
 

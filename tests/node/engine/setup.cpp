@@ -32,7 +32,8 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
     CHECK_THROWS_WITH(of({.directory = "/data"}), doctest::Contains("there is nothing in '/data'"));
     CHECK(of({.directory = "/data", .join = true}).start.members.value().empty());
     const StorageOptions restored = of({.directory = "/data", .restore = "/backup"});
-    CHECK((restored.restores && !restored.start.members));
+    CHECK(restored.restores);
+    CHECK(!restored.start.members);
 
     RecordedLog log;
     simulation::Process::current->tuning.segment_bytes = 1234;
@@ -42,8 +43,12 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
                                     .address = "host:1",
                                     .cluster = "name",
                                     .on_event = log.logger().hook});
-    CHECK((made.directory == "/data" && made.id == ReplicaId{2} && made.cluster == "name"));
-    CHECK((made.start.address == "host:1" && !made.restores && made.segment_bytes == 1234));
+    CHECK(made.directory == "/data");
+    CHECK(made.id == ReplicaId{2});
+    CHECK(made.cluster == "name");
+    CHECK(made.start.address == "host:1");
+    CHECK(!made.restores);
+    CHECK(made.segment_bytes == 1234);
     CHECK(describe_members(made.start.members.value()) == "1 2 3");
     CHECK(made.cluster_version_max == latest_cluster_version);
     CHECK(made.cluster_version_of_log_blocks == version_of_programs);
@@ -55,14 +60,17 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
 TEST_CASE("setup_draws_an_id_only_for_an_empty_directory") {
     const SimulatedProcess process;
     const NodeOptions plain = with_id<SimulatedDisk>({.id = {2}, .directory = "/data"});
-    CHECK((plain.id == ReplicaId{2} && !plain.join));
+    CHECK(plain.id == ReplicaId{2});
+    CHECK(!plain.join);
     const NodeOptions given{
         .directory = "/data", .address = "host:1", .on_event = {}, .auto_join = {"seed:1"}};
     const NodeOptions first = with_id<SimulatedDisk>(given);
-    CHECK((first.id != ReplicaId{} && first.join));
+    CHECK(first.id != ReplicaId{});
+    CHECK(first.join);
     const DrivenMachine::Machine::Storage storage(storage_options<SimulatedDisk>(first), [] {});
     const NodeOptions second = with_id<SimulatedDisk>(given);
-    CHECK((second.id == first.id && !second.join));
+    CHECK(second.id == first.id);
+    CHECK(!second.join);
     CHECK(!storage_options<SimulatedDisk>(second).start.members);
 }
 
@@ -83,7 +91,8 @@ TEST_CASE("setup_listens_beyond_loopback_only_with_authentication") {
         CAPTURE(&place - places);
         const Start start{place.address};
         const auto made = transport_options({.bind = place.bind, .secret = good_secret}, start);
-        CHECK((made.bind == place.interface && made.bind_port == place.port));
+        CHECK(made.bind == place.interface);
+        CHECK(made.bind_port == place.port);
         CHECK(made.address.text() == place.address);
         CHECK_NOTHROW(transport_options({.bind = place.bind, .tls_ca = "ca"}, start));
         if (place.is_loopback)
@@ -112,10 +121,15 @@ TEST_CASE("setup_gives_the_transport_its_options") {
                       .also_secret = "another secret"};
     given.test_hooks.redirect = [](const std::string&) { return address_of(5); };
     const auto made = transport_options(given, {"localhost:1"});
-    CHECK((made.id == ReplicaId{2} && made.cluster == "name"));
-    CHECK((made.secret == good_secret && made.also_secret == "another secret"));
-    CHECK((made.tls_ca == "ca" && made.tls_certificate == "certificate" && made.tls_key == "key"));
-    CHECK((made.handshake_timeout == 8s && made.cluster_version_max == 3));
+    CHECK(made.id == ReplicaId{2});
+    CHECK(made.cluster == "name");
+    CHECK(made.secret == good_secret);
+    CHECK(made.also_secret == "another secret");
+    CHECK(made.tls_ca == "ca");
+    CHECK(made.tls_certificate == "certificate");
+    CHECK(made.tls_key == "key");
+    CHECK(made.handshake_timeout == 8s);
+    CHECK(made.cluster_version_max == 3);
     CHECK(made.redirect("").text() == address_of(5).text());
     Logger{made.on_event}.info("heard");
     CHECK(log.count("heard") == 1);
@@ -132,15 +146,22 @@ TEST_CASE("setup_gives_the_replica_its_options") {
                           .lease_drift = 3ms,
                           .log_bytes_max = 4321},
                          /*has_database=*/true);
-    CHECK((made.heartbeat_timeout == 7ms && made.lease_reads == 3ms));
-    CHECK((made.election_timeout_range.min == 90ms && made.election_timeout_range.max == 180ms));
-    CHECK((made.log_bytes_max == 4321 && made.snapshot_chunk_bytes == 1234));
-    CHECK((made.snapshot_delta == 500 && made.snapshot_growth_percent == 0));
+    CHECK(made.heartbeat_timeout == 7ms);
+    CHECK(made.lease_reads == 3ms);
+    CHECK(made.election_timeout_range.min == 90ms);
+    CHECK(made.election_timeout_range.max == 180ms);
+    CHECK(made.log_bytes_max == 4321);
+    CHECK(made.snapshot_chunk_bytes == 1234);
+    CHECK(made.snapshot_delta == 500);
+    CHECK(made.snapshot_growth_percent == 0);
     CHECK(made.incremental_snapshots);
 
     const auto usual = of({}, false);
-    CHECK((usual.lease_reads == Duration::max() && !usual.incremental_snapshots));
-    CHECK((usual.snapshot_delta == 10'000 && usual.snapshot_growth_percent > 0));
+    CHECK(usual.lease_reads == Duration::max());
+    CHECK(!usual.incremental_snapshots);
+    CHECK(usual.snapshot_delta == 10'000);
+    CHECK(usual.snapshot_growth_percent > 0);
     CHECK(of({}, true).snapshot_delta == UINT64_MAX);
-    CHECK((usual.seed != made.seed && usual.incarnation != made.incarnation));
+    CHECK(usual.seed != made.seed);
+    CHECK(usual.incarnation != made.incarnation);
 }

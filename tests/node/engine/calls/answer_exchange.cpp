@@ -42,7 +42,9 @@ struct Exchanging {
             const Duration pause = exchange.next_deadline() - now;
             all.push_back(pause);
             asked();
-            CHECK((!advance(pause - 1ms) && asked().empty() && !advance(1ms)));
+            CHECK(!advance(pause - 1ms));
+            CHECK(asked().empty());
+            CHECK(!advance(1ms));
             for (const std::uint64_t id : {2u, 3u}) reply(id);
             CHECK(!advance());
         }
@@ -63,7 +65,8 @@ struct Exchanging {
 TEST_CASE("exchange_asks_only_for_answers_that_are_missing") {
     Exchanging site;
     const Answer gone = site.lose("a"), without_key{.bytes = {}, .is_gone = true};
-    CHECK((!site.exchange.ask_for(without_key) && !site.exchange.find(without_key)));
+    CHECK(!site.exchange.ask_for(without_key));
+    CHECK(!site.exchange.find(without_key));
     site.reply(2, {answer_for("a")});
     CHECK(!site.exchange.ask_for(gone));
     CHECK(site.exchange.find(gone)->bytes == "a");
@@ -75,7 +78,8 @@ TEST_CASE("exchange_waits_for_each_connected_member") {
     Exchanging site;
     CHECK(site.exchange.ask_for(site.lose("a")));
     SUBCASE("both") {
-        CHECK((!site.advance() && site.asked() == "2:a 3:a "));
+        CHECK(!site.advance());
+        CHECK(site.asked() == "2:a 3:a ");
         CHECK((site.exchange.next_deadline() == site.now + 1s));
         site.reply(2);
         site.exchange.on({3}, {site.last.number - 1});  // To an earlier request.
@@ -83,10 +87,13 @@ TEST_CASE("exchange_waits_for_each_connected_member") {
     }
     SUBCASE("one") {
         site.view.disconnected = {2};
-        CHECK((!site.advance() && site.asked() == "3:a "));
+        CHECK(!site.advance());
+        CHECK(site.asked() == "3:a ");
     }
     site.reply(3);
-    CHECK((site.advance() && !site.advance() && site.asked() == ""));
+    CHECK(site.advance());
+    CHECK(!site.advance());
+    CHECK(site.asked() == "");
 }
 
 TEST_CASE("exchange_waits_again_for_a_silent_member_that_has_replied") {
@@ -115,22 +122,26 @@ TEST_CASE("exchange_ends_a_look_up_only_when_all_was_asked_for") {
         site.sleep();
         CHECK(site.asked() == "2:ab ");
         site.exchange.ask_for(second);
-        CHECK((!site.advance() && site.asked() == ""));
+        CHECK(!site.advance());
+        CHECK(site.asked() == "");
         site.reply(2);
     }
     SUBCASE("a retry comes during the look-up for another") {
         site.exchange.ask_for(first);
         site.advance();
         site.exchange.ask_for(second);
-        CHECK((!site.advance() && site.asked() == "2:a "));
+        CHECK(!site.advance());
+        CHECK(site.asked() == "2:a ");
         site.reply(2);
     }
     SUBCASE("a reply was full") {
         for (const Answer& gone : {first, second}) site.exchange.ask_for(gone);
-        CHECK((!site.advance() && site.asked() == "2:ab "));
+        CHECK(!site.advance());
+        CHECK(site.asked() == "2:ab ");
         site.reply(2, {answer_for("a")}, /*has_more=*/true);
     }
-    CHECK((!site.advance() && site.asked() == "2:b "));
+    CHECK(!site.advance());
+    CHECK(site.asked() == "2:b ");
     site.reply(2);
     CHECK(site.advance());
 }
@@ -146,7 +157,8 @@ TEST_CASE("exchange_repeats_a_request_only_if_more_can_come") {
         for (const char key : each.first) answers.push_back(answer_for({key}));
         site.reply(2, answers, each.second);
         site.reply(3);
-        CHECK((site.advance() && site.asked() == ""));
+        CHECK(site.advance());
+        CHECK(site.asked() == "");
     }
 }
 

@@ -91,7 +91,8 @@ TEST_CASE("calls_wait_until_the_leader_can_be_reached") {
     const Ending& command = site.submit("y", 1s);
     SUBCASE("none is known") { site.status.leader.reset(); }
     SUBCASE("it is not connected") { site.view.disconnected = {2}; }
-    CHECK((site.ask_leader() == "" && !site.has_news));
+    CHECK(site.ask_leader() == "");
+    CHECK(!site.has_news);
     site.calls.expire(site.now + 1s, "the time is over");
     CHECK(command.is("not_done", "the time is over"));
     CHECK(site.calls.commands_taken() == 2);
@@ -101,7 +102,8 @@ TEST_CASE("calls_are_sent_again_on_each_new_way_to_the_leader") {
     Calling site;
     site.open_session();
     site.submit();
-    CHECK((site.ask_leader() == "2" && !site.has_news));
+    CHECK(site.ask_leader() == "2");
+    CHECK(!site.has_news);
     CHECK(site.ask_leader() == "");
     ++site.counters.connects;
     CHECK(site.ask_leader() == "2");
@@ -111,9 +113,11 @@ TEST_CASE("calls_are_sent_again_on_each_new_way_to_the_leader") {
     ++site.status.term.value;
     site.status.leader = ReplicaId{1};
     site.view.disconnected = {1};  // A replica has no connection to itself.
-    CHECK((site.ask_leader() == "" && site.has_news));
+    CHECK(site.ask_leader() == "");
+    CHECK(site.has_news);
     CHECK(site.replica.machine.get_pending_transitions().size() == 1);
-    CHECK((site.ask_leader() == "" && !site.has_news));
+    CHECK(site.ask_leader() == "");
+    CHECK(!site.has_news);
 }
 
 TEST_CASE("calls_begin_with_a_small_window_only_in_a_new_term") {
@@ -162,14 +166,19 @@ TEST_CASE("calls_ask_for_reads_once_a_leader_is_known") {
     Calling site;
     site.status.leader.reset();
     const Ending& read = site.read(1s);
-    CHECK((site.ask_leader() == "" && !site.has_news && !site.calls.is_idle()));
+    CHECK(site.ask_leader() == "");
+    CHECK(!site.has_news);
+    CHECK(!site.calls.is_idle());
     site.status.leader = ReplicaId{2};
     SUBCASE("it is connected") {}
     SUBCASE("it is not") { site.view.disconnected = {2}; }
-    CHECK((site.ask_leader() == "" && site.has_news));
-    CHECK((site.ask_leader() == "" && !site.has_news));
+    CHECK(site.ask_leader() == "");
+    CHECK(site.has_news);
+    CHECK(site.ask_leader() == "");
+    CHECK(!site.has_news);
     site.calls.expire(site.now + 1s, "the time is over");
-    CHECK((read.is("not_done", "the time is over") && site.calls.is_idle()));
+    CHECK(read.is("not_done", "the time is over"));
+    CHECK(site.calls.is_idle());
 }
 
 TEST_CASE("calls_are_not_idle_until_large_answers_are_released") {
@@ -179,7 +188,8 @@ TEST_CASE("calls_are_not_idle_until_large_answers_are_released") {
     CHECK(!site.calls.is_idle());
     site.ask_leader();
     site.apply_sent();
-    CHECK((command.kind == "done" && !site.calls.is_idle()));
+    CHECK(command.kind == "done");
+    CHECK(!site.calls.is_idle());
     site.now += 99ms;
     CHECK(site.ask_leader() == "");
     site.now += 1ms;
@@ -191,7 +201,8 @@ TEST_CASE("calls_are_not_idle_until_large_answers_are_released") {
 TEST_CASE("calls_that_watch_leave_the_replica_idle_until_their_deadline") {
     Calling site;
     const Ending &later = site.watch(2s), &sooner = site.watch(1s);
-    CHECK((site.calls.is_idle() && site.calls.next_deadline() == site.now + 1s));
+    CHECK(site.calls.is_idle());
+    CHECK(site.calls.next_deadline() == site.now + 1s);
     site.calls.expire(site.now + 1s, "the time is over");
     CHECK(sooner.is("not_done", "the condition has not held in time"));
     CHECK((site.calls.next_deadline() == site.now + 2s));

@@ -55,11 +55,13 @@ TEST_CASE("inbox_sheds_a_call_with_a_callback_and_keeps_none_of_its_bytes") {
         CHECK(box.put({Call::submit, command}) == Inbox::Put::taken);
     Call refused{Call::submit, "c"};
     CHECK(box.inbox.put(refused) == Inbox::Put::full);
-    CHECK((refused.bytes == "c" && !refused.has_ended()));
+    CHECK(refused.bytes == "c");
+    CHECK(!refused.has_ended());
     CHECK(box.put({.kind = Call::submit, .bytes = "d", .calls_back = true}) == Inbox::Put::taken);
     box.inbox.close();
     CHECK(box.take() == std::vector<std::string>{"a", "b", "[shed]"});
-    CHECK((box.put({Call::submit}) == Inbox::Put::closed && box.wakes == 1));
+    CHECK(box.put({Call::submit}) == Inbox::Put::closed);
+    CHECK(box.wakes == 1);
 }
 
 TEST_CASE("inbox_keeps_a_call_from_a_callback_for_the_next_turn") {
@@ -68,10 +70,13 @@ TEST_CASE("inbox_keeps_a_call_from_a_callback_for_the_next_turn") {
     box.inbox.take_each(
         [&](const PendingCommand& command, std::string_view bytes) {
             box.put({Call::submit, "b"});
-            CHECK((bytes == "a" && command.deadline == Time(1h) && command.has_conditions));
+            CHECK(bytes == "a");
+            CHECK(command.deadline == Time(1h));
+            CHECK(command.has_conditions);
         },
         [](const Call&) { FAIL("there is only a command"); });
-    CHECK((box.wakes == 2 && box.take() == std::vector<std::string>{"b"}));
+    CHECK(box.wakes == 2);
+    CHECK(box.take() == std::vector<std::string>{"b"});
 }
 
 TEST_CASE("waiting_calls_of_operators_pass_a_full_inbox") {

@@ -106,13 +106,15 @@ TEST_CASE("member_types_do_not_matter_to_a_program_without_a_shape") {
     Typed site(version_of_services, [](Service& service) { service.shape.clear(); });
     site.types.on({2}, {shape_with<Earlier>(false), /*wants_reply=*/true});
     CHECK(site.advance() == "");
-    CHECK((!site.gate.is_active() && !site.guard.has_member_without_timers));
+    CHECK(!site.gate.is_active());
+    CHECK(!site.guard.has_member_without_timers);
 }
 
 TEST_CASE("member_types_keep_out_what_a_member_cannot_read") {
     Typed site;
     site.hear<Later>(3);
-    CHECK((site.refusal() == "" && !site.gate.is_active()));
+    CHECK(site.refusal() == "");
+    CHECK(!site.gate.is_active());
     site.hear<Earlier>(2);
     CHECK(contains(refusal_by(site.gate), "the program of replica 2 cannot read"));
     CHECK(refusal_by(site.gate, {}, 1) == "");
@@ -175,7 +177,8 @@ TEST_CASE("member_types_include_the_program_to_which_a_member_may_go_back") {
     site.cluster.shape_in_force = shape_with<Earlier>();
     CHECK(contains(site.refusal(), "a program of version 2 cannot read"));
     site.hear<Earlier>(2);
-    CHECK((contains(site.refusal(), "replica 2") && !contains(site.refusal(), "version 2")));
+    CHECK(contains(site.refusal(), "replica 2"));
+    CHECK(!contains(site.refusal(), "version 2"));
     site.hear<Present>(2);
     site.cluster.node_version = 3;
     CHECK(site.refusal() == "");

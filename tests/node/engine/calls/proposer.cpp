@@ -90,7 +90,8 @@ class Model {
         settle();
         for (std::size_t number = first; number < calls_.size(); ++number)
             REQUIRE(calls_[number].ending.kind == "done");
-        REQUIRE((proposer_.is_idle() && !proposer_.has_kept_answers()));
+        REQUIRE(proposer_.is_idle());
+        REQUIRE(!proposer_.has_kept_answers());
         REQUIRE(leader_.kept_answer_bytes() <= 1024);
         for (std::size_t number = 0; number < calls_.size(); ++number) check_ending(number);
     }
@@ -210,7 +211,8 @@ TEST_CASE("proposer_ends_each_call_with_the_kind_of_its_answer") {
 TEST_CASE("proposer_refuses_only_a_command_that_is_too_large") {
     Submitting side;
     CHECK(side.submit(false, command_bytes_max + 1).kind == "refused");
-    CHECK((side.proposer.is_idle() && side.proposer.refusals() == 0));
+    CHECK(side.proposer.is_idle());
+    CHECK(side.proposer.refusals() == 0);
     CHECK(side.submit(false, command_bytes_max).is_open());
 }
 
@@ -239,7 +241,8 @@ TEST_CASE("proposer_holds_conditions_and_time_back_until_batches_are_stamped") {
             side.proposer.refuse_gated("gated");
             CHECK(conditional.is("not_done", "gated") == !version_rises);
             const bool all_end = needs_time && !version_rises;
-            CHECK((before.is_open() == !all_end && behind.is_open() == !all_end));
+            CHECK(before.is_open() == !all_end);
+            CHECK(behind.is_open() == !all_end);
             CHECK(side.next().has_value() == !all_end);
         }
 }
@@ -249,13 +252,16 @@ TEST_CASE("proposer_closes_the_session_of_an_earlier_process_first") {
     side.proposer.close_first({7});
     side.proposer.on_reply({{8}, 0, SessionOutcome::closed});
     const Proposal closing = side.next().value();
-    CHECK((closing.holds<CloseSession>() && closing.client == ClientId{7} && !side.next(999ms)));
+    CHECK(closing.holds<CloseSession>());
+    CHECK(closing.client == ClientId{7});
+    CHECK(!side.next(999ms));
     side.submit();
     CHECK(side.next(1ms).value().holds<CloseSession>());
     side.proposer.on_reply({{7}, 0, SessionOutcome::closed});
     CHECK(!side.proposer.is_own({}));
     side.open_session();
-    CHECK((side.proposer.is_own(side.next().value()) && !side.proposer.is_own({{2}})));
+    CHECK(side.proposer.is_own(side.next().value()));
+    CHECK(!side.proposer.is_own({{2}}));
     side.answer(1, {{"small"}});
     CHECK(side.proposer.session_to_close() == ClientId{});
     CHECK(!side.next(1h));
@@ -267,10 +273,14 @@ TEST_CASE("proposer_releases_large_answers_unless_a_command_does") {
     side.open_session();
     side.next();
     side.answer(1, {{"large"}}, /*are_large=*/true);
-    CHECK((side.proposer.session_to_close() == ClientId{1} && !side.next()));
+    CHECK(side.proposer.session_to_close() == ClientId{1});
+    CHECK(!side.next());
     const Proposal release = side.next(1s).value();
-    CHECK((release.client == ClientId{1} && release.sequence == 1));
-    CHECK((release.first_unanswered == 2 && release.commands().empty() && !side.next()));
+    CHECK(release.client == ClientId{1});
+    CHECK(release.sequence == 1);
+    CHECK(release.first_unanswered == 2);
+    CHECK(release.commands().empty());
+    CHECK(!side.next());
     SUBCASE("a command follows") {
         side.next(1s);
         side.submit();
@@ -279,7 +289,8 @@ TEST_CASE("proposer_releases_large_answers_unless_a_command_does") {
     }
     SUBCASE("the session expires") {
         side.proposer.on_reply({{1}, 1, SessionOutcome::expired});
-        CHECK((side.proposer.session_to_close() == ClientId{} && !side.next(1h)));
+        CHECK(side.proposer.session_to_close() == ClientId{});
+        CHECK(!side.next(1h));
     }
 }
 
@@ -295,12 +306,15 @@ TEST_CASE("proposer_takes_only_the_answers_of_its_first_batch") {
     side.proposer.on_early_answers({2}, 1, wrong);
     side.proposer.on_early_answers({1}, 2, wrong);
     for (const std::uint64_t sequence : {0u, 1u, 2u, 3u}) side.answer(sequence, {{"wrong"}});
-    CHECK((first.is_open() && third.is_open()));
+    CHECK(first.is_open());
+    CHECK(third.is_open());
     side.proposer.on_early_answers({1}, 1, {{"early"}});
-    CHECK((first.is("done", "early") && second.is_open()));
+    CHECK(first.is("done", "early"));
+    CHECK(second.is_open());
     side.answer(1, {{.bytes = {}, .is_gone = true}, {"late"}});
     side.answer(1, wrong);
-    CHECK((second.is("done", "late") && third.is_open()));
+    CHECK(second.is("done", "late"));
+    CHECK(third.is_open());
 }
 
 TEST_CASE("proposer_repeats_no_batch_for_a_probe_that_was_sent_before_it") {

@@ -65,7 +65,8 @@ TEST_CASE("reads_are_served_in_slices_and_in_order") {
     std::string heard;
     const auto no_watch = [](Call) { FAIL("it is no watch"); };
     for (const char name : {'a', 'b', 'c'}) reads.add(costly_read(Call::read, heard, name));
-    REQUIRE((reads.maybe_begin_round() && reads.take_round()));
+    REQUIRE(reads.maybe_begin_round());
+    REQUIRE(reads.take_round());
     reads.add(costly_read(Call::read, heard, 'z'));
     reads.confirm_round();
     reads.add(costly_read(Call::read_local, heard, 'd', VirtualClock::time));

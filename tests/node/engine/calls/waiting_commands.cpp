@@ -41,7 +41,8 @@ struct CommandModel : Model {
         for (PendingCommand& command : group.commands) {
             const Expected& call = *list.front();
             const BatchItem item = BatchItem::take_first(rest);
-            REQUIRE((item.bytes == call.bytes && item.has_conditions == call.has_conditions));
+            REQUIRE(item.bytes == call.bytes);
+            REQUIRE(item.has_conditions == call.has_conditions);
             REQUIRE((group.first_deadline <= call.deadline));
             REQUIRE((group.has_conditions || !call.has_conditions));
             succeed(command.ended, {});
@@ -49,7 +50,9 @@ struct CommandModel : Model {
             cost += sizeof(Call) + call.bytes.size();
             list.pop_front();
         }
-        REQUIRE((rest.empty() && cost > 0 && group.cost == cost));
+        REQUIRE(rest.empty());
+        REQUIRE(cost > 0);
+        REQUIRE(group.cost == cost);
     }
 
     void expire() {
@@ -68,7 +71,8 @@ struct CommandModel : Model {
             bytes += call->bytes.size();
             REQUIRE(queue.has_deadline_until(call->deadline));
         }
-        REQUIRE((queue.count() == list.size() && queue.empty() == list.empty()));
+        REQUIRE(queue.count() == list.size());
+        REQUIRE(queue.empty() == list.empty());
         REQUIRE(queue.work() == work_of(list.size(), bytes));
         if (!list.empty() && list.front()->has_conditions) REQUIRE(queue.first_has_conditions());
     }

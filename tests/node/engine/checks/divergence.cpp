@@ -79,7 +79,8 @@ TEST_CASE("answers_are_compared_once_their_range_is_applied") {
     replica.apply(4);
     CHECK(replica.advance() == "2:2-3=4 ");
     const NodeDivergence found = replica.divergences.all().at(0);
-    CHECK((found.first_command == 3'000'001 && found.last_command == 3'999'999));
+    CHECK(found.first_command == 3'000'001);
+    CHECK(found.last_command == 3'999'999);
 }
 
 TEST_CASE("alarms_are_the_first_of_each_kind_for_each_replica_and_are_stored") {
@@ -88,12 +89,15 @@ TEST_CASE("alarms_are_the_first_of_each_kind_for_each_replica_and_are_stored") {
     CHECK(!site.file.is_idle());
     site.file.advance(site.time);
     CHECK(!site.alarms.add({2}, {3}, {4}, false));
-    CHECK((site.alarms.add({2}, {3}, {4}, true) && site.alarms.add({3}, {3}, {4}, false)));
-    CHECK((site.log.count("answers differ") == 2 && site.log.count("states differ") == 1));
+    CHECK(site.alarms.add({2}, {3}, {4}, true));
+    CHECK(site.alarms.add({3}, {3}, {4}, false));
+    CHECK(site.log.count("answers differ") == 2);
+    CHECK(site.log.count("states differ") == 1);
     site.advance();
     CHECK(!site.file.is_idle());  // The later two came during the write.
     site.advance();
-    CHECK((site.file.is_idle() && site.stored() == 3));
+    CHECK(site.file.is_idle());
+    CHECK(site.stored() == 3);
     site.alarms.forget_if([](ReplicaId id) { return id.value == 2; });
     site.advance();
     CHECK(site.stored() == 1);
@@ -105,7 +109,8 @@ TEST_CASE("alarms_are_stored_later_after_a_failure") {
     site.alarms.add({2}, {1}, {2}, false);
     site.advance();
     site.advance(1min);
-    CHECK((site.file.is_idle() && site.log.count("not stored yet") == 1));
+    CHECK(site.file.is_idle());
+    CHECK(site.log.count("not stored yet") == 1);
     site.volume.faults.capacity.reset();
     site.advance();
     CHECK(site.stored() == 0);
@@ -117,7 +122,8 @@ TEST_CASE("alarms_are_stored_later_after_a_failure") {
 
 TEST_CASE("alarms_compare_types_if_both_are_known_and_else_programs") {
     for (const bool is_same_program : {false, true}) {
-        CHECK((are_comparable(5, 5, is_same_program) && !are_comparable(5, 7, is_same_program)));
+        CHECK(are_comparable(5, 5, is_same_program));
+        CHECK(!are_comparable(5, 7, is_same_program));
         CHECK(are_comparable(0, 5, is_same_program) == is_same_program);
         CHECK(are_comparable(5, 0, is_same_program) == is_same_program);
     }
@@ -141,7 +147,8 @@ TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
     };
     comparison.on({2}, {0, {3}, {10}, 99});
     comparison.on({9}, {0, {9}, {10}, 99});
-    CHECK((advance_to(10) == "2:9-10 " && alarms.all().empty()));
+    CHECK(advance_to(10) == "2:9-10 ");
+    CHECK(alarms.all().empty());
     for (int copies = 0; copies < 2; ++copies) comparison.on({2}, {0, {9}, {10}, 99});
     CHECK(advance_to(11) == "2:9-10 ");
     // Under load, it reports before the others forget the range.

@@ -26,19 +26,24 @@ TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
     CHECK(takes_digest());
     digests.pass_over({5});
     digests.pass_over({4});
-    CHECK((!takes_digest() && !takes_digest() && takes_digest()));
+    CHECK(!takes_digest());
+    CHECK(!takes_digest());
+    CHECK(takes_digest());
 
     CHECK(!digests.take({7}));
     replica.machine.advance();
-    CHECK((replica.machine.is_raft_state_busy() && !replica.machine.is_at_rest()));
+    CHECK(replica.machine.is_raft_state_busy());
+    CHECK(!replica.machine.is_at_rest());
     digests.pass_over({7});
-    CHECK((takes_digest() && replica.machine.is_at_rest()));
+    CHECK(takes_digest());
+    CHECK(replica.machine.is_at_rest());
 
     CHECK(!digests.take({8}));
     digests.on_snapshot();
     CHECK(!digests.waits_to_begin());
     replica.machine.state().runner().skip_up_to({"cluster", 8'000'001});
-    CHECK((!takes_digest() && takes_digest()));
+    CHECK(!takes_digest());
+    CHECK(takes_digest());
     for (int count = 0; count < 10; ++count) takes_digest();
     CHECK(digests.result_at({9}).digest);
     for (int count = 0; count < 1000; ++count) takes_digest();

@@ -79,7 +79,8 @@ TEST_CASE("verify_names_each_member_once") {
     site.hear(3, of_another_call, 7);
     for (int copies = 0; copies < 2; ++copies) site.hear(2, index, 7);
     site.advance(1s);
-    CHECK((site.first.is_open() && site.sent == "3"));
+    CHECK(site.first.is_open());
+    CHECK(site.sent == "3");
     std::string third = "?3";
     SUBCASE("another state") {
         site.hear(3, index, 8);
@@ -107,9 +108,11 @@ TEST_CASE("verify_repeats_its_entry_without_a_backlog_until_its_deadline") {
     CHECK(site.proposed.size() == 2);
     site.replica.status.leader.reset();
     site.advance(6s);
-    CHECK((site.first.is_open() && site.proposed.size() == 2));
+    CHECK(site.first.is_open());
+    CHECK(site.proposed.size() == 2);
     site.advance(1ms);
-    CHECK((site.result() == "not_done" && site.verifications.is_idle()));
+    CHECK(site.result() == "not_done");
+    CHECK(site.verifications.is_idle());
 }
 
 TEST_CASE("verify_ends_an_alarm_only_with_a_later_whole_comparison") {

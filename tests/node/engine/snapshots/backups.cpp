@@ -73,7 +73,8 @@ TEST_CASE("backup_has_what_was_committed_before_it_began") {
     BackupSite site;
     site.ask(site.first);
     site.run_for(3s);
-    CHECK((site.first.is_open() && !site.has_file()));
+    CHECK(site.first.is_open());
+    CHECK(!site.has_file());
     site.replica.apply_command(" and new");
     site.confirm_reads();
     site.run_for(5s);
@@ -126,7 +127,8 @@ TEST_CASE("backup_on_a_hung_disk_ends_at_its_deadline") {
     site.ask(site.second);
     CHECK(site.second.is("not_done", "another backup"));
     site.run_for(15s);
-    CHECK((site.has_file() && site.backups.is_idle()));
+    CHECK(site.has_file());
+    CHECK(site.backups.is_idle());
 }
 
 TEST_CASE("backup_names_what_is_applied_and_the_types_of_its_program") {
@@ -166,11 +168,13 @@ TEST_CASE("backup_follows_another_however_that_has_ended") {
     }
     site.write();
     CHECK(site.first.is(kind, words));
-    CHECK((site.backups.is_idle() && site.work().empty()));
+    CHECK(site.backups.is_idle());
+    CHECK(site.work().empty());
     site.process.volume.faults = {};
     site.ask_and_confirm(site.second);
     site.write();
-    CHECK((site.second.kind == "done" && site.open()));
+    CHECK(site.second.kind == "done");
+    CHECK(site.open());
     CHECK(SimulatedDisk::exists("/backups/first") == (kind == "done"));
 }
 
@@ -178,11 +182,14 @@ TEST_CASE("backup_is_not_disturbed_by_a_second_call_while_it_reads") {
     BackupSite site;
     site.backups.add(site.first.call(Call::backup, site.process.now() + 1s, "/backups/file"));
     site.backups.add(site.second.call(Call::backup, never, "/backups/other"));
-    CHECK((site.second.kind == "not_done" && !site.backups.is_idle()));
+    CHECK(site.second.kind == "not_done");
+    CHECK(!site.backups.is_idle());
     site.write();
-    CHECK((site.first.is_open() && site.work().empty()));
+    CHECK(site.first.is_open());
+    CHECK(site.work().empty());
     site.replica.machine.expire_reads(site.process.now(), "no leader");
-    CHECK((site.first.is("not_done", "no leader") && site.backups.is_idle()));
+    CHECK(site.first.is("not_done", "no leader"));
+    CHECK(site.backups.is_idle());
 }
 
 TEST_CASE("backup_waits_for_the_state_until_its_deadline") {
@@ -191,7 +198,8 @@ TEST_CASE("backup_waits_for_the_state_until_its_deadline") {
         site.ask_and_confirm(site.first);
         const auto other_job = site.replica.machine.jobs().borrow_machine([] {});
         site.backups.advance(site.deadline - 2ms);
-        CHECK((site.first.is_open() && site.work().empty()));
+        CHECK(site.first.is_open());
+        CHECK(site.work().empty());
         site.replica.run_for(1s);
         site.backups.advance(site.deadline - (is_in_time ? 1ms : 0ms));
         site.write();
@@ -207,7 +215,8 @@ TEST_CASE("backup_that_is_written_by_its_deadline_is_done") {
     site.write();
     site.replica.run_for(5s);
     site.backups.advance(site.deadline - 1ms);
-    CHECK((site.first.is_open() && site.replica.log.count("writes a backup") == 1));
+    CHECK(site.first.is_open());
+    CHECK(site.replica.log.count("writes a backup") == 1);
     site.replica.run_for(2s);
     REQUIRE(site.work().size() == 1);
     CHECK(site.work()[0].kind == NodeSnapshotWork::backup);
@@ -221,7 +230,8 @@ TEST_CASE("backup_writes_into_no_file_that_somebody_else_has_prepared") {
     const auto prepared = site.process.volume.create("/backups/file.new");
     site.ask_and_confirm(site.first);
     site.write();
-    CHECK((site.first.kind == "done" && prepared->visible.empty()));
+    CHECK(site.first.kind == "done");
+    CHECK(prepared->visible.empty());
 }
 
 TEST_CASE("backup_that_fails_keeps_the_earlier_file_and_gets_no_types") {

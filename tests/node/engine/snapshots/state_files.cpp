@@ -101,7 +101,8 @@ TEST_CASE("stored_database_gets_each_command_once_after_a_start") {
         found = "abc";
     }
     replica.start();
-    CHECK((replica.text() == found && !replica->files.is_in_doubt()));
+    CHECK(replica.text() == found);
+    CHECK(!replica->files.is_in_doubt());
     replica.apply("de");
     CHECK(replica.text() == "abcde");
 }
@@ -118,7 +119,8 @@ TEST_CASE("stored_database_is_replaced_by_a_leaders_snapshot") {
     SUBCASE("one of another cluster") { two.follower.start_cluster("xyz", 'o'); }
     two.follower.start();
     two.follower->load(*two.leader.run);
-    CHECK((two.follower.text() == "ab" && two.follower.checkpoints() == 0));
+    CHECK(two.follower.text() == "ab");
+    CHECK(two.follower.checkpoints() == 0);
     CHECK(two.follower->state.runner().is_behind_database({3}));
     two.follower.apply("c");
     CHECK(two.follower.text() == "abc");
@@ -201,7 +203,8 @@ TEST_CASE("stored_database_and_a_state_in_memory_refuse_each_others_snapshots") 
     two.leader->save();
     CHECK_THROWS_WITH(in_memory.load(*two.leader.run), doctest::Contains("keeps its state"));
     CHECK_THROWS_WITH(two.leader->load(in_memory), doctest::Contains("keeps no state"));
-    CHECK((text == "" && two.leader.text() == "a"));
+    CHECK(text == "");
+    CHECK(two.leader.text() == "a");
 }
 
 TEST_CASE("stored_database_keeps_only_the_checkpoint_of_its_last_snapshot") {
@@ -219,7 +222,8 @@ TEST_CASE("stored_database_keeps_only_the_checkpoint_of_its_last_snapshot") {
         replica->job->cancel();
         CHECK_THROWS(replica->end_job());
     }
-    CHECK((replica.checkpoints() == 1 && read_file(kept + "/text") == "ab"));
+    CHECK(replica.checkpoints() == 1);
+    CHECK(read_file(kept + "/text") == "ab");
 }
 
 TEST_CASE("stored_database_is_given_back_as_soon_as_its_checkpoint_is_made") {
@@ -227,7 +231,8 @@ TEST_CASE("stored_database_is_given_back_as_soon_as_its_checkpoint_is_made") {
     OnDisk& replica = two.leader;
     replica.start_cluster("a");
     replica->begin_save();
-    CHECK((replica->jobs.is_busy() && replica.checkpoints() == 0));
+    CHECK(replica->jobs.is_busy());
+    CHECK(replica.checkpoints() == 0);
     std::string wakes;
     replica->on_wake = [&] {
         CHECK(read_file(replica.last_checkpoint + "/text") == "a");
@@ -242,7 +247,8 @@ TEST_CASE("stored_database_is_whole_in_a_backup") {
     Databases two;
     two.leader.start_cluster("ab");
     const auto backup = two.leader->back_up();
-    CHECK((two.leader.checkpoints() == 0 && backup->head().checkpoint.files.empty()));
+    CHECK(two.leader.checkpoints() == 0);
+    CHECK(backup->head().checkpoint.files.empty());
     two.follower.launch().files.load(backup, ignore_bytes);
     CHECK(two.follower.text() == "ab");
 }
@@ -252,7 +258,8 @@ TEST_CASE("stored_database_files_of_a_leader_are_checked_on_arrival") {
     two.leader.start_cluster("ab");
     two.leader->save();
     std::string data(std::string_view(two.leader->storage.snapshot().value().data));
-    CHECK((data.ends_with("ab") && !data.ends_with("abab")));
+    CHECK(data.ends_with("ab"));
+    CHECK(!data.ends_with("abab"));
     data.back() = 'x';
     StreamReader in(data);
     CHECK_THROWS_WITH(StateWithFiles::Files::read_front(in), doctest::Contains("wrong bytes"));
@@ -266,12 +273,15 @@ TEST_CASE("stored_database_is_untouched_by_a_recovery_that_is_given_up") {
     replica.launch().files.use_scratch_database();
     replica->start();
     replica->apply(command_with_key("key"));
-    CHECK((replica.text() == "ak" && replica.checkpoints() == 2));
+    CHECK(replica.text() == "ak");
+    CHECK(replica.checkpoints() == 2);
     const std::string marker = replica.opened + ".incomplete";
     write_file(marker, "");
     replica.run.reset();
-    CHECK((read_file("/leader/state/text") == "a" && replica.checkpoints() == 1));
-    CHECK((!SimulatedDisk::exists("/leader/answers") && !SimulatedDisk::exists(marker)));
+    CHECK(read_file("/leader/state/text") == "a");
+    CHECK(replica.checkpoints() == 1);
+    CHECK(!SimulatedDisk::exists("/leader/answers"));
+    CHECK(!SimulatedDisk::exists(marker));
 }
 
 TEST_CASE("stored_database_of_a_recovery_is_read_twice_before_it_is_saved") {
@@ -305,17 +315,22 @@ TEST_CASE("stored_database_without_commands_is_made_anew_for_another_minimum_ver
     OnDisk& replica = two.leader;
     replica.service.version_min = replica.service.version_max = 2;
     replica.start();
-    CHECK((replica.versions_at_open == "0" && replica.recorded_version() == 2));
+    CHECK(replica.versions_at_open == "0");
+    CHECK(replica.recorded_version() == 2);
     replica.append("schema");
     replica.start();
-    CHECK((replica.versions_at_open == "02" && replica.text() == "schema"));
+    CHECK(replica.versions_at_open == "02");
+    CHECK(replica.text() == "schema");
     replica.service.version_min = replica.service.version_max = 3;
     replica.launch().files.use_scratch_database();
     replica->start();
-    CHECK((replica.versions_at_open == "022" && replica.recorded_version() == 2));
+    CHECK(replica.versions_at_open == "022");
+    CHECK(replica.recorded_version() == 2);
     replica.start();
-    CHECK((replica.versions_at_open == "02200" && replica.recorded_version() == 3));
-    CHECK((replica.text() == "" && !replica->files.is_in_doubt()));
+    CHECK(replica.versions_at_open == "02200");
+    CHECK(replica.recorded_version() == 3);
+    CHECK(replica.text() == "");
+    CHECK(!replica->files.is_in_doubt());
     CHECK(replica->log.count("is replaced by an empty database") == 1);
 }
 
@@ -326,7 +341,8 @@ TEST_CASE("stored_database_with_commands_stays_in_doubt_for_another_minimum_vers
     replica->storage.save_identity(std::string(identity_size, 'i'));
     replica.service.version_min = replica.service.version_max = 2;
     replica.start();
-    CHECK((replica.text() == "a" && replica.recorded_version() == 0));
+    CHECK(replica.text() == "a");
+    CHECK(replica.recorded_version() == 0);
     CHECK(replica->files.is_in_doubt());
     replica->begin_cluster();
     CHECK(!replica->files.is_in_doubt());

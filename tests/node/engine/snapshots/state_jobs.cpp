@@ -85,7 +85,8 @@ TEST_CASE("state_job_saves_the_state_as_it_was_at_the_beginning") {
         two.leader.end_job();
         CHECK(!two.leader.jobs.is_busy());
         two.follower.load(two.leader);
-        CHECK((two.followers.text == "the state" && two.follower.state.cluster.ids.empty()));
+        CHECK(two.followers.text == "the state");
+        CHECK(two.follower.state.cluster.ids.empty());
     }
 }
 
@@ -95,7 +96,8 @@ TEST_CASE("state_job_gives_a_small_state_back_before_it_touches_the_disk") {
         std::string wakes;
         two.leader.on_wake = [&] {
             two.leader.jobs.advance({});
-            CHECK((!two.leader.jobs.is_busy() && !two.leaders.calls.empty()));
+            CHECK(!two.leader.jobs.is_busy());
+            CHECK(!two.leaders.calls.empty());
             CHECK(!SimulatedDisk::exists("/leader/snapshot.new"));
             wakes += SimulatedDisk::exists("/leader/snapshot") ? "saved" : "released ";
         };
@@ -132,9 +134,11 @@ TEST_CASE("state_job_frees_its_copy_of_the_state_before_the_file_is_installed") 
         return [held] { return std::string("the state"); };
     };
     StateWithFiles replica(process, "/data", service);
-    replica.job =
-        replica.jobs.save(Target::snapshot, replica.storage.snapshots().begin_own({}),
-                          [&copy](auto& draft) { CHECK((copy.expired() && draft.finished())); });
+    replica.job = replica.jobs.save(Target::snapshot, replica.storage.snapshots().begin_own({}),
+                                    [&copy](auto& draft) {
+                                        CHECK(copy.expired());
+                                        CHECK(draft.finished());
+                                    });
     CHECK(!copy.expired());
     replica.end_job();
 }
@@ -154,7 +158,10 @@ TEST_CASE("state_job_that_borrows_the_machine_has_it_to_its_end") {
         });
         CHECK(replica.jobs.is_busy());
         replica.run_for(1s);
-        CHECK((was_busy && wakes == 1 && !replica.jobs.is_busy() && replica.job->has_ended()));
+        CHECK(was_busy);
+        CHECK(wakes == 1);
+        CHECK(!replica.jobs.is_busy());
+        CHECK(replica.job->has_ended());
     }
 }
 
@@ -169,14 +176,18 @@ TEST_CASE("state_job_of_a_load_is_busy_until_the_loop_has_finished_it") {
         two.process.hang_disk(7s);
         follower.begin_load(two.leader);
         follower.run_for(6s);
-        CHECK((follower.jobs.is_busy() && two.followers.text.empty()));
+        CHECK(follower.jobs.is_busy());
+        CHECK(two.followers.text.empty());
         CHECK(follower.log.count("loads the leader's snapshot") == 1);
         two.process.run_for(2s);
-        REQUIRE((follower.jobs.is_busy() && wakes == 1 && follower.jobs.load_job()));
+        REQUIRE(follower.jobs.is_busy());
+        REQUIRE(wakes == 1);
+        REQUIRE(follower.jobs.load_job());
         CHECK(follower.jobs.load_job()->bytes_done() == two.leaders.text.size());
         CHECK(follower.jobs.load_size() == two.leader.storage.open_snapshot()->size());
         follower.run_for(0s);
-        CHECK((!follower.jobs.is_busy() && !follower.jobs.load_job()));
+        CHECK(!follower.jobs.is_busy());
+        CHECK(!follower.jobs.load_job());
 
         follower.apply_command("!");
         follower.save();
@@ -192,11 +203,14 @@ TEST_CASE("state_job_repeats_a_load_five_seconds_after_a_shortage") {
     two.follower.run_for(1s);
     CHECK(two.follower.log.count("is tried again") == 1);
     two.follower.run_for(4999ms);
-    CHECK((two.follower.jobs.is_busy() && !two.follower.jobs.load_job()));
+    CHECK(two.follower.jobs.is_busy());
+    CHECK(!two.follower.jobs.load_job());
     two.follower.run_for(1ms);
-    CHECK((two.follower.jobs.is_busy() && two.follower.jobs.load_job()));
+    CHECK(two.follower.jobs.is_busy());
+    CHECK(two.follower.jobs.load_job());
     two.follower.run_for(1s);
-    CHECK((!two.follower.jobs.is_busy() && two.followers.text == "the state"));
+    CHECK(!two.follower.jobs.is_busy());
+    CHECK(two.followers.text == "the state");
 }
 
 TEST_CASE("state_job_of_a_load_begins_once_a_thread_can_start") {
@@ -205,11 +219,13 @@ TEST_CASE("state_job_of_a_load_begins_once_a_thread_can_start") {
     simulation::Process::current->lacks_threads = true;
     two.follower.begin_load(two.leader);
     two.follower.run_for(1s);
-    CHECK((two.follower.jobs.is_busy() && two.followers.text.empty()));
+    CHECK(two.follower.jobs.is_busy());
+    CHECK(two.followers.text.empty());
     simulation::Process::current->lacks_threads = false;
     two.follower.run_for(0s);
     two.follower.run_for(1s);
-    CHECK((!two.follower.jobs.is_busy() && two.followers.text == "the state"));
+    CHECK(!two.follower.jobs.is_busy());
+    CHECK(two.followers.text == "the state");
 }
 
 TEST_CASE("state_job_passes_any_other_failure_of_a_load_on") {
@@ -237,7 +253,8 @@ TEST_CASE("state_file_has_its_time_and_a_backup_the_lowest_cluster_version") {
     CHECK(two.leader.log.count("saves a snapshot") == 1);
     two.leader.end_job();
     two.follower.load(two.leader);
-    CHECK((loaded.version == latest_cluster_version && loaded.saved_at == now));
+    CHECK(loaded.version == latest_cluster_version);
+    CHECK(loaded.saved_at == now);
     two.follower.files.load(two.leader.back_up(), ignore_bytes);
     CHECK(loaded.version == first_cluster_version);
 }

@@ -41,9 +41,11 @@ TEST_CASE("answer_file_goes_on_after_a_restart_for_its_own_cluster_only") {
     site.add("b");
     site.start(/*writes=*/false);
     site.add("c");
-    CHECK((site.found() == "ab" && site.found("other") == ""));
+    CHECK(site.found() == "ab");
+    CHECK(site.found("other") == "");
     site.add("d");
-    CHECK((site.found("other") == "d" && site.log.lines.empty()));
+    CHECK(site.found("other") == "d");
+    CHECK(site.log.lines.empty());
     site.file.reset();
     CHECK(!site.table->on_answer);
 }
@@ -55,7 +57,8 @@ TEST_CASE("answer_file_is_cut_at_a_damaged_record") {
     bytes.at(bytes.find("answer b")) = 'A';
     CHECK(site.found() == "a");
     site.add("d");
-    CHECK((site.found() == "ad" && site.log.count("torn or damaged") == 1));
+    CHECK(site.found() == "ad");
+    CHECK(site.log.count("torn or damaged") == 1);
 }
 
 TEST_CASE("answer_file_loses_only_the_answers_that_it_cannot_write") {
@@ -68,7 +71,8 @@ TEST_CASE("answer_file_loses_only_the_answers_that_it_cannot_write") {
         site.add("d");
         site.volume.faults.operations_until_error = 1;
         site.add("e");
-        CHECK((site.found() == "ad" && site.log.count("will not survive") == 2));
+        CHECK(site.found() == "ad");
+        CHECK(site.log.count("will not survive") == 2);
     }
     SUBCASE("the file was removed to make room") {
         SimulatedDisk::remove("/data/answers");

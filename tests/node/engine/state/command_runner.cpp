@@ -32,7 +32,8 @@ TEST_CASE("runner_gives_each_command_the_context_of_its_entry") {
     replica.upgrade(2);
     CHECK(replica.submit({{"d"}}, 3s) == "d@6000001 ");
     CHECK(replica.context.version == 2);
-    CHECK((replica.context.time == WallTime(3s) && replica.state.runner().time() == WallTime(3s)));
+    CHECK((replica.context.time == WallTime(3s)));
+    CHECK((replica.state.runner().time() == WallTime(3s)));
 }
 
 TEST_CASE("runner_goes_on_after_a_pause_with_the_next_command") {
@@ -42,11 +43,13 @@ TEST_CASE("runner_goes_on_after_a_pause_with_the_next_command") {
     replica.replies.clear();
     for (const std::size_t bytes_so_far : {1u, 3u}) {
         CHECK(!replica.state.apply(entry, [] { return true; }));
-        CHECK((replica.state.is_inside_entry() && replica.replies.empty()));
+        CHECK(replica.state.is_inside_entry());
+        CHECK(replica.replies.empty());
         CHECK(replica.state.kept_answer_bytes() == bytes_so_far);
     }
     CHECK(replica.state.apply(entry, [] { return true; }));
-    CHECK((!replica.state.is_inside_entry() && replica.answers.size() == 3));
+    CHECK(!replica.state.is_inside_entry());
+    CHECK(replica.answers.size() == 3);
     CHECK(replica.calls == unpaused.apply(entry));
     CHECK(replica.digest_of_last_entry() == unpaused.digest_of_last_entry());
 }
@@ -84,7 +87,8 @@ TEST_CASE("runner_answers_a_retry_as_the_first_time_whatever_its_conditions") {
     replica.term = {2};
     for (const Conditions& conditions : {in_first_term, Conditions{"key", {}, 3}}) {
         CHECK(replica.submit({{"again", conditions}}) == "");
-        CHECK((replica.answers.at(0).bytes == "first" && replica.answers.at(0).threw));
+        CHECK(replica.answers.at(0).bytes == "first");
+        CHECK(replica.answers.at(0).threw);
     }
 }
 
@@ -129,7 +133,8 @@ TEST_CASE("runner_gives_a_database_only_what_follows_its_position") {
     CHECK(replica.context.version == 2);
     CHECK(replica.answers.at(0).is_gone);
     CHECK(decoded<KeyUse>(replica.answers.at(0).bytes, "the answer").key == "key");
-    CHECK((replica.answers.at(1).is_gone && !replica.answers.at(2).is_gone));
+    CHECK(replica.answers.at(1).is_gone);
+    CHECK(!replica.answers.at(2).is_gone);
     CHECK(replica.submit({with_key("retry", "key")}) == "");
     CHECK(replica.tick(1s) == "timer@9000001 ");
 }
@@ -137,12 +142,17 @@ TEST_CASE("runner_gives_a_database_only_what_follows_its_position") {
 TEST_CASE("runner_tells_where_a_database_ends") {
     Running replica({.has_database = true});
     const CommandRunner& runner = replica.state.runner();
-    CHECK((runner.is_database_of("any cluster") && !runner.is_behind_database({0})));
+    CHECK(runner.is_database_of("any cluster"));
+    CHECK(!runner.is_behind_database({0}));
     replica.set_database_at(5'000'001);
-    CHECK((runner.is_database_of(replica.cluster) && !runner.is_database_of("any cluster")));
-    CHECK((runner.is_behind_database({5}) && !runner.is_behind_database({6})));
-    CHECK((runner.database_ends_before({5}, 2) && !runner.database_ends_before({5}, 1)));
-    CHECK((!runner.database_ends_before({4}, 2) && !runner.database_ends_before({6}, 2)));
+    CHECK(runner.is_database_of(replica.cluster));
+    CHECK(!runner.is_database_of("any cluster"));
+    CHECK(runner.is_behind_database({5}));
+    CHECK(!runner.is_behind_database({6}));
+    CHECK(runner.database_ends_before({5}, 2));
+    CHECK(!runner.database_ends_before({5}, 1));
+    CHECK(!runner.database_ends_before({4}, 2));
+    CHECK(!runner.database_ends_before({6}, 2));
 }
 
 TEST_CASE("runner_changes_no_database_of_another_cluster") {
@@ -216,7 +226,8 @@ TEST_CASE("runner_skips_only_what_a_recovery_names") {
     Running replica;
     replica.skip({1, 1, 2});
     CHECK(replica.submit({{"a"}, {"b"}, {"c"}}) == "a@4000001 c@4000003 ");
-    CHECK((replica.answers.at(1).threw && !replica.answers.at(2).threw));
+    CHECK(replica.answers.at(1).threw);
+    CHECK(!replica.answers.at(2).threw);
     replica.skip(CommandId::of_upgrade(2));
     CHECK(replica.upgrade(2) == "");
     CHECK(replica.state.cluster.node_version == 2);
@@ -351,21 +362,27 @@ TEST_CASE("runner_compares_no_entry_that_the_database_had") {
     replica.submit({{"b"}, {"c"}});
     CHECK(replica.history().end().value == 0);
     replica.submit({{"d"}});
-    CHECK((replica.history().begin().value == 6 && replica.history().end().value == 7));
+    CHECK(replica.history().begin().value == 6);
+    CHECK(replica.history().end().value == 7);
 }
 
 TEST_CASE("answer_history_knows_only_its_latest_entries") {
     AnswerHistory history;
-    CHECK((!history.digest_of({0}, {1}) && history.begin() == Index{}));
+    CHECK(!history.digest_of({0}, {1}));
+    CHECK(history.begin() == Index{});
     history.add({10}, 1);
     history.add({12}, 2);
     history.add({13}, 4);
-    CHECK((history.digest_of({9}, {13}) == 7u && history.digest_of({9}, {11}) == 1u));
-    CHECK((history.digest_of({10}, {11}) == 0u && history.digest_of({11}, {20}) == 6u));
-    CHECK((!history.digest_of({8}, {13}) && !history.digest_of({12}, {12})));
+    CHECK(history.digest_of({9}, {13}) == 7u);
+    CHECK(history.digest_of({9}, {11}) == 1u);
+    CHECK(history.digest_of({10}, {11}) == 0u);
+    CHECK(history.digest_of({11}, {20}) == 6u);
+    CHECK(!history.digest_of({8}, {13}));
+    CHECK(!history.digest_of({12}, {12}));
     Index last{13};
     for (std::size_t count = 4; count < AnswerHistory::entries_max; ++count) history.add(++last, 0);
     CHECK(history.begin().value == 9);
     history.add(++last, 8);
-    CHECK((!history.digest_of({9}, last) && history.digest_of({10}, last) == 14u));
+    CHECK(!history.digest_of({9}, last));
+    CHECK(history.digest_of({10}, last) == 14u);
 }

@@ -129,7 +129,8 @@ TEST_CASE("database_marks_its_first_timer_in_doubt_after_each_replacement") {
     const TimerMark<SimulatedDisk> mark("/data/state.timers");
     site.start(true).open("ours");
     for (int round = 0; round < 2; ++round) {
-        CHECK((mark.read() == mark.covered && site.volume.find("/data")->is_durable()));
+        CHECK(mark.read() == mark.covered);
+        CHECK(site.volume.find("/data")->is_durable());
         site.database->run_timer({2, {1}, "ours"}, [&] {
             CHECK(site.volume.find("/data/state.timers")->durable == "n");
             site.store("ours:2");
@@ -149,8 +150,10 @@ TEST_CASE("database_without_a_mark_is_rebuilt_unless_it_is_foreign_or_has_no_tim
         site.start(has_timers).open("ours");
         return SimulatedDisk::exists(site.file);
     };
-    CHECK((!is_kept("ours:5", true) && !is_kept("", true)));
-    CHECK((is_kept("other:5", true) && is_kept("ours:5", false)));
+    CHECK(!is_kept("ours:5", true));
+    CHECK(!is_kept("", true));
+    CHECK(is_kept("other:5", true));
+    CHECK(is_kept("ours:5", false));
 }
 
 TEST_CASE("database_is_restored_unless_it_is_its_own_and_reaches_the_snapshot") {
@@ -171,9 +174,12 @@ TEST_CASE("database_is_restored_unless_it_is_its_own_and_reaches_the_snapshot") 
         CHECK(site.position() == has);
         return false;
     };
-    CHECK((!is_restored("ours:5", {"ours", 5}) && !is_restored("ours:6", {"ours", 5})));
-    CHECK((is_restored("ours:4", {"ours", 5}) && is_restored("", {"ours", 5})));
-    CHECK((is_restored("old:5", {"old", 5}) && !is_restored("ours:4", {"old", 5})));
+    CHECK(!is_restored("ours:5", {"ours", 5}));
+    CHECK(!is_restored("ours:6", {"ours", 5}));
+    CHECK(is_restored("ours:4", {"ours", 5}));
+    CHECK(is_restored("", {"ours", 5}));
+    CHECK(is_restored("old:5", {"old", 5}));
+    CHECK(!is_restored("ours:4", {"old", 5}));
     CHECK(is_restored("ours:6", {"ours", 5}, true));
     for (const char* wrong : {"5", "ours:", "ours:0", "ours:x"})
         CHECK_THROWS(DatabasePosition::parse(wrong));

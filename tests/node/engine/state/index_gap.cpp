@@ -14,7 +14,8 @@ TEST_CASE("index_gap_grows_with_the_age_of_the_data_within_bounds") {
 
 TEST_CASE("index_gap_skips_terms_and_indexes_while_the_numbers_fit") {
     const LogPosition skipped = skip_ahead({{3}, {20}}, 100);
-    CHECK((skipped.term.value == 103 && skipped.index.value == 120));
+    CHECK(skipped.term.value == 103);
+    CHECK(skipped.index.value == 120);
     constexpr std::uint64_t index_max = 9'000'000'000'000;
     CHECK(skip_ahead({{3}, {20}}, index_max - 20).index.value == index_max);
     CHECK_THROWS_AS(skip_ahead({{3}, {20}}, index_max - 19), DiskError);

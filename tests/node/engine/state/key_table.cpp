@@ -87,7 +87,8 @@ class Model {
         Reader in(snapshot_);
         const std::uint64_t losses = table_.losses();
         table_.load(in);
-        REQUIRE((in.complete() && table_.losses() > losses));
+        REQUIRE(in.complete());
+        REQUIRE(table_.losses() > losses);
         naive_.load(naive_snapshot_);
     }
 
@@ -95,7 +96,9 @@ class Model {
         std::vector<KeyUse> missing, listed;
         for (const auto& [use, bytes, is_dropped] : naive_.rows) {
             const Answer* answer = table_.find(use.key);
-            REQUIRE((answer && answer->bytes.size() == bytes && answer->is_gone == (bytes == 0)));
+            REQUIRE(answer);
+            REQUIRE(answer->bytes.size() == bytes);
+            REQUIRE(answer->is_gone == (bytes == 0));
             if (bytes == 0 && !is_dropped) missing.push_back(use);
         }
         for (std::optional<std::uint64_t> place = 0; place;)
@@ -125,7 +128,8 @@ TEST_CASE("key_table_keeps_an_answer_until_its_command_comes") {
     for (const bool comes_in_snapshot : {false, true}) {
         KeyTable table({}), leader({});
         table.supply({{0s, "key"}, {"answer"}});
-        CHECK((table.find_answer({0s, "key"}) && !table.find("key")));
+        CHECK(table.find_answer({0s, "key"}));
+        CHECK(!table.find("key"));
         KeyTable& first = comes_in_snapshot ? leader : table;
         first.make_room(1h);
         first.add("key", {.bytes = {}, .is_gone = true});

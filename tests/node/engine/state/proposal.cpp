@@ -31,7 +31,8 @@ TEST_CASE("proposal_takes_the_leaders_time_in_whole_microseconds") {
         raise{.command = RaiseNodeVersion{2}}, plain{.command = OrderedBatch{}};
     const auto fraction = std::chrono::floor<WallTime::duration>(999ns);
     for (Proposal* each : {&batch, &tick, &raise, &plain}) each->stamp(WallTime(5s) + fraction);
-    CHECK((batch.time() == 5s && plain.time() == 0s));
+    CHECK((batch.time() == 5s));
+    CHECK((plain.time() == 0s));
     CHECK((std::get<TimerTick>(tick.command).time == 5s));
     CHECK((std::get<RaiseNodeVersion>(raise.command).time == 5s));
 }
@@ -39,7 +40,9 @@ TEST_CASE("proposal_takes_the_leaders_time_in_whole_microseconds") {
 TEST_CASE("proposal_begins_a_cluster_only_with_an_identity_and_without_a_session") {
     const std::string identity(identity_size, 'i');
     const auto beginning = Proposal{.command = Batch{{}, identity}}.beginning();
-    CHECK((beginning && beginning->version == 1 && beginning->identity == identity));
+    REQUIRE(beginning);
+    CHECK(beginning->version == 1);
+    CHECK(beginning->identity == identity);
     for (const Proposal& other :
          {Proposal{{1}, 1, 1, Batch{{}, identity}}, Proposal{.command = Batch{{}, "short"}},
           Proposal{.command = Batch{{}, identity + "long"}}, Proposal{.command = TimerTick{}}})

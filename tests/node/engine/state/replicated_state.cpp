@@ -114,10 +114,12 @@ TEST_CASE("cluster_state_begins_at_the_founders_version") {
     CHECK(oldest.apply(beginning_at(3)) == "upgrade2@1000999 upgrade3@1001000 ");
     for (ScriptedState* replica : {&founder, &middle, &oldest}) {
         const ClusterState& cluster = replica->state.cluster;
-        CHECK((cluster.node_version == 3 && cluster.version == version_of_programs));
+        CHECK(cluster.node_version == 3);
+        CHECK(cluster.version == version_of_programs);
         CHECK(cluster.identity == replica->identity);
         replica->apply({.command = Batch{scripted_batch({{"a"}})}});
-        CHECK((replica->context.version == 3 && replica->context.cluster == replica->cluster));
+        CHECK(replica->context.version == 3);
+        CHECK(replica->context.cluster == replica->cluster);
     }
 }
 
@@ -143,7 +145,8 @@ TEST_CASE("cluster_state_stops_at_a_version_that_the_program_lacks") {
     }
     const std::string before = replica.state.save_own();
     CHECK(contains(exception_text([&] { replica.apply(entry); }), expected));
-    CHECK((replica.state.save_own() == before && replica.calls.empty()));
+    CHECK(replica.state.save_own() == before);
+    CHECK(replica.calls.empty());
 }
 
 TEST_CASE("cluster_state_discards_only_a_database_that_lacks_a_dropped_migration") {
@@ -169,14 +172,17 @@ TEST_CASE("cluster_state_discards_only_a_database_that_lacks_a_dropped_migration
 TEST_CASE("cluster_state_rises_by_one_version_at_a_time") {
     ScriptedState replica;
     replica.begin_cluster();
-    CHECK((replica.upgrade(3) == "" && replica.upgrade(1) == ""));
+    CHECK(replica.upgrade(3) == "");
+    CHECK(replica.upgrade(1) == "");
     CHECK(replica.apply({.command = RaiseNodeVersion{2, 8s}}) == "upgrade2@6001000 ");
     CHECK((replica.context.time == WallTime(8s)));
-    CHECK((replica.upgrade(2) == "" && replica.state.cluster.node_version == 2));
+    CHECK(replica.upgrade(2) == "");
+    CHECK(replica.state.cluster.node_version == 2);
 
     ScriptedState without_hook(
         {.has_database = true, .adapt = [](Service& service) { service.on_upgrade = nullptr; }});
-    CHECK((without_hook.upgrade(2) == "" && without_hook.state.cluster.node_version == 2));
+    CHECK(without_hook.upgrade(2) == "");
+    CHECK(without_hook.state.cluster.node_version == 2);
 }
 
 TEST_CASE("cluster_state_remembers_the_shape_to_which_a_member_may_go_back") {
@@ -186,7 +192,8 @@ TEST_CASE("cluster_state_remembers_the_shape_to_which_a_member_may_go_back") {
     CHECK(cluster.shape_in_force == "");
     replica.apply(record_of(1, 1, "first"));
     replica.apply(record_of(1, 3, "third"));
-    CHECK((cluster.shape_in_force == "first" && cluster.programs.at({1}).shape == "third"));
+    CHECK(cluster.shape_in_force == "first");
+    CHECK(cluster.programs.at({1}).shape == "third");
     replica.upgrade(2);
     CHECK(cluster.shape_in_force == "second");
     replica.apply(record_of(1, 2, "second, corrected"));
@@ -202,7 +209,8 @@ TEST_CASE("cluster_state_forgets_the_program_of_a_removed_member_but_not_its_id"
     replica.state.note_members({{voter(1), learner(3)}, {voter(1), voter(2)}});
     CHECK(cluster.programs.size() == 2);
     replica.state.note_members({{voter(1), learner(3)}});
-    CHECK((cluster.programs.size() == 1 && cluster.programs.contains({1})));
+    CHECK(cluster.programs.size() == 1);
+    CHECK(cluster.programs.contains({1}));
     CHECK((cluster.ids == std::set<ReplicaId>{{1}, {2}, {3}}));
 }
 
@@ -248,7 +256,8 @@ TEST_CASE("cluster_state_of_a_backup_or_recovery_needs_the_lowest_cluster_versio
         needed = version_of_programs;
     }
     restored.state.load_own(replica.state.save_own_for_backup());
-    CHECK((restored.state.cluster.version == needed && restored.state.cluster.programs.empty()));
+    CHECK(restored.state.cluster.version == needed);
+    CHECK(restored.state.cluster.programs.empty());
     restored.state.load_own(replica.state.save_own());
     CHECK(restored.state.cluster.version == latest_cluster_version);
     CHECK(restored.state.cluster.programs.size() == 1);
@@ -337,7 +346,9 @@ TEST_CASE("state_is_not_set_back_by_late_entries") {
     replica.apply(log, 0, 3);
     CHECK(cluster.shape_in_force == "old");
     replica.apply(log, 3, log.size());
-    CHECK((cluster.identity == first && cluster.version == 4 && cluster.node_version == 2));
+    CHECK(cluster.identity == first);
+    CHECK(cluster.version == 4);
+    CHECK(cluster.node_version == 2);
     CHECK(cluster.shape_in_force == "");
 }
 
@@ -352,7 +363,8 @@ TEST_CASE("state_of_a_recovered_cluster_forgets_members_and_sessions") {
         const std::string identity(identity_size, 'n');
         state.force_new_cluster(identity, {9});
         CHECK(state.runner().cluster() == to_hex(identity));
-        CHECK((state.cluster.ids == std::set<ReplicaId>{{9}} && state.cluster.programs.empty()));
+        CHECK(state.cluster.ids == std::set<ReplicaId>{{9}});
+        CHECK(state.cluster.programs.empty());
         CHECK(state.cluster.node_version == old.node_version);
         CHECK(state.cluster.shape_in_force == old.shape_in_force);
         CHECK((state.cluster.skipped_timers == old.skipped_timers));

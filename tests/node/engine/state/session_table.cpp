@@ -53,7 +53,8 @@ TEST_CASE("session_applies_ordered_batches_once_and_without_a_gap") {
     CHECK(site.offer(1, 1, {1}) == "applied");
     CHECK(site.offer(3, 1) == "too_far_ahead");
     CHECK(site.offer(2, 1, {2, 3}) == "applied");
-    CHECK((site.kept_for(1) == "1 " && site.kept_for(2) == "2 3 "));
+    CHECK(site.kept_for(1) == "1 ");
+    CHECK(site.kept_for(2) == "2 3 ");
     CHECK(site.offer(3, 2) == "applied");
     CHECK(site.offer(1, 1) == "acknowledged");
     CHECK(site.answers.empty());
@@ -84,7 +85,8 @@ TEST_CASE("session_applies_nothing_after_its_end") {
     SUBCASE("it is closed") { CHECK(site.offer({{1}, 0, 0, CloseSession{}}) == "closed"); }
     SUBCASE("it was used least recently") { site.offer({{}, 78, 0, OpenSession{2, 1}}); }
     CHECK(site.state.kept_answer_bytes() == 0);
-    CHECK((site.offer(1, 1) == "expired" && site.offer(2, 2) == "expired"));
+    CHECK(site.offer(1, 1) == "expired");
+    CHECK(site.offer(2, 2) == "expired");
     CHECK(site.replies.at(0).client.value == 1);
     CHECK(site.offer(1, 1, {1}, 2) == "applied");
 }
@@ -95,7 +97,8 @@ TEST_CASE("session_is_not_needed_for_a_batch_of_nobody") {
     const Proposal entry{.command = Batch{scripted_batch({{"a"}})}};
     CHECK(site.apply(entry) == "a@4000001 ");
     CHECK(site.apply(entry) == "a@5000001 ");
-    CHECK((site.replies.empty() && site.state.kept_answer_bytes() == 0));
+    CHECK(site.replies.empty());
+    CHECK(site.state.kept_answer_bytes() == 0);
 }
 
 TEST_CASE("session_tells_whether_its_answers_are_worth_a_release") {
@@ -122,7 +125,8 @@ TEST_CASE("session_drops_its_oldest_large_answers_beyond_the_bound") {
     CHECK(site.kept_for(1) == fmt::format("gone {} 300 ", sizeof(Answer)));
     site.offer(4, 1, {900});
     CHECK(site.kept_for(1) == fmt::format("gone {} gone ", sizeof(Answer)));
-    CHECK((site.kept_for(2) == "gone " && site.kept_for(3) == "100 "));
+    CHECK(site.kept_for(2) == "gone ");
+    CHECK(site.kept_for(3) == "100 ");
     CHECK(site.offer(5, 1) == "applied");
 }
 
@@ -165,12 +169,15 @@ TEST_CASE("session_table_loads_only_what_it_has_saved") {
     table.save(saved);
     SessionTable loaded;
     std::string_view rest = saved;
-    CHECK((loaded.load(rest) && rest == "front" && loaded.answer_bytes() == 12));
+    CHECK(loaded.load(rest));
+    CHECK(rest == "front");
+    CHECK(loaded.answer_bytes() == 12);
     CHECK(loaded.open({8, 1}).value == 2);
 
     const auto loads = [](std::string_view bytes) { return SessionTable().load(bytes); };
     for (std::size_t size = 0; size < saved.size(); ++size) CHECK(!loads(saved.substr(0, size)));
-    CHECK((loads(saved.substr(5)) && !loads(saved.substr(6))));
+    CHECK(loads(saved.substr(5)));
+    CHECK(!loads(saved.substr(6)));
     const auto loads_with = [&](std::size_t place, char byte) {
         std::string changed = saved;
         changed.at(place) = byte;
@@ -179,5 +186,6 @@ TEST_CASE("session_table_loads_only_what_it_has_saved") {
     CHECK(!loads_with(saved.size() - 1, '?'));
     CHECK(!loads_with(saved.find(to_bytes(Answers{Answer{"answer"}})), '\xc1'));
     const std::size_t session_count = 5 + 8;
-    CHECK((!loads_with(session_count, 0) && !loads_with(session_count, 2)));
+    CHECK(!loads_with(session_count, 0));
+    CHECK(!loads_with(session_count, 2));
 }

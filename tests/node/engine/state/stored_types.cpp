@@ -112,8 +112,10 @@ TEST_CASE("stored_types_refuse_a_misreading_only_of_what_is_stored") {
     Directory site;
     CHECK(site.start(shape_with(textual, textual)) == "");
     site.append({.command = TimerTick{}});
-    CHECK((site.start(shape_with(narrow)) == "" && site.log.count("None is stored") == 2));
-    CHECK((site.history.commands.empty() && site.history.states.empty()));
+    CHECK(site.start(shape_with(narrow)) == "");
+    CHECK(site.log.count("None is stored") == 2);
+    CHECK(site.history.commands.empty());
+    CHECK(site.history.states.empty());
     site.append();
     site.append({.command = TimerTick{}});
     CHECK(contains(site.start(shape_with(textual)), "the command"));
@@ -130,7 +132,8 @@ TEST_CASE("stored_types_stay_until_a_snapshot_has_replaced_what_they_wrote") {
     site.append();
     for (int starts = 0; starts < 2; ++starts) {
         CHECK(site.start(shape_with(narrow)) == "");
-        REQUIRE((site.history.commands.size() == 1 && site.history.states.size() == 1));
+        REQUIRE(site.history.commands.size() == 1);
+        REQUIRE(site.history.states.size() == 1);
         CHECK(site.history.commands[0].last_index == 2);
         if (starts == 0) site.save_snapshot();
         site.append();
@@ -138,7 +141,8 @@ TEST_CASE("stored_types_stay_until_a_snapshot_has_replaced_what_they_wrote") {
     site.save_snapshot();
     site.append();
     site.start(shape_with(narrow));
-    CHECK((site.history.commands.empty() && site.history.states.empty()));
+    CHECK(site.history.commands.empty());
+    CHECK(site.history.states.empty());
     CHECK(site.history.previous_command.shape.empty());
     for (int starts = 0; starts < 2; ++starts) {
         site.start(shape_with(wide));
@@ -160,10 +164,12 @@ TEST_CASE("stored_types_accept_a_change_only_for_the_data_so_far") {
     Directory site;
     site.start(shape_with(narrow));
     site.append();
-    CHECK((site.start(shape_with(textual), true) == "" && site.history.accepts_snapshots));
+    CHECK(site.start(shape_with(textual), true) == "");
+    CHECK(site.history.accepts_snapshots);
     CHECK(site.history.accepted_up_to == 1);
     site.append();
-    CHECK((site.start(shape_with(textual)) == "" && !site.history.accepts_snapshots));
+    CHECK(site.start(shape_with(textual)) == "");
+    CHECK(!site.history.accepts_snapshots);
     CHECK(site.history.accepted_up_to == 1);
 }
 
@@ -172,7 +178,8 @@ TEST_CASE("stored_types_of_a_backup_are_checked_at_a_restore") {
     site.options.restore = "/data/backup";
     CHECK(site.start(shape_with(narrow, textual)) == "");
     StoredTypes<SimulatedDisk>::record_backup(site.options.restore, shape_with(wide, wide));
-    CHECK((site.start(shape_with(textual, narrow)) == "" && site.history.states.size() == 1));
+    CHECK(site.start(shape_with(textual, narrow)) == "");
+    CHECK(site.history.states.size() == 1);
     CHECK(contains(site.start(shape_with(wide, textual)), "the state"));
     CHECK(site.start(shape_with(wide, textual), true) == "");
 }
@@ -189,7 +196,8 @@ TEST_CASE("directory_needs_the_version_of_its_state_and_of_its_first_entry") {
     site.append({.command = BeginAtNodeVersion{2, identity}});
     site.append();
     CHECK(contains(refusal({1, 2}), "is at version 3"));
-    CHECK((refusal({2, 3}) == "" && contains(refusal({3, 3}), "beginning of the log")));
+    CHECK(refusal({2, 3}) == "");
+    CHECK(contains(refusal({3, 3}), "beginning of the log"));
     site.save_snapshot();
     CHECK(refusal({3, 3}) == "");
 }
@@ -197,9 +205,11 @@ TEST_CASE("directory_needs_the_version_of_its_state_and_of_its_first_entry") {
 TEST_CASE("type_guard_checks_commands_while_a_member_has_a_later_type") {
     Guarded site;
     const std::string later = shape_with(wide), unrelated = shape_with(textual);
-    CHECK((!site.refuses(1) && !site.guard.follows_newer_program()));
+    CHECK(!site.refuses(1));
+    CHECK(!site.guard.follows_newer_program());
     site.guard.set_announced({later, unrelated});
-    CHECK((site.refuses(2) && !site.refuses(2, small_value)));
+    CHECK(site.refuses(2));
+    CHECK(!site.refuses(2, small_value));
     site.guard.set_announced({unrelated});
     CHECK(!site.refuses(3));
     site.guard.set_registered({{{2}, {{}, later}}});
@@ -210,14 +220,17 @@ TEST_CASE("type_guard_checks_commands_while_a_member_has_a_later_type") {
 
 TEST_CASE("type_guard_checks_what_an_earlier_program_wrote_unless_it_was_accepted") {
     Guarded site({.commands = {{wide, 5}}, .accepted_up_to = 2});
-    CHECK((site.guard.follows_newer_program() && !site.refuses(2) && site.refuses(3)));
+    CHECK(site.guard.follows_newer_program());
+    CHECK(!site.refuses(2));
+    CHECK(site.refuses(3));
     SUBCASE("others may still run that program") {
         site.guard.set_registered({});
         CHECK(site.refuses(6));
     }
     SUBCASE("the register says that nobody does") {
         site.guard.set_registered({{{1}, {{}, site.service.shape}}});
-        CHECK((site.refuses(5) && !site.refuses(6)));
+        CHECK(site.refuses(5));
+        CHECK(!site.refuses(6));
     }
 }
 
@@ -242,15 +255,18 @@ TEST_CASE("type_guard_stops_at_an_unknown_command_that_the_database_has") {
                            }});
     replica.begin_cluster();
     replica.set_database_at(9'000'001);
-    CHECK((replica.submit({{"b"}}) == "" && replica.submit({{"a"}}) == ""));
+    CHECK(replica.submit({{"b"}}) == "");
+    CHECK(replica.submit({{"a"}}) == "");
     CHECK(contains(exception_text([&] { replica.submit({{"b"}}); }), "cannot read a command"));
 }
 
 TEST_CASE("type_guard_checks_a_snapshot_against_the_type_that_may_have_written_it") {
     const std::string of_wide = to_bytes(SnapshotTypes{wide});
     Guarded site({.states = {wide}, .accepted_up_to = 2});
-    CHECK((!site.refuses_snapshot(of_wide, 2, false) && site.refuses_snapshot(of_wide, 3, false)));
-    CHECK((site.refuses_snapshot("", 3, true) && !site.refuses_snapshot("", 3, false)));
+    CHECK(!site.refuses_snapshot(of_wide, 2, false));
+    CHECK(site.refuses_snapshot(of_wide, 3, false));
+    CHECK(site.refuses_snapshot("", 3, true));
+    CHECK(!site.refuses_snapshot("", 3, false));
     CHECK(!site.refuses_snapshot(site.guard.describe_snapshot(), 3, true));
     CHECK(!Guarded({.accepts_snapshots = true}).refuses_snapshot(of_wide, 3, false));
 }

@@ -115,8 +115,10 @@ TEST_CASE("upgrade_is_proposed_only_by_the_leader_of_a_cluster_that_knows_versio
     site.replica.apply({.command = RecordPrograms{{{{1}, {{1, 2}}}}}});
     CHECK(site.raises());
     site.replica.apply({.command = RaiseNodeVersion{2}});
-    CHECK((!site.raises() && site.published_version == 2));
-    CHECK((site.members.said[1].program->in_force == 2 && site.published[1].holds_back.empty()));
+    CHECK(!site.raises());
+    CHECK(site.published_version == 2);
+    CHECK(site.members.said[1].program->in_force == 2);
+    CHECK(site.published[1].holds_back.empty());
 }
 
 TEST_CASE("upgrade_names_the_member_that_holds_it_back") {
@@ -145,24 +147,29 @@ TEST_CASE("upgrade_names_the_member_that_holds_it_back") {
         SUBCASE("without a record") { expected.node_version = 0; }
     }
     CHECK(!site.raises());
-    CHECK((site.published.at(2) == expected && site.published.at(1) == NodeMemberVersion{{2}, 2}));
+    CHECK(site.published.at(2) == expected);
+    CHECK(site.published.at(1) == NodeMemberVersion{{2}, 2});
 }
 
 TEST_CASE("upgrade_keeps_the_calls_of_a_new_replica_waiting_for_a_limited_time") {
     Rising site;
-    CHECK((!site.admits() && !site.admits(1h)));
+    CHECK(!site.admits());
+    CHECK(!site.admits(1h));
     site.replica.begin_cluster();
-    CHECK((!site.admits() && !site.admits(1h)));  // A leader knows that the upgrade comes.
+    CHECK(!site.admits());
+    CHECK(!site.admits(1h));  // A leader knows that the upgrade comes.
     site.replica.status.leader = ReplicaId{2};
     SUBCASE("the version rises") { site.replica.apply({.command = RaiseNodeVersion{2}}); }
     SUBCASE("a member holds it") { site.members.start(3, {1, 2, 1}); }
     SUBCASE("a few election timeouts pass") {
-        CHECK((!site.admits() && !site.admits(2s)));
+        CHECK(!site.admits());
+        CHECK(!site.admits(2s));
         site.now += 10s;
     }
     SUBCASE("a few seconds pass") {
         site.options.election_timeout = 100ms;
-        CHECK((!site.admits() && !site.admits(1s)));
+        CHECK(!site.admits());
+        CHECK(!site.admits(1s));
         site.now += 10s;
     }
     CHECK(site.admits());
@@ -177,13 +184,16 @@ TEST_CASE("release_on_a_leader_stays_open_until_the_version_has_risen") {
     site.replica.status.leader.reset();
     CHECK(!site.raises());
     site.replica.status.leader = ReplicaId{1};
-    CHECK((site.raises() && !site.upgrades.is_idle()));
+    CHECK(site.raises());
+    CHECK(!site.upgrades.is_idle());
     site.members.start(3, {1, 1});
-    CHECK((!site.raises() && site.release.is_open()));  // The entry may be in the log.
+    CHECK(!site.raises());
+    CHECK(site.release.is_open());  // The entry may be in the log.
     site.members.start(3, {1, 3});
     site.replica.apply({.command = RaiseNodeVersion{2}});
     site.raises();
-    CHECK((site.release.kind == "done" && site.upgrades.is_idle()));
+    CHECK(site.release.kind == "done");
+    CHECK(site.upgrades.is_idle());
 }
 
 TEST_CASE("register_hears_of_a_program_until_its_record_is_right") {
@@ -260,7 +270,8 @@ TEST_CASE("release_is_not_done_while_a_member_lacks_the_version") {
     site.record(1);
     site.members.said.erase(2);
     site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
-    CHECK((site.advance() == "" && site.release.is_open()));
+    CHECK(site.advance() == "");
+    CHECK(site.release.is_open());
     SUBCASE("it stays down") {
         site.advance(10s);
         CHECK(site.release.is("not_done", "replica 2 is not connected"));
