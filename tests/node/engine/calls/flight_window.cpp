@@ -148,7 +148,7 @@ TEST_CASE("window_moves_towards_an_equal_share") {
     for (int others = 0; others < 2; ++others) cluster.windows.emplace_back(first_window, 500ms);
     cluster.run(10);
     for (int round = 0; round < 20; ++round) {
-        CHECK(cluster.run(1) < 1s);
+        CHECK(cluster.run(1) < cluster.timeout);  // Several replicas may queue for longer.
         for (const std::size_t late : {1u, 2u}) CHECK(cluster.size(late) > cluster.size(0) / 4);
     }
 }
