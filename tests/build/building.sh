@@ -7,6 +7,20 @@ compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 header_groups=(unit protocol simulation kit addons node_parts node_simulation) # These only compute.
 service_groups=(node kv)
 
+# The tests, groups and programs that take long for what they tell a newcomer. tests/run without arguments leaves them to the leg
+# `slow`.
+slow_tests=(
+    # Slow to compile:
+    node_simulation node_loop node_real_parts node_two_programs node_power
+    determinism explore file_storage kit_machines kit_rapidcheck kit_users linearizability membership sessions sessions_properties
+    example_bring_your_own_test example_bring_your_own_test_bug example_replicated_sqlite
+    # Slow to run:
+    growth pure_enumeration soak timeline
+    node.{interrupted_recoveries,kills,large_state_waits_for_the_log_to_grow,stateful_set}
+    kv.{large_values,members_tls,overwrites,random_commands,snapshots,snapshots_logged,stop_all,version_rules}
+    kv.script_{burst,flood,limits,patterns,replay} kv.streaming_{in_proportion,kills,memory} kv.wiped_{majority,voter}
+)
+
 export LITTLE_RAFT_HUGE_PAGES=$PWD/.build/huge_pages.so # For tests/build/cached.
 
 # Runs a command; its output is shown only if it fails.
@@ -108,15 +122,19 @@ build_targets() {
     with_progress nice -n "${niceness:-0}" cmake --build "$build_dir" -j "$(nproc)" --target "$@"
 }
 
-build() { # TEST_OR_GROUP...
-    local name targets start=$SECONDS
-    mapfile -t targets < <(look_up 3 "$@")
+require_tests() { # TEST_OR_GROUP...
+    local name
     for name; do
         [[ -n $(look_up 1 "$name") ]] || { echo "There are no tests '$name'; 'cmake $build_dir' says why" && return 1; }
     done
-    echo "Building $* in $build_dir; the first time takes minutes"
+}
+
+build() { # TEST_OR_GROUP...
+    local targets start=$SECONDS
+    mapfile -t targets < <(look_up 3 "$@")
+    echo "Building $(look_up 1 "$@" | wc -l) tests in $build_dir; the first time can take minutes"
     build_targets "${targets[@]}" || return 1
-    echo "Built $* in $((SECONDS - start)) s"
+    echo "Built them in $((SECONDS - start)) s"
 }
 
 # What some groups need beyond the build.
@@ -191,17 +209,28 @@ run_tests() { # TEST_OR_GROUP...
     return "$status"
 }
 
-build_and_test() { configure && build "$@" && run_tests "$@"; }
+build_and_test() { configure && require_tests "$@" && build "$@" && run_tests "$@"; }
+
+# Of these groups, the tests that are among slow_tests, or the others.
+tests_by_pace() { # quick_OR_slow GROUP...
+    awk -v pace="$1" -v groups=" ${*:2} " -v slow=" ${slow_tests[*]} " '
+        function is_in(list, word) { return index(list, " " word " ") > 0 }
+        is_in(groups, $2) && (is_in(slow, $1) || is_in(slow, $2) || is_in(slow, $3)) == (pace == "slow") { print $1 }
+    ' "$build_dir/tests.txt"
+}
 
 # The header's tests compile while those of the services wait.
-test_product() {
-    local builder status=0
+test_product() { # quick_OR_slow
+    local builder services others status=0
     [[ $stdlib != libc++ ]] || service_groups=(node) # The server's packages are built against libstdc++.
-    configure && build "${service_groups[@]}" || return 1
-    niceness=10 build "${header_groups[@]}" &
+    configure && require_tests "${service_groups[@]}" "${header_groups[@]}" || return 1
+    mapfile -t services < <(tests_by_pace "$1" "${service_groups[@]}")
+    mapfile -t others < <(tests_by_pace "$1" "${header_groups[@]}")
+    build "${services[@]}" || return 1
+    niceness=10 build "${others[@]}" &
     builder=$!
-    run_tests "${service_groups[@]}" || status=1
-    wait "$builder" && run_tests "${header_groups[@]}" || status=1
+    run_tests "${services[@]}" || status=1
+    wait "$builder" && run_tests "${others[@]}" || status=1
     ((status == 0)) || echo "Some tests FAILED; see above."
     return "$status"
 }

@@ -13,8 +13,8 @@ source tests/build/building.sh
 # - The background takes the processor time that the foreground leaves. Its legs only compute, and have no timeouts.
 #   They must not configure a build directory while the foreground uses it.
 # - The last legs begin when the background has ended.
-ci_foreground=(format lint workflows budget tests extended starter compat workloads node-ratchet current packages playground
-    asan-services tsan tsan-services)
+ci_foreground=(format lint workflows budget tests slow extended starter compat workloads node-ratchet current packages
+    playground asan-services tsan tsan-services)
 ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
 ci_last=(asan determinism) # They use what the background has built.
 nightly_foreground=(services sanitized-services kv-run monitoring kubernetes targets traces node-fuzz sanitized-kit
@@ -46,7 +46,8 @@ leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5 && tests/bench/
 leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
 leg_manual() { tests/docs/long_commands; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
-leg_tests() { test_product; }
+leg_tests() { test_product quick; }
+leg_slow() { test_product slow; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
 leg_consumers() { tests/build/consumers/run; }
@@ -64,6 +65,7 @@ leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@
 
 leg_extended() {
     configure
+    require_tests clients upgrade rocks_store sqlite_store packaging docs
     build clients upgrade rocks_store sqlite_store packaging docs
     run_tests clients upgrade rocks_store sqlite_store
     leg_examples
@@ -104,7 +106,7 @@ leg_workloads() {
 
 test_sanitized_node() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
     local names
-    configure && build_targets node_tests node_service || return 1
+    configure && require_tests node && build node || return 1
     mapfile -t names < <(look_up 1 node | grep -vxE "$1")
     run_tests "${names[@]}"
 }
@@ -113,7 +115,7 @@ test_sanitized_node() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
 test_sanitized_services() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
     local status=0 names
     configure
-    build_targets little_raft_kv_server node_tests node_service
+    build_targets little_raft_kv_server
     test_sanitized_node "$1" || status=1
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
     compiler=g++ sanitize='' configure
@@ -144,11 +146,12 @@ leg_asan() {
 }
 
 leg_asan-services-build() {
-    local fuzzers
+    local programs
     compiler=clang++ sanitize=address,undefined
     configure
-    mapfile -t fuzzers < <(look_up 3 fuzz)
-    build_targets little_raft_kv_server node_tests node_parts node_service "${fuzzers[@]}"
+    require_tests node node_parts fuzz
+    mapfile -t programs < <(look_up 3 node node_parts fuzz)
+    build_targets little_raft_kv_server "${programs[@]}"
 }
 
 leg_asan-services() {
@@ -165,7 +168,7 @@ leg_tsan() {
 leg_tsan-services-build() {
     compiler=clang++ sanitize=thread
     configure
-    build_targets node_tests node_service
+    build node
 }
 
 # Apart from saving and loading, kv_server's threads run the node's code. So only the nightly run repeats this with it.
