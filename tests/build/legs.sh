@@ -19,7 +19,7 @@ ci_background=(asan-services-build tsan-services-build asan-build ratchet consum
 ci_last=(asan determinism) # They use what the background has built.
 nightly_foreground=(services sanitized-services kv-run monitoring kubernetes targets traces node-fuzz sanitized-kit
     sanitized-simulation volume)
-nightly_background=(node-soak planted)
+nightly_background=(node-soak planted alone)
 nightly_last=(node-loads node-large manual) # They measure latencies.
 
 # The leg of the background for which a leg of the foreground waits, since both use the same build directory.
@@ -61,6 +61,7 @@ leg_traces() { tests/build/determinism; }
 leg_monitoring() { build_and_test monitoring; }
 leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
+leg_alone() { tests/build/alone; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 
 leg_extended() {
