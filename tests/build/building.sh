@@ -87,12 +87,11 @@ show_progress() {
     done
 }
 
-# Sets build_dir. The tests, files and folders that are named get programs without the other files.
-configure() { # [NAME...]
+# Sets build_dir. The tests, files and folders in `chosen`, a list for CMake, get programs without the other files.
+configure() {
     need_for_build || return 1
     build_dir=.build/$compiler-$stdlib-cxx$std-$build_type${sanitize:+-$sanitize}
-    local flags=() rapidcheck=ON python chosen
-    chosen=$(IFS=";" && echo "$*")
+    local flags=() rapidcheck=ON python
     if [[ $stdlib == libc++ ]]; then
         flags+=(-stdlib=libc++)
         rapidcheck=OFF
@@ -107,7 +106,7 @@ configure() { # [NAME...]
         -DCMAKE_CXX_FLAGS="${flags[*]}" -DCMAKE_BUILD_TYPE="$build_type" -DCMAKE_CXX_FLAGS_QUICK=-O0 \
         -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -DPython3_EXECUTABLE="$python" \
         -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON \
-        -DLITTLE_RAFT_CHOSEN="$chosen"
+        -DLITTLE_RAFT_CHOSEN="${chosen:-}"
 }
 
 # Of the tests with these names, or in these groups, files or folders: 1 their names, 2 their groups, 3 their targets.
