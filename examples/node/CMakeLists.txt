@@ -19,14 +19,8 @@ set_target_properties(little_raft_node_compiled PROPERTIES POSITION_INDEPENDENT_
 target_compile_definitions(little_raft_node_compiled PUBLIC LITTLE_RAFT_NODE_COMPILED)
 target_link_libraries(little_raft_node_compiled PUBLIC little_raft::node)
 
-# The tests of the loop need only this part of the simulation.
-add_library(little_raft_node_simulated_loop OBJECT EXCLUDE_FROM_ALL little_raft_node/simulation/loop.cpp)
-target_compile_definitions(little_raft_node_simulated_loop PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
-target_link_libraries(little_raft_node_simulated_loop PUBLIC little_raft::node little_raft::testing)
-
 add_library(little_raft_node_testing STATIC EXCLUDE_FROM_ALL little_raft_node/simulation/clusters.cpp
-            little_raft_node/simulation/records.cpp)
-target_link_libraries(little_raft_node_testing PRIVATE little_raft_node_simulated_loop)
+            little_raft_node/simulation/loop.cpp little_raft_node/simulation/records.cpp)
 add_library(little_raft::node_testing ALIAS little_raft_node_testing)
 target_compile_definitions(little_raft_node_testing PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
 target_link_libraries(little_raft_node_testing PUBLIC little_raft::node little_raft::testing)

@@ -16,6 +16,8 @@
 #ifndef LITTLE_RAFT_NODE_HPP
 #define LITTLE_RAFT_NODE_HPP
 
+#include <poll.h>  // Programs written for version 0.3.0 get it from here.
+
 #include <filesystem>
 #include <future>
 
@@ -278,7 +280,7 @@ class Node {
     using DecodeAnswer = node::detail::DecodeAnswer<Answer>;
 
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
-        : options_(node::Engine::prepare(std::move(options))),
+        : options_(prepared(std::move(options))),
           machine_(machine.get()),
           engine_(*options_, service_of(*machine), io, machine) {}
 
@@ -297,6 +299,12 @@ class Node {
             work->set(leadership);
         };
         return service;
+    }
+
+    static std::shared_ptr<const NodeOptions> prepared(NodeOptions options) {
+        if (!options.recovers() && node::detail::is_default_hook(options.on_event))
+            options.on_event = node::Engine::make_printing_hook();
+        return std::make_shared<const NodeOptions>(std::move(options));
     }
 
     /// The working directory may have changed by the time the file is written.

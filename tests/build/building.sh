@@ -236,12 +236,13 @@ test_product() { # quick_OR_slow
 
 # Runs the program of a built test without CTest, so that its output shows.
 run_directly() { # TEST ARGUMENT...
-    local words
-    mapfile -t words < <(ctest --test-dir "$build_dir" -R "^$1\$" --show-only=json-v1 | python3 -c '
+    local words name
+    name=$(look_up 1 "$1")
+    [[ $name != *$'\n'* ]] || mistake "arguments after -- are for one test's program, and '$1' has several tests"
+    mapfile -t words < <(ctest --test-dir "$build_dir" -R "^$name\$" --show-only=json-v1 | python3 -c '
 import json, sys
 for test in json.load(sys.stdin)["tests"]:
     environment, = (each["value"] for each in test["properties"] if each["name"] == "ENVIRONMENT")
     print(*environment, *test["command"], sep="\n")')
-    ((${#words[@]} > 0)) || mistake "arguments after -- are for one test's program, and '$1' is a group"
     with_sanitizer_reports env "${words[@]}" "${@:2}"
 }

@@ -83,6 +83,7 @@ foreach(source IN LISTS sources)
         little_raft_add_kv_test(${name} ${program} "${source}")
     endforeach()
 endforeach()
+little_raft_share_program(program_of_control kv_tests "${CMAKE_CURRENT_SOURCE_DIR}/faults.cpp" kv.control)
 foreach(program IN LISTS little_raft_shared_programs)
     add_executable(${program})
     list(FILTER sources_of_${program} EXCLUDE REGEX "/faults.cpp$") # Other files use it, so it is in kv_test_support.
@@ -95,8 +96,8 @@ endforeach()
 set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES PROCESSORS 4)
 
 # The check of histories must fail where nothing is replicated.
-little_raft_add_test(kv.control kv kv_tests unreplicated
-                     kv_tests --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
+little_raft_add_test(kv.control kv ${program_of_control} faults.cpp
+                     ${program_of_control} --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
 set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as"
                      FAIL_REGULAR_EXPRESSION "Status: SUCCESS")
 

@@ -2,7 +2,7 @@
 //
 // Each entry of the log has a version, and is applied by the rules of that version for ever.
 // Safety: whatever changes the result of an entry needs a new version here: a limit, a price, a
-// command, a reply that a script can see. tests/versions.cpp pins the existing ones.
+// command, a reply that a script can see. tests/kv/versions.cpp pins the existing ones.
 #ifndef KV_VERSIONS_HPP
 #define KV_VERSIONS_HPP
 

@@ -1,4 +1,15 @@
 # Each test case of node_checks is a CTest test node_simulation.NAME.
+
+# The tests of the loop need only one file of the simulation, so that file gets a target of its own here.
+get_target_property(sources little_raft_node_testing SOURCES)
+list(FILTER sources EXCLUDE REGEX "/loop.cpp$")
+set_target_properties(little_raft_node_testing PROPERTIES SOURCES "${sources}")
+add_library(little_raft_node_simulated_loop OBJECT EXCLUDE_FROM_ALL
+            "${PROJECT_SOURCE_DIR}/examples/node/little_raft_node/simulation/loop.cpp")
+target_compile_definitions(little_raft_node_simulated_loop PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
+target_link_libraries(little_raft_node_simulated_loop PUBLIC little_raft::node little_raft::testing)
+target_link_libraries(little_raft_node_testing PRIVATE little_raft_node_simulated_loop)
+
 foreach(target IN ITEMS little_raft_node_testing little_raft_node_simulated_loop)
     target_link_libraries(${target} PRIVATE little_raft_test_settings)
     # Depending on what it inlines, g++ 12 takes a comparison with an empty std::optional for a read of its value.

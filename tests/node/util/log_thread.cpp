@@ -43,7 +43,7 @@ TEST_CASE("log_thread_reports_a_stall_of_standard_error_there") {
     const int usual = ::dup(STDERR_FILENO);
     ::dup2(ends[1], STDERR_FILENO);
     ::close(ends[1]);
-    const auto hook = node::detail::never_stalling(node::print_event);
+    const auto hook = node::detail::print_events_in_thread();
     const std::string line(200, 'x');
     for (int count = 0; count < 10'000; ++count) hook({Event::info, line});
 
@@ -95,7 +95,7 @@ TEST_CASE("log_thread_is_waited_for_while_it_keeps_up") {
 TEST_CASE("log_thread_is_only_for_the_default_hook") {
     using Function = void (*)(const node::Event&);
     const Function own = [](const node::Event&) {};
-    CHECK(node::detail::never_stalling(own).target<Function>() != nullptr);
-    CHECK(node::detail::never_stalling(node::print_event).target<Function>() == nullptr);
-    CHECK(!node::detail::never_stalling({}));
+    CHECK(!node::detail::is_default_hook(own));
+    CHECK(node::detail::is_default_hook(node::print_event));
+    CHECK(!node::detail::is_default_hook({}));
 }

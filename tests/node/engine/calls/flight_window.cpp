@@ -77,6 +77,47 @@ struct Grown : FullWindows {
     }
 };
 
+/// For single round trips that no closed loop reaches reliably. Its session is open, which took the
+/// `idle` latency. The window has room for 16 commands.
+struct Measured {
+    explicit Measured(Duration idle = 1ms, Duration its_timeout = 10s,
+                      Duration election_timeout = 500ms)
+        : timeout(its_timeout), window(16, election_timeout) {
+        window.on_opening(now);
+        window.on_settled(0, 0);
+        REQUIRE(window.has_measurement());
+        window.take_measurement(now += idle, timeout);
+    }
+
+    void propose(std::uint64_t commands) {
+        in_flight = work_of(commands, commands * command_bytes);
+        window.on_proposed(++sequence, in_flight, commands, now);
+    }
+    void apply_as_much_for_each_of(std::uint64_t other_replicas) {
+        for (std::uint64_t other = 0; other < other_replicas; ++other)
+            window.on_applied(2 + other, in_flight);
+    }
+    bool settle_after(Duration latency) {
+        window.on_applied(1, in_flight);
+        window.on_settled(sequence, in_flight);
+        REQUIRE(window.has_measurement());
+        return window.take_measurement(now += latency, timeout);
+    }
+    /// Returns the new size.
+    std::uint64_t round_trip(std::uint64_t commands, Duration latency) {
+        propose(commands);
+        settle_after(latency);
+        return size();
+    }
+    /// In commands.
+    std::uint64_t size() const { return window.size() / work_of(1, command_bytes); }
+
+    Time now = Time(1h);
+    Duration timeout;
+    std::uint64_t sequence = 0, in_flight = 0, command_bytes = 0;
+    FlightWindow window;
+};
+
 }  // namespace
 
 TEST_CASE("window_bounds_the_work_in_time") {
@@ -211,6 +252,119 @@ TEST_CASE("window_for_large_commands_follows_the_recent_load") {
     cluster.window().on_proposed(++cluster.sequence, cluster.work(1), 1, cluster.now);
     CHECK(cluster.window().size() < small_commands);
     CHECK(cluster.size() * cluster.command_bytes <= 64 << 10);  // As the manual's constants say.
+}
+
+TEST_CASE("window_measures_the_idle_latency_anew_under_another_leader") {
+    Measured cluster;
+    const Duration near = cluster.window.latency_bound();
+    cluster.window.on_new_leader();
+    cluster.round_trip(16, 200ms);
+    CHECK(cluster.window.latency_bound() > near + 200ms);
+}
+
+TEST_CASE("window_does_not_let_a_long_timeout_excuse_the_backlog_of_a_new_leader") {
+    const auto size_after = [](Duration backlog) {
+        Measured cluster(1ms, 1min);
+        cluster.window.on_new_leader();
+        cluster.round_trip(20, backlog);
+        cluster.round_trip(20, backlog);
+        return cluster.size();
+    };
+    CHECK(size_after(5s) < 20);
+}
+
+TEST_CASE("window_keeps_room_for_a_second_command_beside_other_replicas") {
+    Measured cluster;
+    cluster.propose(2);
+    cluster.apply_as_much_for_each_of(1);
+    cluster.settle_after(400ms);
+    CHECK(cluster.window.size() > work_of(1, 0));
+}
+
+TEST_CASE("window_shrinks_to_one_command_to_find_a_very_distant_leader") {
+    Measured cluster(1ms, 2s);
+    cluster.window.on_new_leader();
+    cluster.round_trip(2, 1s);
+    cluster.propose(1);
+    CHECK(cluster.window.room() == 0);  // Or a second command would follow a little later.
+    CHECK(cluster.settle_after(1s));
+    CHECK(cluster.window.size() > work_of(1, 0));
+}
+
+TEST_CASE("window_takes_a_late_measurement_for_no_pause") {
+    Measured cluster(200ms);
+    cluster.window.on_apply_step(1, 10us);
+    cluster.round_trip(1, 200ms);
+    cluster.command_bytes = 4096 - 1;
+    cluster.round_trip(10, 200ms);
+    const std::uint64_t size = cluster.round_trip(80, 1100ms);
+    REQUIRE(size > 16);
+    cluster.window.prepare(cluster.now);
+    CHECK(cluster.size() == size);
+}
+
+TEST_CASE("window_takes_one_large_command_of_each_replica_for_a_queue") {
+    Measured cluster(100ms);
+    const Duration before = cluster.window.latency_bound();
+    cluster.command_bytes = 100'000;
+    cluster.propose(1);
+    cluster.apply_as_much_for_each_of(4);
+    cluster.settle_after(190ms);
+    CHECK(cluster.window.latency_bound() <= before);
+}
+
+TEST_CASE("window_does_not_take_a_long_shared_queue_for_the_idle_latency") {
+    const auto bound_after_long_queue = [](std::uint64_t replicas) {
+        Measured cluster;
+        for (const std::uint64_t load : {100u, 250u}) {
+            cluster.propose(load);
+            cluster.apply_as_much_for_each_of(replicas - 1);
+            cluster.settle_after(5200ms);
+        }
+        return cluster.window.latency_bound();
+    };
+    CHECK(bound_after_long_queue(2) < bound_after_long_queue(1));
+}
+
+TEST_CASE("window_grows_faster_with_cheap_commands_and_shares_that_growth") {
+    const auto grown = [](std::uint64_t replicas, bool knows_cost) {
+        Measured cluster(100ms);
+        cluster.command_bytes = 2047;
+        if (knows_cost) cluster.window.on_apply_step(1, 10us);
+        cluster.propose(16);
+        cluster.apply_as_much_for_each_of(replicas - 1);
+        cluster.settle_after(100ms);
+        return cluster.size();
+    };
+    CHECK(grown(1, true) > grown(1, false));
+    CHECK(grown(4, true) < grown(1, true));
+}
+
+TEST_CASE("window_shares_what_apply_does_in_time_with_the_other_replicas_that_submit") {
+    const auto size_beside = [](std::uint64_t others) {
+        Measured cluster;
+        cluster.propose(100);
+        cluster.apply_as_much_for_each_of(others);
+        cluster.settle_after(1ms);
+        cluster.propose(10);
+        cluster.window.on_applied(1, cluster.in_flight);
+        cluster.apply_as_much_for_each_of(others);
+        cluster.window.on_apply_step(1, 10ms);
+        return cluster.size();
+    };
+    CHECK(size_beside(3) < size_beside(0));
+}
+
+TEST_CASE("window_grows_more_with_a_small_share_than_with_a_large_share") {
+    const auto size_beside = [](std::uint64_t others) {
+        Measured cluster;
+        cluster.propose(64);
+        cluster.window.on_applied(2, work_of(others, 0));
+        cluster.settle_after(290ms);
+        return cluster.size();
+    };
+    CHECK(size_beside(256) > size_beside(64));
+    CHECK(size_beside(16) < size_beside(64));
 }
 
 TEST_CASE("window_remembers_the_cost_of_few_commands") {

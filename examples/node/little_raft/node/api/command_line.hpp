@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "../operations/descriptors.hpp"  // Programs get the headers for sockets from here.
+#include "../operations/admin_client.hpp"
 #include "../util/linkage.hpp"
 #include "../util/process.hpp"
 #include "../util/secret_file.hpp"

@@ -2,7 +2,6 @@
 #ifndef LITTLE_RAFT_NODE_COMMAND_LINE_IMPL_HPP
 #define LITTLE_RAFT_NODE_COMMAND_LINE_IMPL_HPP
 
-#include "../operations/admin_client.hpp"
 #include "command_line.hpp"
 
 namespace little_raft {

@@ -18,8 +18,8 @@ namespace little_raft::node {
 
 class Engine {
  public:
-    /// The options as a Node keeps them: the default hook gets a thread for its lines.
-    LITTLE_RAFT_NODE_INLINE static std::shared_ptr<const NodeOptions> prepare(NodeOptions options);
+    /// Takes the place of print_event, so that a stalled standard error does not block the loop.
+    LITTLE_RAFT_NODE_INLINE static EventHook make_printing_hook();
 
     /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive for the loop.
     LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,

@@ -102,9 +102,8 @@ struct Engine::Parts {
 };
 
 // NOLINTBEGIN(misc-definitions-in-headers): they are inline, or engine.cpp alone includes them.
-LITTLE_RAFT_NODE_INLINE std::shared_ptr<const NodeOptions> Engine::prepare(NodeOptions options) {
-    if (!options.recovers()) options.on_event = detail::never_stalling(std::move(options.on_event));
-    return std::make_shared<const NodeOptions>(std::move(options));
+LITTLE_RAFT_NODE_INLINE EventHook Engine::make_printing_hook() {
+    return detail::print_events_in_thread();
 }
 
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,

@@ -115,17 +115,15 @@ inline void write_to_standard_error(std::string_view text) {
     }
 }
 
-/// Replaces print_event by a hook that prints through a LogThread. Any other keeps its thread.
-inline EventHook never_stalling(EventHook hook) {
-    const auto* function = hook.target<void (*)(const Event&)>();
-    if (!function || *function != print_event) return hook;
+/// A hook that prints as print_event does, but through a LogThread.
+inline EventHook print_events_in_thread() {
     std::shared_ptr<LogThread> thread;
     try {
         thread = std::make_shared<LogThread>([](const std::string& line) {
             write_to_standard_error(event_line({Event::warning, line}));
         });
     } catch (const std::system_error&) {
-        return hook;  // The node needs threads, too, and will say so.
+        return print_event;  // The node needs threads, too, and will say so.
     }
     return [thread](const Event& event) {
         if (event.level != Event::debug)
