@@ -214,7 +214,9 @@ build_and_test() { configure && require_tests "$@" && build "$@" && run_tests "$
 tests_by_pace() { # quick_OR_slow GROUP...
     awk -v pace="$1" -v groups=" ${*:2} " -v slow=" ${slow_tests[*]} " '
         function is_in(list, word) { return index(list, " " word " ") > 0 }
-        is_in(groups, $2) && (is_in(slow, $1) || is_in(slow, $2) || is_in(slow, $3)) == (pace == "slow") { print $1 }
+        is_in(groups, $2) && (is_in(slow, $1) || is_in(slow, $2) || is_in(slow, $3)) == (pace == "slow") {
+            print ($1 == $2 ? $4 : $1) # The name of the test "kit" would stand for its group.
+        }
     ' "$build_dir/tests.txt"
 }
 
