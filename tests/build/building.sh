@@ -11,11 +11,12 @@ service_groups=(node kv)
 # `slow`.
 slow_tests=(
     # Slow to compile:
-    node_simulation node_loop node_real_parts node_two_programs node_power
-    determinism explore file_storage kit_machines kit_rapidcheck kit_users linearizability membership sessions sessions_properties
+    node_simulation node_loops node_real_parts node_two_programs node_power
+    contracts determinism explore file_storage kit_machines kit_rapidcheck kit_users linearizability membership pure_properties
+    sessions sessions_properties
     example_bring_your_own_test example_bring_your_own_test_bug example_replicated_sqlite
     # Slow to run:
-    growth pure_enumeration soak timeline
+    growth kit_members pure_enumeration soak timeline
     node.{interrupted_recoveries,kills,large_state_waits_for_the_log_to_grow,stateful_set}
     kv.{large_values,members_tls,overwrites,random_commands,snapshots,snapshots_logged,stop_all,version_rules}
     kv.script_{burst,flood,limits,patterns,replay} kv.streaming_{in_proportion,kills,memory} kv.wiped_{majority,voter}
