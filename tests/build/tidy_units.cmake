@@ -19,10 +19,6 @@ read_together(simulation
               ${node}/little_raft_node/engine ${node}/little_raft_node/simulation ${simulation}/checks ${simulation}/databases
               ${simulation}/idle ${simulation}/load ${simulation}/overload ${simulation}/priorities ${simulation}/records
               ${simulation}/schedules ${simulation}/soak ${simulation}/terms ${simulation}/upgrades)
-# These define members of classes, so they get no namespaces.
-file(GLOB fixtures RELATIVE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/tests/node/fixtures/*.cpp")
-list(TRANSFORM fixtures REPLACE ".+" "#include \"\\0\"\n")
-file(WRITE fixtures_unit.cpp ${fixtures})
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               tests/examples/stores/sqlite_store_check)

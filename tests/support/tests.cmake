@@ -17,7 +17,9 @@ target_link_libraries(little_raft_test_paths PRIVATE little_raft_test_settings)
 # Adds test files to a target as one translation unit.
 include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 function(little_raft_add_unit target unit outer)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
+    set(files ${ARGN})
+    list(REMOVE_ITEM files GLOBAL)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
     little_raft_write_unit(${unit} ${outer} ${ARGN})
     target_sources(${target} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/${unit}_unit.cpp")
     # g++ takes an included file for a header, in which an unnamed namespace would be a mistake.

@@ -1,10 +1,12 @@
 # Writes UNIT_unit.cpp, which joins source files into one translation unit, so that headers are parsed and templates
 # instantiated once. Each file gets a namespace within `outer`; what it includes is included before, outside of that.
 # The unit names files from the top of the repository, so that ccache finds it from another clone.
+# Files after the word GLOBAL get no namespace, so they can define what a header declares.
 function(little_raft_write_unit unit outer)
+    cmake_parse_arguments(PARSE_ARGV 2 given "" "" GLOBAL)
     set(includes "")
     set(bodies "")
-    foreach(source IN LISTS ARGN)
+    foreach(source IN LISTS given_UNPARSED_ARGUMENTS)
         file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${source}")
         cmake_path(GET path PARENT_PATH folder)
         cmake_path(GET source STEM name)
@@ -20,6 +22,10 @@ function(little_raft_write_unit unit outer)
             string(APPEND includes "${line}\n")
         endforeach()
         string(APPEND bodies "namespace ${outer}::${name}_file {\n#include \"${path}\"\n}\n")
+    endforeach()
+    foreach(source IN LISTS given_GLOBAL)
+        file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${source}")
+        string(APPEND bodies "#include \"${path}\"\n")
     endforeach()
     file(CONFIGURE OUTPUT ${unit}_unit.cpp CONTENT "${includes}${bodies}" @ONLY)
 endfunction()

@@ -326,12 +326,12 @@ TEST_CASE("storage_removes_a_half_written_snapshot") {
 
 TEST_CASE("storage_leaves_a_replaced_snapshot_to_its_readers") {
     Scratch scratch;
-    const std::string large(3 * node::detail::disk_step_bytes, 'a');
+    const std::string several_steps(3 * node::detail::disk_step_bytes, 'a');
     Log log(scratch.path, short_segment);
-    log.storage.write_snapshot({{{1}, {1}}, SharedBytes(large)});
+    log.storage.write_snapshot({{{1}, {1}}, SharedBytes(several_steps)});
     const File copying(scratch.path + "/snapshot", O_RDONLY);
-    log.storage.write_snapshot({{{1}, {2}}, SharedBytes(large)});
-    CHECK(copying.size() > large.size());
+    log.storage.write_snapshot({{{1}, {2}}, SharedBytes(several_steps)});
+    CHECK(copying.size() > several_steps.size());
 }
 
 TEST_CASE("storage_wrong_files") {
