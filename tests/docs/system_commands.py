@@ -36,18 +36,19 @@ def files_of(packages: set[str]) -> set[str]:
 def system_files_for(build: str) -> set[str]:
     """The headers and libraries that this g++ command reads."""
     words = shlex.split(re.sub(r" -o \S+", "", build))
-    files = run([*(word for word in words if not word.startswith("-l")), "-M"]).split()
+    files = run([*(word for word in words if not word.startswith("-l") and not word.endswith(".o")), "-M"]).split()
     files += [run(["g++", f"-print-file-name=lib{word[2:]}.so"]).strip() for word in words if word.startswith("-l")]
     return {os.path.normpath(file) for file in files if file.startswith("/")}
 
 
 def without_apt_get(block: str) -> str:
-    """Fails unless apt-get knows the packages, and they hold all that the block's g++ command needs."""
+    """Fails unless apt-get knows the packages, and they hold all that the block's g++ commands need."""
     if packages := " ".join(APT_GET.findall(block)).split():
         # The lock keeps tests/build/need from installing meanwhile.
         run(["flock", ROOT / "tests/build/need", "apt-get", "install", "--simulate", *packages])
-        [build] = re.findall(r"^g\+\+ .*", block, re.MULTILINE)
-        missing = system_files_for(build) - files_of(with_dependencies(packages))
+        builds = re.findall(r"^g\+\+ .*", block, re.MULTILINE)
+        assert builds, "the block installs packages, but builds nothing"
+        missing = {file for build in builds for file in system_files_for(build)} - files_of(with_dependencies(packages))
         assert not missing, f"the packages {' '.join(packages)} lack {', '.join(sorted(missing)[:5])}"
     return APT_GET.sub("", block)
 
