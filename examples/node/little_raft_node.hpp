@@ -34,6 +34,16 @@
 
 namespace little_raft {
 
+namespace node::detail {
+
+/// Ask where the hook was set: a shared library may have its own copy of print_event.
+inline bool is_default_hook(const EventHook& hook) {
+    const auto* function = hook.target<void (*)(const Event&)>();
+    return function && *function == print_event;
+}
+
+}  // namespace node::detail
+
 template <class M>
 class NodeTestCluster;
 

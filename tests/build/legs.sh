@@ -129,6 +129,8 @@ test_sanitized_services() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
 # These repeat at volume what shorter tests do, so only the nightly run repeats them with sanitizers.
 long_service_tests='node.(command_lines|first_start_model|interrupted_recoveries|kills|large_state_waits_for_the_log_to_grow)'
 long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_(in_proportion|kills)|wiped_(majority|voter))'
+# These run on the simulated disk in one thread, so ThreadSanitizer has nothing to find.
+long_tests_without_threads='node.log_(survives_a_power_loss_at_each_step|trusts_no_failed_operation|warns_of_no_torn_write_after_a_kill)'
 
 # These compile the kit for types of their own or run it for long, so only the nightly run repeats them with sanitizers.
 kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug membership sessions soak)
@@ -175,7 +177,7 @@ leg_tsan-services-build() {
 # Apart from saving and loading, kv_server's threads run the node's code. So only the nightly run repeats this with it.
 leg_tsan-services() {
     compiler=clang++ sanitize=thread
-    test_sanitized_node "$long_service_tests"
+    test_sanitized_node "$long_service_tests|$long_tests_without_threads"
 }
 
 leg_sanitized-services() {

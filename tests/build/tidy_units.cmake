@@ -1,8 +1,8 @@
 # For tests/build/tidy, which runs this script in its build directory. Most of clang-tidy's time goes into the headers that
 # a file includes, so files with the same large headers are read as one unit. A file that is not named here is read alone.
 #
-# A file cannot be in a unit if it needs the global namespace, or if its headers define a global name that another file's
-# headers define too.
+# A file that needs the global namespace stands behind the word GLOBAL. A file cannot be in a unit if its headers define a global
+# name that another file's headers define too.
 cmake_minimum_required(VERSION 3.21)
 get_filename_component(PROJECT_SOURCE_DIR "${CMAKE_CURRENT_LIST_DIR}/../.." ABSOLUTE)
 include("${PROJECT_SOURCE_DIR}/tests/support/units.cmake")
@@ -10,15 +10,17 @@ include("${PROJECT_SOURCE_DIR}/tests/support/units.cmake")
 function(read_together unit)
     list(TRANSFORM ARGN PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE sources)
     list(TRANSFORM sources APPEND .cpp)
+    list(TRANSFORM sources REPLACE ".*/GLOBAL.cpp$" GLOBAL)
     little_raft_write_unit(${unit} tidy ${sources})
 endfunction()
 
-set(node examples/node)
-set(simulation tests/node/simulation)
-read_together(simulation
-              ${node}/little_raft_node/engine ${node}/little_raft_node/simulation ${simulation}/checks ${simulation}/databases
-              ${simulation}/idle ${simulation}/load ${simulation}/overload ${simulation}/priorities ${simulation}/records
-              ${simulation}/schedules ${simulation}/soak ${simulation}/terms ${simulation}/upgrades)
+set(node examples/node/little_raft_node)
+read_together(simulation tests/node/simulation/load tests/node/simulation/soak GLOBAL ${node}/engine ${node}/simulation)
+read_together(node_programs
+              tests/node/processes/service tests/node/power/power
+              GLOBAL tests/node/nodes/two_programs tests/node/fixtures/nodes)
+read_together(kv tests/kv/fuzz_frames GLOBAL examples/kv/kv_server)
+read_together(kv_support GLOBAL tests/kv/cluster tests/kv/faults tests/kv/history tests/kv/main)
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               tests/examples/stores/sqlite_store_check)
@@ -29,8 +31,9 @@ read_together(kit
               tests/simulation/soak tests/simulation/cluster_properties tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability
               tests/kit/timeline tests/addons/file_storage tests/addons/sessions tests/mutants/hunt
-              tests/build/consumers/testing examples/bring_your_own_test)
+              tests/build/consumers/testing examples/bring_your_own_test examples/starter/store_test
+              tests/protocol/membership GLOBAL tests/support/compiled/digest tests/support/compiled/members)
 read_together(header
               tests/protocol/snapshot_requests tests/protocol/start tests/unit/pure_enumeration tests/unit/pure_properties
               tests/bench/instructions tests/build/consumers/program examples/counter examples/exactly_once
-              examples/replicated_sqlite)
+              examples/replicated_sqlite tests/protocol/paper GLOBAL tests/protocol/growth)

@@ -202,11 +202,11 @@ TEST_CASE("disk_fails") {
         BrokenDisk& disk = cluster.disk(replica);
         std::string directory = cluster.directory(replica).string();
         std::vector<std::string> causes{directory + ": Input/output error"};
-        // A disk that fails as a whole may first be noticed by the log, by a
-        // snapshot's file, or when that was renamed.
+        // A disk that fails as a whole may first be noticed by the log, by a snapshot's file,
+        // by the file `replica` when the cluster version rises, or when a file was renamed.
         if (round < 2) {
-            causes.insert(causes.end(),
-                          {"snapshot.new: Input", "raft.index.new: Input", ".packed: Input"});
+            causes.insert(causes.end(), {"snapshot.new: Input", "raft.index.new: Input",
+                                         ".packed: Input", "replica.new: Input"});
             for (int next = 0; next <= 2; ++next)
                 causes.push_back(fmt::format("raft.{}: Input", last_segment(directory) + next));
         }

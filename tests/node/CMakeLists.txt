@@ -31,14 +31,19 @@ function(little_raft_order_exceptions target)
     endif()
 endfunction()
 
-# Files share a program if they instantiate the same templates. node_loops is apart from node_parts only so that tests/run can
-# leave it out, which no build with sanitizers does.
+# Files share a program if they instantiate the same templates. node_loops and node_real_parts are programs of their own only so
+# that tests/run can leave them out. Builds with sanitizers and clang-tidy take all files, and are faster with fewer units.
+option(LITTLE_RAFT_FEW_UNITS "Compile the node's tests in as few translation units as possible" OFF)
+mark_as_advanced(LITTLE_RAFT_FEW_UNITS)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    set(LITTLE_RAFT_FEW_UNITS ON)
+endif()
 function(little_raft_find_program result source is_in_group_node)
     if(source MATCHES "/nodes/two_programs.cpp$")
         set(${result} node_two_programs PARENT_SCOPE)
-    elseif(source MATCHES "/nodes/[^/]+$")
+    elseif(source MATCHES "/nodes/[^/]+$" OR (is_in_group_node AND LITTLE_RAFT_FEW_UNITS))
         set(${result} node_tests PARENT_SCOPE)
-    elseif(source MATCHES "/(engine/loop|cluster/driver[a-z_]*).cpp$" AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    elseif(source MATCHES "/(engine/loop|cluster/driver[a-z_]*).cpp$" AND NOT LITTLE_RAFT_FEW_UNITS)
         set(${result} node_loops PARENT_SCOPE)
     elseif(is_in_group_node)
         set(${result} node_real_parts PARENT_SCOPE)

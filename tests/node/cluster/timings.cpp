@@ -81,3 +81,29 @@ TEST_CASE("timings_agree_with_a_clock_for_each_entry") {
         REQUIRE((entries.longest_wait(now) == (since.empty() ? 0s : now - since.begin()->second)));
     }
 }
+
+TEST_CASE("stopwatch_times_each_entry") {
+    Stopwatch watch;
+    const auto& [sync, commit, apply] = watch.timings();
+    const Time t;
+    watch.start(with_indexes(5, 0, 0));
+    watch.on_poll(with_indexes(8, 5, 5), t, t);
+    CHECK(commit.count == 0);  // Those five were there at the start.
+    watch.on_poll(with_indexes(9, 7, 6), t + 1s, t + 2s);
+    CHECK(commit.count == 2);
+    CHECK(commit.sum == 2);
+    CHECK(apply.count == 6);
+    CHECK(apply.sum == 1);
+    CHECK(watch.apply_wait(t + 4s) == 3s);
+
+    watch.on_poll(with_indexes(7, 7, 7), t + 3s, t + 3s);  // A new leader cuts two entries off,
+    watch.on_poll(with_indexes(9, 7, 7), t + 10s, t + 10s);
+    watch.on_poll(with_indexes(9, 9, 9), t + 11s, t + 11s);  // ... and its own take one second.
+    CHECK(commit.count == 4);
+    CHECK(commit.sum == 4);
+
+    watch.on_poll(with_indexes(1001, 1001, 1001, 1000), t + 12s, t + 12s);
+    CHECK(commit.count == 5);
+    CHECK(apply.count == 10);
+    CHECK(watch.apply_wait(t + 13s) == 0s);
+}

@@ -119,3 +119,11 @@ TEST_CASE("lease_reads_need_no_follower") {
         return !error_of(std::move(sum));
     }));
 }
+
+TEST_CASE("log_thread_is_only_for_the_default_hook") {
+    using Function = void (*)(const node::Event&);
+    const Function own = [](const node::Event&) {};
+    CHECK(!node::detail::is_default_hook(own));
+    CHECK(node::detail::is_default_hook(node::print_event));
+    CHECK(!node::detail::is_default_hook({}));
+}

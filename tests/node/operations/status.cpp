@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "little_raft/node/cluster/monitor.hpp"
 #include "little_raft/node/operations/metrics.hpp"
 #include "tests/node/operations/sample_report.hpp"
 
@@ -106,4 +107,35 @@ TEST_CASE("report_shows_overload") {
     CHECK(shows(R"("overload":{"refusals":7,"expected_wait":1.500000})"));
     CHECK(shows("expected wait 1500 ms, refused for overload since the start 7\n"));
     CHECK(why_not_ready(report).empty());
+}
+
+TEST_CASE("report_is_not_ready_before_a_read") {
+    node::detail::Monitor monitor("name");
+    int reads = 0;
+    Status status;
+    monitor.start(status, {[](auto&) {}, [&] { ++reads; }},
+                  [&] { monitor.publish(busy_leader()); });
+    monitor.before_poll(status);
+    CHECK(reads == 0);
+    status.leader = ReplicaId{2};
+    monitor.before_poll(status);
+    CHECK(reads == 1);
+    CHECK(why_not_ready(monitor.report()) == "this replica has not caught up since its start");
+    monitor.on_read();
+    CHECK(why_not_ready(monitor.report()).empty());
+}
+
+TEST_CASE("report_events") {
+    node::detail::Monitor monitor("name");
+    monitor.start({}, {[](auto&) {}, [] {}}, [&] { monitor.publish({}); });
+    const node::Logger log{monitor.recording({})};
+    for (int i = 0; i < 100; ++i) log.info("filler");
+    log.warn("a snapshot failed, so the log grows: private");
+    log.error("leader work threw, and begins again in a second: private");
+    log.info("\"\n\xff");
+    const Report report = monitor.report();
+    CHECK(report.events.size() == 50);
+    const std::string json = status_json(report).text();
+    CHECK(json.find("private") == json.npos);
+    CHECK(json.ends_with(R"("text":"\u0022\u005cx0a\u005cxff"}]})"));
 }

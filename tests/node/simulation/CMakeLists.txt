@@ -30,7 +30,8 @@ foreach(source IN LISTS sources)
     endforeach()
 endforeach()
 foreach(program IN LISTS little_raft_shared_programs)
-    add_executable(${program} ${sources_of_${program}})
+    add_executable(${program})
+    little_raft_add_unit(${program} ${program} tests ${sources_of_${program}})
     target_link_libraries(${program} PRIVATE little_raft::node_testing little_raft_test_main little_raft_test_paths)
     # The linker keeps the first copy of an inline function. That must be the simulation's optimized copy.
     target_link_options(${program} PRIVATE "$<TARGET_OBJECTS:little_raft_node_simulated_loop>"

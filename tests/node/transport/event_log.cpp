@@ -10,6 +10,14 @@ using Texts = std::vector<std::string>;
 
 const Time noon = Time{} + 12h;
 
+/// The levels of the lines for an event that comes `count` times, `gap` apart.
+std::vector<node::Event::Level> levels_of(const RaftEvent& event, int count, Duration gap) {
+    std::vector<node::Event::Level> levels;
+    node::RaftEventLog log({[&](const node::Event& line) { levels.push_back(line.level); }});
+    for (int i = 0; i < count; ++i) log.add(event, Time{} + i * gap);
+    return levels;
+}
+
 }  // namespace
 
 TEST_CASE("event_log_says_how_many_equal_events_it_has_left_out") {
@@ -54,4 +62,29 @@ TEST_CASE("event_log_takes_only_ten_seconds_for_a_pause_with_short_election_time
     CHECK(logged == node::Event::info);
     events.add(routine, noon + 46s);
     CHECK(logged == node::Event::debug);
+}
+
+TEST_CASE("routine_drops_are_shown_only_if_they_persist") {
+    constexpr auto debug = node::Event::debug, info = node::Event::info;
+    const RaftEvent late{"message_dropped", "that election is over", ReplicaId{2}, {}};
+    CHECK(levels_of(late, 1000, 1ms) == std::vector{debug});
+    CHECK(levels_of(late, 8, 10s) == std::vector(8, debug));
+    CHECK(levels_of(late, 101, 100ms) == std::vector{debug, info, info});
+    CHECK(levels_of(late, 5, 9s) == std::vector{debug, debug, debug, debug, info});
+    CHECK(levels_of({"vote_refused", "a leader lives", {}, {}}, 6, 1s) == std::vector{debug, info});
+    CHECK(levels_of({"message_dropped", "another replica leads", {}, {}}, 1, 0s) ==
+          std::vector{info});
+}
+
+TEST_CASE("refused_votes_persist_also_with_long_election_timeouts") {
+    const auto last_level = [](Duration gap) {
+        node::Event::Level level = node::Event::critical;
+        node::RaftEventLog log({[&](const node::Event& line) { level = line.level; }});
+        log.set_election_timeout(60s);
+        for (int i = 0; i < 5; ++i)
+            log.add({"vote_refused", "a leader lives", {}, {}}, Time{} + i * gap);
+        return level;
+    };
+    CHECK(last_level(61s) == node::Event::info);
+    CHECK(last_level(120s) == node::Event::debug);
 }

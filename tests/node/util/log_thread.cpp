@@ -91,11 +91,3 @@ TEST_CASE("log_thread_is_waited_for_while_it_keeps_up") {
     });
     CHECK((*is_written || Clock::now() - began >= 20ms));
 }
-
-TEST_CASE("log_thread_is_only_for_the_default_hook") {
-    using Function = void (*)(const node::Event&);
-    const Function own = [](const node::Event&) {};
-    CHECK(!node::detail::is_default_hook(own));
-    CHECK(node::detail::is_default_hook(node::print_event));
-    CHECK(!node::detail::is_default_hook({}));
-}

@@ -48,16 +48,6 @@ inline void print_event(const Event& event) {
     if (event.level != Event::debug) std::fputs(detail::event_line(event).c_str(), stderr);
 }
 
-namespace detail {
-
-/// Ask where the hook was set: a shared library may have its own copy of print_event.
-inline bool is_default_hook(const EventHook& hook) {
-    const auto* function = hook.target<void (*)(const Event&)>();
-    return function && *function == print_event;
-}
-
-}  // namespace detail
-
 /// Formats events for a hook. An empty hook hears nothing.
 struct Logger {
     EventHook hook;
