@@ -20,7 +20,8 @@ jobs:
     container:
       image: debian:12
       # --init reaps the servers that tests kill. Without --privileged, tests that create namespaces are skipped.
-      options: --init --privileged
+      # Docker's default of 64 MB for /dev/shm is too small for the tests.
+      options: --init --privileged --shm-size 2g
     timeout-minutes: 100
     env:
       CCACHE_DIR: /var/cache/ccache
@@ -34,12 +35,12 @@ jobs:
           persist-credentials: false
 
       - name: Install micromamba
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
       - name: Restore the compiler cache
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
@@ -51,14 +52,14 @@ jobs:
 
       - name: Save the compiler cache
         if: ${{ !cancelled() }}
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
 
       - name: Keep the logs and timelines of a failure
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs
           include-hidden-files: true

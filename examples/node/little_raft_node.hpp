@@ -16,6 +16,8 @@
 #ifndef LITTLE_RAFT_NODE_HPP
 #define LITTLE_RAFT_NODE_HPP
 
+#include "little_raft/node/util/requirements.hpp"
+// The other includes must follow that check.
 #include <poll.h>  // Programs written for version 0.3.0 get it from here.
 
 #include <filesystem>

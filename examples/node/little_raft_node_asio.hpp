@@ -13,6 +13,8 @@
 #ifndef LITTLE_RAFT_NODE_ASIO_HPP
 #define LITTLE_RAFT_NODE_ASIO_HPP
 
+#include "little_raft/node/util/requirements.hpp"
+// The other includes must follow that check.
 #include <asio/async_result.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>

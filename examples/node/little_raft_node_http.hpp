@@ -12,6 +12,8 @@
 #ifndef LITTLE_RAFT_NODE_HTTP_HPP
 #define LITTLE_RAFT_NODE_HTTP_HPP
 
+#include "little_raft/node/util/requirements.hpp"
+// The other includes must follow that check.
 #include "little_raft/node/operations/http_responder.hpp"
 #include "little_raft/node/operations/metrics_check.hpp"
 #include "little_raft_node.hpp"

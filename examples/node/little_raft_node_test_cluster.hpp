@@ -11,6 +11,8 @@
 #ifndef LITTLE_RAFT_NODE_TEST_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_TEST_CLUSTER_HPP
 
+#include "little_raft/node/util/requirements.hpp"
+// The other includes must follow that check.
 #include <array>
 
 #include "little_raft/node/testing/cluster_site.hpp"

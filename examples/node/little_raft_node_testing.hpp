@@ -13,6 +13,8 @@
 #ifndef LITTLE_RAFT_NODE_TESTING_HPP
 #define LITTLE_RAFT_NODE_TESTING_HPP
 
+#include "little_raft/node/util/requirements.hpp"
+// The other includes must follow that check.
 #include "little_raft/node/testing/record_files.hpp"
 #include "little_raft/node/testing/search.hpp"
 #include "little_raft/node/testing/typed_subject.hpp"

@@ -16,7 +16,7 @@ def check(script: Process) -> None:
     wait_until(lambda: run(write) == "OK\n", "the write is acknowledged")
     wait_until(lambda: run(read) == f"{write[-1]}\n", "another replica has the value")
     assert "leader" in run(status)
-    wait_until(lambda: run(transfer).startswith(("OK", "ERR that replica leads already")), "the chosen replica leads")
+    wait_until(lambda: run(transfer).startswith("OK"), "the chosen replica leads")
     script.send_signal(signal.SIGINT)
     assert script.wait(TIMEOUT) == 130
     assert not any(pathlib.Path("/proc", replica).exists() for replica in replicas)

@@ -83,7 +83,11 @@ TEST_CASE("transfer") {
         REQUIRE(client.call({"SET", "a", id}).is("+OK"));
         CHECK(Clock::now() - begin < election_timeout);
     };
-    refuses(std::to_string(leader + 1), "leads already");
+    for (const std::size_t asked : {leader, others[0]})
+        CHECK(wait_until([&] {
+            Client of_asked(cluster.client_address(asked), patience);
+            return of_asked.call({"RAFT", "TRANSFER", std::to_string(leader + 1)}).is("+OK");
+        }));
     refuses("9", "no member");
     refuses("0", "no member");
     refuses("nobody", "no member");

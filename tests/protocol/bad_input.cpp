@@ -431,21 +431,38 @@ TEST_CASE("a place that the log does not hold is refused, and nothing else") {
 }
 
 TEST_CASE("a place before the committed ones is answered with what is committed") {
-    for (std::uint64_t index : std::vector<std::uint64_t>{0, 1}) {
-        for (std::uint64_t term : std::vector<std::uint64_t>{0, 1, 3}) {
-            CAPTURE(index);
-            CAPTURE(term);
-            auto node = node_in(Role::follower);
-            AppendEntries append{{{term}, {index}}, {max64}, entries_of_terms({3, 3, 3, 3}, 80)};
-            node->poll({node->from(2, 3, append)});
-            auto answers = node->sent_of<lr::AppendEntriesResponse>();
-            REQUIRE(answers.size() == 1);
-            CHECK(answers[0].success);
-            CHECK(answers[0].match_index == Index{2});
-            CHECK(terms_of(node->disk.written.entries) == std::vector<std::uint64_t>{1, 1, 2});
-            CHECK(node->status().commit_index == Index{2});
-        }
+    auto node = node_in(Role::follower);
+    for (const AppendEntries& append :
+         {AppendEntries{{}, {max64}, entries_of_terms({1}, 80)},
+          AppendEntries{{}, {max64}, entries_of_terms({1, 1, 3, 3}, 80)},
+          AppendEntries{{{1}, {1}}, {max64}, entries_of_terms({1, 3, 3}, 80)}}) {
+        node->poll({node->from(2, 3, append)});
+        auto answers = node->sent_of<lr::AppendEntriesResponse>();
+        REQUIRE(answers.size() == 1);
+        CHECK(answers[0].success);
+        CHECK(answers[0].match_index == Index{2});
+        CHECK(terms_of(node->disk.written.entries) == std::vector<std::uint64_t>{1, 1, 2});
+        CHECK(node->status().commit_index == Index{2});
     }
+}
+
+TEST_CASE("an append that contradicts committed entries changes nothing, and gets no answer") {
+    for (Role role : all_roles)
+        for (const AppendEntries& append :
+             {AppendEntries{{}, {}, entries_of_terms({5}, 80)},
+              AppendEntries{{}, {}, entries_of_terms({1, 5, 5}, 80)},
+              AppendEntries{{{1}, {1}}, {}, entries_of_terms({5}, 80)},
+              AppendEntries{{{5}, {1}}, {}, {}}, AppendEntries{{{5}, {2}}, {}, {}}}) {
+            CAPTURE(name_of(role));
+            auto node = node_in(role);
+            const Observed before = observe(*node);
+            const std::uint64_t dropped = node->status().counters.dropped;
+            node->poll({node->from(2, 5, append)});
+            CHECK(node->sent().empty());
+            CHECK(observe(*node) == before);
+            CHECK(node->status().counters.dropped == dropped + 1);
+            CHECK_FALSE(node->status().fault);
+        }
 }
 
 // ----- Repetitions -------------------------------------------------------------------------------

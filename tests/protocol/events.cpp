@@ -221,3 +221,26 @@ TEST_CASE("an event names the sender of a vote or a TimeoutNow that is of no use
 }
 
 }  // namespace
+
+TEST_CASE("a leader that lacks committed entries is reported") {
+    const std::string contradicted =
+        "commit_contradicted: it lacks entries that are committed #3\n";
+    Watched node;
+    node.machine.saved = {{Term{2}, Index{4}}, ""};
+    node.disk.written = {Term{2}, {}, {Term{2}, Index{4}}, entries_of_terms({2})};
+    node.disk.durable = node.disk.written;
+    const auto told_after = [&](std::uint64_t term, lr::LogPosition prev) {
+        node.poll({node.from(3, term, AppendEntries{prev, {}, {}})});
+        return told(node);
+    };
+    // That snapshot may have been committed in term 4, after the leader of term 3 was deposed.
+    CHECK(told_after(3, {Term{3}, Index{4}}) == "");
+
+    node.poll({node.from(2, 4, AppendEntries{{Term{2}, Index{5}}, Index{5}, {}})});
+    CHECK(told_after(3, {Term{3}, Index{4}}) == "message_dropped: its term is over #3\n");
+    CHECK(told_after(5, {Term{3}, Index{5}}) == contradicted);
+    CHECK(told_after(5, {Term{3}, Index{4}}) == contradicted);
+    // Of compacted entries, it knows only that their terms were not later.
+    CHECK(told_after(5, {Term{3}, Index{2}}) == contradicted);
+    CHECK(told_after(5, {Term{1}, Index{2}}) == "");
+}

@@ -21,6 +21,12 @@ struct Changes {
                equals_nocase(words[1], "transfer");
     }
 
+    /// Such a transfer changes nothing, and succeeds on any replica.
+    static bool transfers_to(std::optional<ReplicaId> leader, const Words& words) {
+        return leader && words.size() == 3 && equals_nocase(words[1], "transfer") &&
+               to_replica(words[2]) == leader;
+    }
+
     /// Called on a leader. `ended` is called once, and maybe at once.
     void begin(const Words& words, Time now, const Ended& ended) {
         if (equals_nocase(words[1], "transfer")) {

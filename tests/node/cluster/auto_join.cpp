@@ -84,9 +84,15 @@ TEST_CASE("join_replaces_a_member_only_after_its_silence") {
         CHECK(leader.change_after(9, address, 1h) == "");
     }
     CHECK(leader.change_after(9, address, 3s) == "");
-    CHECK(leader.change_after(9, address, 1ms) == "1 2");
+    CHECK(leader.change_after(9, address, 1ms) == "1 2 9L");
     CHECK(leader.transport.log.count("replica 3 was removed") == 1);
-    CHECK(leader.change_after(9, address) == "1 2 9L");
+}
+
+TEST_CASE("join_removes_a_predecessor_that_has_outlasted_the_addition_of_the_learner") {
+    Leader leader;
+    leader.transport.change_to({voter(1), voter(2), voter(3), {{9}, address_of(3).text(), true}});
+    CHECK(leader.change_after(9, 3) == "");
+    CHECK(leader.change_after(9, 3, 4s) == "1 2 9L");
 }
 
 TEST_CASE("join_counts_the_silence_of_each_member_apart") {

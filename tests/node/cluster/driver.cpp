@@ -364,6 +364,57 @@ TEST_CASE("driver_keeps_a_replica_out_whose_disk_went_back_in_time") {
     }
 }
 
+namespace {
+
+/// Two of three disks go back to the time before the write "a". Those replicas are down.
+void lose_a_write(DrivenCluster& cluster, std::uint64_t first, std::uint64_t second) {
+    cluster.found();
+    const auto image = cluster.volume(first).take_image("/data");
+    const auto other_image = cluster.volume(second).take_image("/data");
+    for (int entries = 0; entries < 10; ++entries) cluster.write("a");
+    cluster.kill(first);
+    cluster.kill(second);
+    cluster.run_for(4s);
+    cluster.volume(first).restore_image("/data", *image);
+    cluster.volume(second).restore_image("/data", *other_image);
+}
+
+}  // namespace
+
+TEST_CASE("driver_tells_restored_followers_after_it_has_stepped_down") {
+    DrivenCluster cluster;
+    lose_a_write(cluster, 2, 3);
+    REQUIRE(cluster.leader() == 0);
+    cluster.start(2);
+    cluster.start(3);
+    CHECK_FALSE(cluster.within(5s, [&] { return cluster.leader() != 0; }));
+    CHECK(cluster[1].has_lost_disk({2}));
+    CHECK(cluster[1].has_lost_disk({3}));
+    CHECK(cluster[1].takes_part());
+}
+
+// The new leader's log is shorter than what is committed here, and the cluster is idle.
+TEST_CASE("driver_keeps_commits_that_the_other_replicas_have_lost") {
+    DrivenCluster cluster;
+    lose_a_write(cluster, 1, 2);
+    const Index committed = cluster[3].status().commit_index;
+    cluster.wires.blocked = {{1, 3}, {3, 1}, {2, 3}, {3, 2}};
+    cluster.start(1);
+    cluster.start(2);
+    REQUIRE(cluster.within(5s, [&] { return cluster.leader() != 0; }));
+    cluster.run_for(2s);
+    cluster.wires.blocked = {};
+    REQUIRE(cluster.within(15s, [&] { return !cluster[3].takes_part(); }));
+    for (int starts = 0; starts < 3; ++starts) {
+        cluster.run_for(3s);
+        CHECK_FALSE(cluster[3].takes_part());
+        CHECK_FALSE(cluster[3].status().leader);
+        CHECK(cluster[3].status().last_log_index == committed);
+        CHECK(cluster[3].log.count("the only copy of acknowledged writes") == 1);
+        cluster.start(3);
+    }
+}
+
 TEST_CASE("driver_ends_each_role_of_a_replica_whose_disk_went_back_in_time") {
     DrivenCluster cluster;
     cluster.found();

@@ -28,7 +28,7 @@ struct Guarded {
     bool believes(Acknowledgement acknowledged, const std::string& cluster = "own") {
         on_reminder({.identity = cluster, .you_acknowledged = acknowledged});
         guard.advance();
-        return guard.has_rolled_back();
+        return guard.keeps_replica_out();
     }
 
     const std::optional<Acknowledgement>& forgotten() const { return mark; }
@@ -37,11 +37,21 @@ struct Guarded {
     std::string identity() const { return own_identity; }
     std::string directory() const { return "/data"; }
 
-    void remind(ReplicaId id, const Acknowledgement& what) {
-        reminded[id] = what;
-        reminders += fmt::format("<{}: term {}, entry {}, committed {}>", id.value, what.term.value,
-                                 what.index.value, what.committed.value);
+    const std::optional<Contradiction>& contradiction() const { return contradicted; }
+    void save_contradiction(const Contradiction& found) { contradicted = found; }
+    bool has_log() const { return true; }
+
+    /// What it would tell replica 2 after a poll.
+    std::string reminder() {
+        guard.after_poll();
+        const std::optional<Acknowledgement> what = acknowledged_by({2});
+        if (!what) return "";
+        return fmt::format("term {}, entry {}, committed {}", what->term.value, what->index.value,
+                           what->committed.value);
     }
+    std::map<ReplicaId, int> members() const { return {{{2}, 0}, {{3}, 0}}; }
+    bool is_connected(ReplicaId id) const { return id.value == 2; }
+    bool is_dialled_by(ReplicaId) const { return is_dialled; }
     const Introduction& introduction() const { return said; }
     void introduce(const Introduction& introduction) { said = introduction; }
     std::vector<Peer> peers() const { return heard; }
@@ -49,15 +59,16 @@ struct Guarded {
 
     Status status = status_with_leader(1);
     std::optional<Acknowledgement> mark;
-    bool is_durable;
-    std::string own_identity = "own", reminders, witnesses;
+    std::optional<Contradiction> contradicted;
+    bool is_durable, is_dialled = false;
+    std::string own_identity = "own", witnesses;
     Introduction said{.identity = "own", .next_id = 4};
-    std::map<ReplicaId, Acknowledgement> reminded;
     std::vector<Peer> heard;
     RecordedLog log;
-    std::function<void(ReplicaId)> on_lost_disk;
+    std::function<void(ReplicaId)> on_contradiction;
+    std::function<std::optional<Acknowledgement>(ReplicaId)> acknowledged_by;
     std::function<void(const Introduction&)> on_reminder;
-    RollbackGuard<Guarded, Guarded> guard{*this, *this, status, [this](const Peer& witness) {
+    RollbackGuard<Guarded, Guarded> guard{*this, *this, status, 1s, [this](const Peer& witness) {
                                               witnesses += std::to_string(witness.id.value);
                                           }};
 };
@@ -109,10 +120,8 @@ TEST_CASE("rollback_reminder_names_what_was_acknowledged") {
     leader.status.progress = {{.id = {1}, .match_index = {25}}, {.id = {2}, .match_index = {20}}};
     leader.guard.after_poll();
     leader.status.progress[1].reset({1});
-    leader.on_lost_disk({2});
-    REQUIRE(leader.reminded.size() == 1);
 
-    const std::string text = Introduction{.you_acknowledged = leader.reminded.at({2})}.text();
+    const std::string text = Introduction{.you_acknowledged = leader.acknowledged_by({2})}.text();
     const Acknowledgement heard = Introduction::parse(text).value().you_acknowledged.value();
     CHECK(heard.term == Term{5});
     CHECK(heard.index == Index{20});
@@ -123,20 +132,50 @@ TEST_CASE("rollback_reminder_names_what_was_acknowledged") {
     CHECK(text.starts_with(Introduction{}.text()));
 }
 
-TEST_CASE("reminder_has_what_that_follower_had_acknowledged_by_the_last_poll") {
+TEST_CASE("reminder_has_the_last_acknowledgement_with_its_own_term") {
     Guarded leader;
-    const auto reminders_after_poll = [&](std::uint64_t match) {
-        leader.reminders.clear();
-        leader.status.progress[1].match_index = {match};
-        leader.guard.after_poll();
-        leader.on_lost_disk({2});
-        return leader.reminders;
-    };
-    leader.status.commit_index = leader.status.progress[2].match_index = {10};
-    CHECK(reminders_after_poll(7) == "<2: term 1, entry 7, committed 7>");
-    CHECK(reminders_after_poll(12) == "<2: term 1, entry 12, committed 10>");
-    leader.status.role = Role::follower;
-    CHECK(reminders_after_poll(12) == "");
+    Progress& follower = leader.status.progress[1];
+    follower.match_index = {};
+    CHECK(leader.reminder() == "");
+    leader.status.commit_index = {10};
+    follower.match_index = {7};
+    CHECK(leader.reminder() == "term 1, entry 7, committed 7");
+    follower.match_index = {12};
+    CHECK(leader.reminder() == "term 1, entry 12, committed 10");
+
+    leader.status.term = {3};
+    follower.match_index = {};
+    for (const Role role : {Role::follower, Role::leader}) {
+        leader.status.role = role;
+        CHECK(leader.reminder() == "term 1, entry 12, committed 10");
+    }
+}
+
+TEST_CASE("reminders_are_awaited_from_reachable_members_for_one_election_timeout") {
+    Guarded replica;
+    const Time start(1h);
+    CHECK(replica.guard.awaits_reminders(start));
+    CHECK(replica.guard.awaits_reminders(start + 999ms));
+    CHECK_FALSE(replica.guard.awaits_reminders(start + 1s));
+
+    Guarded dialled;
+    dialled.is_dialled = true;
+    CHECK_FALSE(dialled.guard.awaits_reminders(start));
+}
+
+TEST_CASE("contradiction_is_stored_once_and_is_no_lost_disk") {
+    Guarded replica;
+    replica.status.commit_index = {36};
+    replica.on_contradiction({2});
+    replica.on_contradiction({3});
+    CHECK(replica.guard.keeps_replica_out());
+    CHECK(replica.contradicted.value().leader.value == 2);
+    CHECK(replica.contradicted.value().committed.value == 36);
+    replica.believes({{9}, {99}, {99}});
+    CHECK_FALSE(replica.mark);
+    CHECK(replica.said.disk == Introduction::log);
+    CHECK(replica.log.count("Keep /data") == 1);
+    CHECK(replica.log.count("empty") == 0);
 }
 
 TEST_CASE("reminder_that_has_proved_a_loss_is_kept") {
@@ -153,7 +192,7 @@ TEST_CASE("reminder_counts_for_a_log_without_an_identity_also_in_a_later_term") 
         replica.status.term = {6};
         replica.status.last_log_index = {last};
         replica.on_reminder({.identity = "own", .you_acknowledged = entry_20_of_term_5});
-        CHECK(replica.guard.has_rolled_back() == (last > 0));
+        CHECK(replica.guard.keeps_replica_out() == (last > 0));
     }
 }
 

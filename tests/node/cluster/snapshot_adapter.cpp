@@ -12,6 +12,7 @@ struct NotingMachine : SnapshotAdapter<NotingMachine, Proposal, SimulatedDisk> {
     NotingMachine(Storage& storage, const LoopSignals& signals)
         : SnapshotAdapter(storage, signals, {},
                           [](StreamReader& in) { return std::string(in.raw(2)); }) {}
+    using SnapshotAdapter::add_migration;
     using SnapshotAdapter::add_replay_steps;
     using SnapshotAdapter::stop_transfers;
 
@@ -70,7 +71,9 @@ TEST_CASE("adapter_reports_a_save_with_its_size_and_the_work_since_its_beginning
     Adapting replica;
     NotingMachine& machine = replica.machine;
     machine.add_replay_steps(100);
+    machine.add_migration();
     replica.begin_save();
+    machine.add_migration();
     machine.add_replay_steps(20);
     machine.add_replay_steps(3);
     CHECK(!machine.sync_snapshot());
@@ -80,6 +83,7 @@ TEST_CASE("adapter_reports_a_save_with_its_size_and_the_work_since_its_beginning
     CHECK(machine.sync_snapshot().value() == 9);
     CHECK(machine.snapshot_facts().size == 9);
     CHECK(machine.snapshot_facts().replay_steps == 23);
+    CHECK(machine.snapshot_facts().migrations == 1);
     CHECK(!machine.sync_snapshot());
 
     const auto saved = machine.get_snapshot().value();

@@ -295,3 +295,10 @@ TEST_CASE("schedule_waits_for_an_election_timeout_and_longer_for_each_lower_id")
     CHECK(!schedule.maybe_request(status, {}, start + 1s + 2 * limits.heartbeat_timeout));
     CHECK(schedule.maybe_request(status, {}, start + 1200ms));
 }
+
+TEST_CASE("schedule_follows_a_migration_with_a_snapshot") {
+    Scheduled replica(every(10'000));
+    replica.facts.migrations = 1;
+    CHECK(replica.next_gaps(1) == Gaps{1});
+    CHECK(replica.why == "the version of the state machine has risen");
+}

@@ -229,7 +229,7 @@ TEST_CASE("leadership_holds_a_timer_back") {
         leader.set_timer(0s);
         ReplicatedState& state = leader.replica.machine.state();
         if (reason == "an entry") leader.replica.stop_inside_entry();
-        if (reason == "a member") state.runner().types.has_member_without_timers = true;
+        if (reason == "a member") state.runner().types.holds_timers = true;
         if (reason == "a recovery") state.cluster.skipped_timers.insert(*leader.due);
         if (reason == "its role") leader.replica.status.role = Role::follower;
         CHECK_MESSAGE(!leader.proposes_timer_after(1s), reason);

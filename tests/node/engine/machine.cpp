@@ -93,7 +93,7 @@ struct Pair {
         CHECK(!machine.has_raft_snapshot_failed());
         CHECK(!machine.sync_snapshot());
         CHECK(machine.snapshot_facts().size == follower.storage.open_snapshot()->size());
-        CHECK(machine.snapshot_facts().replay_steps == 0);
+        CHECK(machine.snapshot_facts().migrations == 0);
     }
     void upgrade_follower() { follower.apply({.command = RaiseNodeVersion{2}}); }
 
@@ -167,7 +167,7 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
         site.replica.storage.save_node_version(3);
         site.replica.apply(upgrade);
         CHECK(storage.node_version() == 3);
-        CHECK(site.machine.snapshot_facts().replay_steps == 0);
+        CHECK(site.machine.snapshot_facts().migrations == 0);
     }
     CHECK(site.machine.state().cluster.node_version == 2);
 }
@@ -293,7 +293,7 @@ TEST_CASE("machine_forgets_failures_with_a_save_that_succeeds") {
         CHECK(!failures.hangs(pair.process.now() + 1h));
         CHECK(pair.follower.machine.has_raft_snapshot_failed());
         CHECK(!pair.follower.machine.has_raft_snapshot_failed());
-        CHECK(pair.follower.machine.snapshot_facts().replay_steps > 0);
+        CHECK(pair.follower.machine.snapshot_facts().migrations > 0);
     }
     pair.begin_save(pair.follower);
     CHECK(pair.end_save(pair.follower));
@@ -305,7 +305,7 @@ TEST_CASE("machine_asks_for_another_save_after_an_upgrade_during_a_save") {
     pair.begin_save(pair.follower);
     pair.upgrade_follower();
     CHECK(pair.end_save(pair.follower));
-    CHECK(pair.follower.machine.snapshot_facts().replay_steps > 0);
+    CHECK(pair.follower.machine.snapshot_facts().migrations > 0);
 }
 
 TEST_CASE("machine_counts_a_save_as_hung_until_it_comes_further") {

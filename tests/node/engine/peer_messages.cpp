@@ -24,9 +24,18 @@ TEST_CASE("peer_messages_keep_their_bytes") {
         {SaveNotice{1}, "05c40101"},
         {MissedEntries{{1}}, "06c403c40101"},
         {AnswerRequest{1, {use}}, "07c4080101c4040ac4016b"},
-        {AnswerReply{1, {{use, {"a"}}}, true}, "08c4140101c40fc4040ac4016bc407c401610000000001"},
+        {AnswerReply{1, {{use, {.bytes = "a", .signature = 7}}}, true},
+         "08c4150101c410c4040ac4016bc408c40161000000000701"},
         {MemberProgram{{1, 2, 3}, "s"}, "09c408c403010203c40173"},
         {VersionRelease{1}, "0ac40101"},
         {ShapeNotice{"s", true}, "0bc404c4017301"}};
     for (const auto& each : messages) CHECK(to_hex(to_bytes(each.first)) == each.second);
+}
+
+TEST_CASE("peer_messages_of_version_0_3_have_answers_without_a_signature") {
+    const std::string bytes(
+        "\x08\xc4\x14\x01\x01\xc4\x0f\xc4\x04\x0a\xc4\x01k\xc4\x07\xc4\x01x\0\0\0\0\x01", 23);
+    const auto reply = std::get<AnswerReply>(from_bytes<PeerMessage>(bytes).value());
+    CHECK(reply.answers.at(0).answer.bytes == "x");
+    CHECK(reply.answers.at(0).answer.signature == 0);
 }

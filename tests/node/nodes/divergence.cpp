@@ -115,6 +115,7 @@ TEST_CASE("divergence_other_types_are_not_compared") {
     CHECK(leader.verify().get().not_compared.size() == 1);
     CHECK(leader.status().divergences.empty());
     CHECK(upgraded.status().divergences.empty());
+    CHECK(eventually([&] { return leader.status().comparison_gaps.size() == 2; }));
 }
 
 TEST_CASE("divergence_digest_ignores_what_may_differ") {

@@ -539,6 +539,26 @@ TEST_CASE("programs_changed_rule_raises_the_alarm") {
     CHECK(eventually([&] { return !leader.status().divergences.empty(); }));
 }
 
+TEST_CASE("programs_retry_gets_no_answer_that_it_would_misread") {
+    struct WithSignedAnswer {
+        using Command = std::string;
+        long apply(const Command& text) { return static_cast<long>(sum += text.size()); }
+        std::size_t sum = 0;
+    };
+    Scratch scratch;
+    {
+        Node<Length> node(sole_voter(scratch));
+        CHECK(node.submit("abc", {.key = "first"}).get() == 3);
+        fill_snapshot(node, "x");
+    }
+    {
+        Node<WithSignedAnswer> node(without_snapshots(sole_voter(scratch)));
+        CHECK_THROWS_WITH(node.submit("abc", {.key = "first"}).get(),
+                          NodeError::of_gone_answer().what());
+    }
+    CHECK(Node<Length>(sole_voter(scratch)).submit("abc", {.key = "first"}).get() == 3);
+}
+
 /// Its database is one file with the position.
 template <class C>
 struct OnDisk {

@@ -12,13 +12,13 @@ using namespace little_raft::node::detail;
 
 TEST_CASE("status_table_shows_each_field") {
     Report report = busy_leader();
-    CHECK(status_table(report) == Lines{"replica 1 of cluster 'name': ready",
-                                        "identity ab, cluster version 5, term 7",
-                                        "log up to 40, committed 30, applied 20, snapshot 10",
-                                        "ID   ADDRESS      ROLE       STATE          LAG",
-                                        "1    a:1          leader     this replica   0",
-                                        "2    b:1          follower   not connected  25",
-                                        "300  long.name:1  learner    connected      -"});
+    CHECK(status_table(report) ==
+          Lines{"replica 1 of cluster 'name': ready", "identity ab, cluster version 5, term 7",
+                "log up to 40, committed 30, applied 20, snapshot 10", "direct appends are off",
+                "ID   ADDRESS      ROLE       STATE          LAG",
+                "1    a:1          leader     this replica   0",
+                "2    b:1          follower   not connected  25",
+                "300  long.name:1  learner    connected      -"});
 
     add_versions_and_priorities(report);
     report.identity.clear();
@@ -30,7 +30,7 @@ TEST_CASE("status_table_shows_each_field") {
     CHECK(status_table(report) ==
           Lines{"replica 1 of cluster 'name': not ready: no leader is known",
                 "identity unknown, cluster version 5, term 7",
-                "log up to 40, committed 30, applied 20, snapshot 10",
+                "log up to 40, committed 30, applied 20, snapshot 10", "direct appends are off",
                 "this replica has diverged from replica 2",
                 "version 2 of the state machine is in force",
                 "the upgrade waits for replica 300, which is old",
@@ -69,7 +69,8 @@ TEST_CASE("status_json_shows_each_field") {
         status_json(report).text(),
         {R"({"id":1,"cluster":"name","identity":"ab","cluster_version":5,"node_version":2,)",
          R"("ready":true,"problem":"","term":7,"leader":2,"log_index":40,"commit_index":30,)",
-         R"("applied_index":20,"snapshot_index":10,"diverged_from":[2,300],)",
+         R"("applied_index":20,"snapshot_index":10,"direct_appends":false,)",
+         R"("diverged_from":[2,300],"not_compared":null,)",
          R"("members_change":false,"members":[{"id":1,"address":"a:1",)",
          R"("connected":true,"lag":0,"priority":9,"node_version":4,"hold_version":3,)",
          R"({"id":2,"address":"b:1","role":"leader","state":"not connected","connected":false,)",
@@ -138,4 +139,21 @@ TEST_CASE("report_events") {
     const std::string json = status_json(report).text();
     CHECK(json.find("private") == json.npos);
     CHECK(json.ends_with(R"("text":"\u0022\u005cx0a\u005cxff"}]})"));
+}
+
+TEST_CASE("report_shows_checks_that_are_off_and_direct_appends_and_a_contradiction") {
+    Report report = busy_leader();
+    report.comparison_gaps = {{{false, {{2}}, "why"}, {true, {{2}, {300}}, "because"}}};
+    report.uses_direct_appends = report.is_contradicted = true;
+    report.takes_part = false;
+    std::string text = metrics_text(report, "x_") + status_json(report).text();
+    for (const std::string& line : status_table(report)) text += line + "\n";
+    check_parts(
+        text, {"\nanswers cannot be compared with replica 2: why\n",
+               "\nstates cannot be compared with replicas 2, 300: because\n",
+               R"("not_compared":[{"check":"answers","members":[2],"reason":"why"},)",
+               "\nx_members_not_compared{check=\"answers\"} 1\n",
+               "\nx_members_not_compared{check=\"states\"} 2\n", "\ndirect appends are on\n",
+               R"("direct_appends":true)", "\nx_direct_appends 1\n", "\nx_commits_contradicted 1\n",
+               "not ready: this replica has committed entries that the cluster has lost"});
 }

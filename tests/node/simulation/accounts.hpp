@@ -28,6 +28,9 @@ struct OldTypes {
     }
 };
 
+/// Its machines have neither next_timer() nor on_timer().
+struct WithoutTimers : OldTypes {};
+
 struct NewTypes {
     struct Deposit {
         std::uint64_t number = 0;
@@ -57,6 +60,7 @@ struct NewTypes {
 /// The state and the rules that all machines share.
 template <class Types>
 struct Account {
+    static constexpr bool has_timers = !std::is_same_v<Types, WithoutTimers>;
     static constexpr bool has_new_types = std::is_same_v<Types, NewTypes>;
 
     CommandNumbers history = {};
@@ -110,8 +114,12 @@ struct InMemory {
     std::uint64_t apply(const Command& command, const NodeApplyContext& context) {
         return account.apply(command, context);
     }
-    std::optional<WallTime> next_timer() const { return account.totals.timer; }
-    void on_timer(const NodeApplyContext& context) { account.on_timer(context); }
+    std::optional<WallTime> next_timer() const requires Account<Types>::has_timers {
+        return account.totals.timer;
+    }
+    void on_timer(const NodeApplyContext& context) requires Account<Types>::has_timers {
+        account.on_timer(context);
+    }
     void on_node_upgrade(const NodeApplyContext&) requires(version > 1) { account.migrate(); }
 
     Account<Types> account = Account<Types>::at_version(version_min);
@@ -132,8 +140,10 @@ class OnDisk {
         store(context, account.history.back());
         return balance;
     }
-    std::optional<WallTime> next_timer() const { return account.totals.timer; }
-    void on_timer(const NodeApplyContext& context) {
+    std::optional<WallTime> next_timer() const requires Account<Types>::has_timers {
+        return account.totals.timer;
+    }
+    void on_timer(const NodeApplyContext& context) requires Account<Types>::has_timers {
         account.on_timer(context);
         store(context, account.history.back());
     }
@@ -186,12 +196,15 @@ Release::Instance make_instance() {
 
 template <class Types, std::uint64_t version_min, std::uint64_t version>
 Release release() {
-    return {version_min, version, Account<Types>::has_new_types,
+    return {version_min,
+            version,
+            Account<Types>::has_new_types,
             [](bool is_on_disk) {
                 return is_on_disk ? make_instance<OnDisk<Types, version_min, version>>()
                                   : make_instance<InMemory<Types, version_min, version>>();
             },
-            [](const Payment& payment) { return node::to_bytes(Types::command_for(payment)); }};
+            [](const Payment& payment) { return node::to_bytes(Types::command_for(payment)); },
+            Account<Types>::has_timers};
 }
 
 }  // namespace accounts

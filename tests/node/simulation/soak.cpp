@@ -1,10 +1,9 @@
 // Runs schedules of the node's simulation until one breaks a law.
 //
-//     node_soak [--options | --load | --upgrades | --stragglers] FIRST_SEED SCHEDULES [SECONDS]
+//     node_soak [KIND] FIRST_SEED SCHEDULES [SECONDS]
 //
-// It ends after so many schedules or seconds. The flags choose a kind from further_schedules.hpp
-// or upgrade_schedules.hpp.
-// Without them, each fourth seed has a second schedule, in which a disk goes back in time.
+// It ends after so many schedules or seconds. KIND is one of the flags in take_kind().
+// Without it, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <ctime>
 #include <iostream>
@@ -25,7 +24,9 @@ static Draw take_kind(int& argc, char**& argv) {
         {"--options", draw_option_schedule},
         {"--load", draw_loaded_schedule},
         {"--upgrades", accounts::draw_upgrade_schedule},
-        {"--stragglers", accounts::draw_straggler_schedule}};
+        {"--stragglers", accounts::draw_straggler_schedule},
+        {"--timer-trials", accounts::draw_timer_trial_schedule},
+        {"--paused-rollouts", accounts::draw_paused_rollout_schedule}};
     const auto kind = kinds.find(argc > 1 ? argv[1] : "");
     if (kind == kinds.end()) return draw_schedule;
     --argc;
@@ -52,7 +53,8 @@ int main(int argc, char** argv) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak [--options | --load | --upgrades | --stragglers] FIRST_SEED "
+        std::cerr << "Usage: node_soak [--options | --load | --upgrades | --stragglers | "
+                     "--timer-trials | --paused-rollouts] FIRST_SEED "
                      "SCHEDULES [SECONDS], with numbers from 1 on\n";
         return 2;
     }

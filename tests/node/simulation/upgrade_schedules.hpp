@@ -77,6 +77,42 @@ inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
     return schedule;
 }
 
+/// The new release adds timers. The first audit lets the cluster record the old release, and no
+/// step begins another cluster. So a member can go back for as long as version 1 is in force.
+inline Schedule draw_timer_trial_schedule(std::uint64_t seed) {
+    Schedule schedule = draw_upgrade_schedule(mix(seed, 7));
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    setup.rollout = {{release<WithoutTimers, 1, 1>(), release<NewTypes, 1, 2>()}, {}, true};
+    setup.rollout->first_releases.assign(setup.initial_members, Rollout::old_release);
+    setup.begins_with_old_program = false;
+    for (Step& step : schedule.steps) {
+        const bool loses_data = step.kind >= Step::wipe && step.kind <= Step::restore;
+        if (loses_data || step.kind == Step::switch_program) step.kind = Step::upgrade_all;
+        if (step.kind == Step::submit) step.kind = Step::submit_with_timers;
+    }
+    schedule.steps.front().kind = Step::audit;
+    return schedule;
+}
+
+/// A rollout pauses while --auto-join replaces members. The first computer keeps the old release,
+/// so the version must never rise.
+inline Schedule draw_paused_rollout_schedule(std::uint64_t seed) {
+    Schedule schedule = draw_schedule(mix(seed, 8));
+    schedule.seed = seed;
+    Setup& setup = schedule.setup;
+    setup.uses_auto_join = setup.uses_init = setup.uses_time = setup.timers_store_position = true;
+    setup.begins_with_old_program = false;
+    if (setup.keeping == Keeping::bytes) setup.keeping = Keeping::streams_off_loop;
+    setup.rollout = {{release<OldTypes, 1, 1>(), release<NewTypes, 1, 2>()}, {}, true};
+    setup.rollout->first_releases.assign(setup.initial_members, Rollout::new_release);
+    setup.rollout->first_releases.front() = Rollout::old_release;
+    Step& replacement = schedule.steps[schedule.steps.size() / 2];
+    replacement.kind = Step::wipe;
+    replacement.who = 1;
+    return schedule;
+}
+
 /// A StragglerRun, and then a few of the usual steps. A quarter of the schedules upgrade only the
 /// library.
 inline Schedule draw_straggler_schedule(std::uint64_t seed) {

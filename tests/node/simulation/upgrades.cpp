@@ -54,6 +54,15 @@ TEST_CASE("upgrades_without_versions_in_memory") { check_upgrades(false, false);
 
 TEST_CASE("upgrades_without_versions_on_disk") { check_upgrades(false, true); }
 
+TEST_CASE("upgrades_that_add_timers") {
+    run_schedules(counter_subject(), from_seed(1, draw_timer_trial_schedule), 30,
+                  {"a rollback that was accepted", "a raised version"});
+}
+
+TEST_CASE("upgrades_beside_auto_join") {
+    run_schedules(counter_subject(), from_seed(1, draw_paused_rollout_schedule), 30);
+}
+
 TEST_CASE("upgrades_with_a_straggler") {
     Situations situations{"a straggler in a joint configuration"};
     for (const char* part : {"is a founder", "is a joined voter", "has replaced a founder",

@@ -144,3 +144,19 @@ TEST_CASE("replica_file_keeps_a_lost_acknowledgement_when_it_learns_its_identity
     directory.storage->save_identity("ours");
     CHECK(directory.open().forgotten().has_value());
 }
+
+TEST_CASE("replica_file_keeps_a_contradiction_until_a_recovery") {
+    Directory directory;
+    directory.open().save_identity("ours");
+    directory.storage->save_contradiction({{2}, {36}});
+    for (int starts = 0; starts < 3; ++starts) {
+        CHECK(directory.open().contradiction().value().committed.value == 36);
+        CHECK(bytes_at(directory.process.volume, "/data/replica")
+                  .starts_with("little_raft replica 4\n"));
+        directory.storage->save_session(static_cast<std::uint64_t>(starts) + 1);
+    }
+    directory.storage->expect_identity("recovered");
+    CHECK(directory.open().contradiction().has_value());
+    directory.storage->save_identity("recovered");
+    CHECK_FALSE(directory.open().contradiction().has_value());
+}

@@ -382,19 +382,21 @@ TEST_CASE("segments_in_a_spare_file_tell_old_batches_from_torn_and_damaged_ones"
 }
 
 // A torn write may ruin the blocks that it touches.
-TEST_CASE("segments_rewrite_only_an_unsealed_last_batch_at_a_start") {
-    for (const bool is_sealed : {false, true}) {
+TEST_CASE("segments_rewrite_at_a_start_only_a_last_batch_that_the_disk_lacks") {
+    for (const bool is_on_disk : {false, true}) {
         DataProcess process;
         BlockLog log(8);
         for (const char* text : {"a", "b", "c"}) log.append(text);
-        if (is_sealed) log.segments.seal();
+        const auto segment = process.volume.find("/data/raft.2");
+        if (!is_on_disk) segment->durable.resize(2 * log_block);  // As after a sync that failed.
         std::string written;
-        before_operation(process.volume, 2, [&] {
-            for (const auto& change : process.volume.find("/data/raft.2")->unsynced)
+        before_operation(process.volume, 3, [&] {
+            for (const auto& change : segment->unsynced)
                 if (change.bytes)
                     written += fmt::format("{} at {}", change.bytes->size(), change.offset);
         });
         CHECK(TextLog(8 * log_block).found.size() == 3);
-        CHECK(written == (is_sealed ? "" : "128 at 256"));
+        CHECK(written == (is_on_disk ? "" : "128 at 256"));
+        CHECK(segment->is_durable());
     }
 }

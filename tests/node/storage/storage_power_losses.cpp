@@ -180,6 +180,30 @@ TEST_CASE("power_loss_takes_nothing_that_a_start_has_read") {
         }
 }
 
+TEST_CASE("power_loss_during_a_start_after_a_kill_tears_no_acknowledged_batch") {
+    for (const bool has_second_format : {false, true})
+        for (std::uint64_t operation = 1; operation <= 8; ++operation)
+            for (int draw = 0; draw < 10; ++draw) {
+                CAPTURE(operation);
+                WatchedLog site(8 * log_block);
+                site.open();
+                if (has_second_format) site.log->segments.use_second_format();
+                site.append(large);
+                site.append(large);
+                site.log.reset();
+                Random random(static_cast<std::uint64_t>(draw));
+                Volume& volume = site.process.volume;
+                before_operation(volume, operation, [&] {
+                    volume.lose_power(random);
+                    throw DiskError("the power has failed");
+                });
+                disk_error_of([&] { site.open(); });
+                volume.faults = {};
+                site.open();
+                CHECK(site.log->found == site.written);
+            }
+}
+
 TEST_CASE("power_loss_during_a_first_start_leaves_a_directory_that_opens") {
     SimulatedProcess process;
     StorageOptions options = options_of_data();

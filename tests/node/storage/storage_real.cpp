@@ -184,9 +184,10 @@ bool has_direct_writes(const std::string& directory) {
     works = works && ::pwritev2(fd, &range, 1, 0, RWF_DSYNC | RWF_NOWAIT) > 0;
     ::close(fd);
     unsigned long context = 0;
-    constexpr int tmpfs = 0x01021994;
+    constexpr int ext4 = 0xef53, xfs = 0x58465342;
     struct statfs system {};
-    works = works && ::statfs(directory.c_str(), &system) == 0 && system.f_type != tmpfs;
+    works = works && ::statfs(directory.c_str(), &system) == 0 &&
+            (system.f_type == ext4 || system.f_type == xfs);
     works = works && ::syscall(SYS_io_setup, 1L, &context) == 0;
     if (works) ::syscall(SYS_io_destroy, context);
     works = works && node::detail::MappedPage(File(directory + "/probe", O_RDWR)).is_usable();
@@ -530,6 +531,7 @@ TEST_CASE("log_appends_directly_where_the_system_can") {
         const auto& writer = log.storage.enable_direct_appends();
         warm_up(log);
         CHECK((log.storage.figures().direct_appends > 0 || !is_available));
+        CHECK((log.storage.uses_direct_appends() || !is_available));
         // The end of a write is announced, and a stop waits for a write that is under way.
         pollfd event{writer.event_descriptor(), POLLIN, 0};
         CHECK((::poll(&event, 1, 0) == 1 || !is_available));
@@ -605,7 +607,7 @@ TEST_CASE("log_falls_back_on_its_thread") {
     const std::pair<std::uint32_t, std::uint32_t> refusals[] = {
         {SYS_io_setup, ENOSYS},  {SYS_io_setup, EAGAIN},    {SYS_io_submit, EPERM},
         {SYS_io_submit, EAGAIN}, {SYS_io_getevents, EPERM}, {SYS_eventfd2, EMFILE},
-        {SYS_madvise, EINVAL}};
+        {SYS_madvise, EINVAL},   {SYS_fstatfs, ENOSYS}};
     for (const auto& refusal : refusals) {
         ScratchOnDisk scratch;
         std::thread([&] {
@@ -614,6 +616,7 @@ TEST_CASE("log_falls_back_on_its_thread") {
             log.storage.enable_direct_appends();
             CHECK_NOTHROW(warm_up(log));
             CHECK((log.storage.figures().direct_appends == 0 || !is_forbidden));
+            CHECK((!log.storage.uses_direct_appends() || !is_forbidden));
         }).join();
         CHECK(Log(scratch.path).last == 40);
     }

@@ -204,7 +204,8 @@ TEST_CASE("peers_hear_each_part_of_an_introduction") {
     CHECK(heard().program.has_value());
     peers[1].require_cluster_version(2);
     CHECK(heard().version_min == 2);
-    peers[1].remind({2}, {{3}, {4}, {4}});
+    peers[1].acknowledged_by = [](ReplicaId) { return Acknowledgement{{3}, {4}, {4}}; };
+    peers[1].register_lost_disk({2});
     CHECK(heard().you_acknowledged.has_value());
     peers[2].introduce({.question = 6});
     const Introduction before = heard();

@@ -205,7 +205,10 @@ TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
     FirstReplica one;
     FarEnd &second = one.outgoing(2), &third = one.outgoing(3);
     for (const std::uint64_t index : {4u, 5u}) {
-        one.transport.remind({2}, {{3}, {index}, {2}});
+        one.transport.acknowledged_by = [index](ReplicaId id) {
+            return id.value == 2 ? std::optional(Acknowledgement{{3}, {index}, {2}}) : std::nullopt;
+        };
+        one.transport.register_lost_disk({2});
         CHECK(told_on(one, second).you_acknowledged.value().index.value == index);
         CHECK(one.sent_on(third).empty());
     }
@@ -316,10 +319,7 @@ TEST_CASE("transport_remembers_a_lost_disk_until_that_replica_says_otherwise") {
     one.transport.send_note({2}, "back");
     CHECK(one.sent_on(out) == Texts{"note back"});
 
-    ReplicaId reported;
-    one.transport.on_lost_disk = [&](ReplicaId id) { reported = id; };
     one.transport.register_lost_disk({3});
-    CHECK(reported.value == 3);
     CHECK(one.log.count("replica 3 no longer has") == 1);
 }
 

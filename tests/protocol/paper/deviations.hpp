@@ -576,13 +576,24 @@ TEST_CASE("Deviates: an append before what is committed is a success, with the c
     node.poll({node.from(2, 2, append(6, 1, {}, 6))});
     // Of its log's past, of what its snapshot took, with entries, and past the end of its log.
     for (const AppendEntries& request :
-         {append(5, 1, {}), append(2, 1, {1, 1}), append(0, 0, {1, 1, 1, 1, 1, 1}),
+         {append(5, 1, {1}), append(2, 1, {1, 1}), append(0, 0, {1, 1, 1, 1, 1, 1}),
           append(3, 1, {1, 1, 1, 2, 2})}) {
         auto answer = ask_append(node, 2, 2, request);
         CHECK(answer.body.success);
         CHECK(answer.body.match_index == Index{6});
         CHECK(commit_of(node) == 6);
         CHECK(log_of(node) == Numbers{1, 1});
+    }
+}
+
+// A leader whose log ends before this commit index would drop a greater acknowledgement.
+TEST_CASE("Deviates: a heartbeat before what is committed is acknowledged as far as it reaches") {
+    Node node = with_snapshot(4, {1, 1}, 2);
+    node.poll({node.from(2, 2, append(6, 1, {}, 6))});
+    for (const std::uint64_t index : {2u, 5u}) {
+        auto answer = ask_append(node, 2, 2, append(index, 1, {}));
+        CHECK(answer.body.success);
+        CHECK(answer.body.match_index == Index{index});
     }
 }
 

@@ -27,7 +27,7 @@ jobs:
 
       - name: Keep the timeline of a failure
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: timelines
           path: ${{ env.LITTLE_RAFT_TIMELINE_DIR }}

@@ -107,7 +107,7 @@ TEST_CASE("member_types_do_not_matter_to_a_program_without_a_shape") {
     site.types.on({2}, {shape_with<Earlier>(false), /*wants_reply=*/true});
     CHECK(site.advance() == "");
     CHECK(!site.gate.is_active());
-    CHECK(!site.guard.has_member_without_timers);
+    CHECK(!site.guard.holds_timers);
 }
 
 TEST_CASE("member_types_keep_out_what_a_member_cannot_read") {
@@ -200,18 +200,31 @@ TEST_CASE("member_types_tell_the_gate_whether_the_log_checks_versions") {
 TEST_CASE("member_types_hold_timers_for_a_member_that_has_none") {
     Typed site;
     site.hear<Earlier>(3);
-    CHECK(!site.guard.has_member_without_timers);
+    CHECK(!site.guard.holds_timers);
     site.types.on({3}, {});  // Its types are unknown.
-    CHECK(!site.guard.has_member_without_timers);
+    CHECK(!site.guard.holds_timers);
     for (int round = 1; round <= 2; ++round) {
         site.types.on({2}, {shape_with<Present>(/*has_timers=*/false)});
         site.hear<Later>(3);
-        CHECK(site.guard.has_member_without_timers);
+        CHECK(site.guard.holds_timers);
         CHECK(site.replica.log.count("replica 2 has no on_timer") == round);
         site.hear<Present>(2);
         site.hear<Present>(3);
-        CHECK(!site.guard.has_member_without_timers);
+        CHECK(!site.guard.holds_timers);
     }
+}
+
+TEST_CASE("member_types_hold_timers_while_a_version_without_timers_is_in_force") {
+    Typed site(version_of_programs, [](Service& service) { service.version_max = 2; });
+    site.advance();
+    CHECK(!site.guard.holds_timers);  // Nothing says that the earlier program had none.
+    site.cluster.shape_in_force = shape_with<Present>(/*has_timers=*/false);
+    site.advance();
+    CHECK(site.guard.holds_timers);
+    CHECK(site.replica.log.count("the program of version 1 has no on_timer") == 1);
+    site.cluster.node_version = 2;
+    site.advance();
+    CHECK(!site.guard.holds_timers);
 }
 
 TEST_CASE("member_types_do_not_warn_a_program_that_has_no_timers_itself") {

@@ -1,6 +1,7 @@
 // How replicas compare their answers, which alarms they raise, and how they store those.
 #include "little_raft/node/engine/checks/divergence.hpp"
 
+#include "little_raft/node/engine/checks/comparison_gaps.hpp"
 #include "little_raft/node/engine/checks/divergence_file.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
@@ -23,13 +24,97 @@ struct Answering {
     Status status = status_with_leader(2);
     Time now = Time(1h);
     AnswerHistory history;
+    MachineShape shape;
+    SharedAnswers shared{shape};
     Divergences divergences{{1}, {}};
     std::string sent;
     AnswerComparison comparison{
-        history, {}, status, divergences, [this](ReplicaId to, const AnswerReport& report) {
+        history, shared, {}, status, divergences, [this](ReplicaId to, const AnswerReport& report) {
             sent += fmt::format("{}:{}-{}={} ", to.value, report.after.value, report.last.value,
                                 report.digest);
         }};
+};
+
+struct Balance {
+    int balance = 0;
+};
+struct BalanceAndCount {
+    long balance = 0;
+    int count = 0;
+};
+
+template <class Result>
+MachineShape answering_with() {
+    MachineShape shape;
+    shape.answer = ShapeBuilder::type_of<Result>();
+    shape.state_id = shape.answer_id = identify_type(shape.answer);
+    return shape;
+}
+
+/// One of two replicas, whose programs may differ. Replica 2 leads.
+struct Peer {
+    Peer(std::uint64_t id, MachineShape its_shape) : shape(std::move(its_shape)) {
+        view.establish({{voter(1), voter(2)}});
+        status.id = {id};
+    }
+    void apply(const auto& result) {
+        ++status.last_applied;
+        shared.begin_entry(status.last_applied);
+        shared.add({to_bytes(result)});
+        shared.end_entry(status.last_applied);
+        history.add(status.last_applied, Digest().add(result).value());
+    }
+    void advance() {
+        comparison.advance(now += 1s, view);
+        gaps.advance(view, connects);
+    }
+    void hear(const AnswerReport& report) {
+        comparison.on(other->status.id, report);
+        gaps.on(other->status.id, report);
+    }
+
+    MachineShape shape;
+    const Service service{.apply = {},
+                          .save = {},
+                          .load = {},
+                          .digest_state = [] { return StateDigest{}; },
+                          .program = shape.state_id,
+                          .answer_type = shape.answer_id,
+                          .state_type = shape.state_id};
+    Peer* other = nullptr;
+    ScriptedView view;
+    Status status = status_with_leader(2);
+    Time now = Time(1h);
+    std::uint64_t connects = 0;
+    RecordedLog log;
+    AnswerHistory history;
+    SharedAnswers shared{shape};
+    Divergences alarms{{1}, {}};
+    AnswerComparison comparison{
+        history, shared, service,
+        status,  alarms, [this](ReplicaId, const AnswerReport& sent) { other->hear(sent); }};
+    ComparisonGaps gaps{{1}, service, shared, log.logger()};
+};
+
+struct TwoPrograms {
+    TwoPrograms(MachineShape first, MachineShape second)
+        : one(1, std::move(first)), two(2, std::move(second)) {
+        one.other = &two;
+        two.other = &one;
+    }
+    void announce_shapes() {
+        one.shared.set_members({{{2}, two.shape}});
+        two.shared.set_members({{{1}, one.shape}});
+    }
+    /// Returns how many of the two have an alarm afterwards.
+    std::size_t answer(const auto& of_one, const auto& of_two) {
+        one.apply(of_one);
+        two.apply(of_two);
+        for (Peer* each : {&one, &two, &one}) each->advance();
+        return one.alarms.all().size() + two.alarms.all().size();
+    }
+
+    Peer one, two;
 };
 
 struct Alarmed : SimulatedProcess {
@@ -137,9 +222,12 @@ TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
     AnswerHistory history;
     Divergences alarms({1}, {});
     std::string sent;
-    AnswerComparison comparison(history, {}, status, alarms, [&](ReplicaId to, auto& report) {
-        sent += fmt::format("{}:{}-{} ", to.value, report.after.value, report.last.value);
-    });
+    const MachineShape shape;
+    const SharedAnswers shared(shape);
+    AnswerComparison comparison(
+        history, shared, {}, status, alarms, [&](ReplicaId to, auto& report) {
+            sent += fmt::format("{}:{}-{} ", to.value, report.after.value, report.last.value);
+        });
     const auto advance_to = [&](std::uint64_t index) {
         history.add(status.last_applied = {index}, 1);
         comparison.advance(Time(1h), view);
@@ -156,4 +244,38 @@ TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
     CHECK(advance_to(11 + AnswerHistory::entries_max / 8) ==
           fmt::format("2:10-{} ", 11 + AnswerHistory::entries_max / 8));
     CHECK(advance_to(12 + AnswerHistory::entries_max / 8) == "");
+}
+
+TEST_CASE("answers_of_different_types_are_compared_on_what_both_have") {
+    TwoPrograms pair(answering_with<Balance>(), answering_with<BalanceAndCount>());
+    pair.announce_shapes();
+    CHECK(pair.answer(Balance{100}, BalanceAndCount{100, 7}) == 0);
+    pair.announce_shapes();
+    CHECK(pair.answer(Balance{200}, BalanceAndCount{199, 8}) == 2);
+    CHECK(pair.one.log.count("answers cannot be compared") == 0);
+    CHECK(pair.one.log.count("states cannot be compared with replica 2") == 1);
+}
+
+TEST_CASE("answers_before_a_type_was_known_raise_no_alarm") {
+    TwoPrograms pair(answering_with<Balance>(), answering_with<BalanceAndCount>());
+    pair.two.shared.set_members({{{1}, pair.one.shape}});
+    CHECK(pair.answer(Balance{1}, BalanceAndCount{1, 7}) == 0);
+    pair.announce_shapes();
+    CHECK(pair.answer(Balance{2}, BalanceAndCount{2, 8}) == 0);
+    CHECK(pair.answer(Balance{3}, BalanceAndCount{4, 9}) == 2);
+}
+
+TEST_CASE("answers_that_cannot_be_compared_are_shown_while_that_lasts") {
+    TwoPrograms pair(answering_with<int>(), answering_with<std::string>());
+    SUBCASE("the member has announced its types") { pair.announce_shapes(); }
+    SUBCASE("the member has an earlier library") {}
+    for (int entries = 0; entries < 2; ++entries) CHECK(pair.answer(1, std::string("1")) == 0);
+    REQUIRE(pair.one.gaps.all().size() == 2);
+    CHECK(pair.one.gaps.all()[0].others == std::vector{ReplicaId{2}});
+    CHECK(pair.one.log.count("answers cannot be compared with replica 2") == 1);
+
+    ++pair.one.connects;
+    pair.one.shared.set_members({});
+    pair.one.advance();
+    CHECK(pair.one.gaps.all().empty());
 }

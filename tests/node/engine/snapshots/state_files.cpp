@@ -226,6 +226,25 @@ TEST_CASE("stored_database_keeps_only_the_checkpoint_of_its_last_snapshot") {
     CHECK(read_file(kept + "/text") == "ab");
 }
 
+TEST_CASE("stored_database_loses_an_old_checkpoint_when_its_last_reader_has_ended") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.start_cluster("a");
+    replica->save();
+    auto being_sent = replica->storage.open_snapshot();
+    replica.apply("b");
+    replica->save();
+    const auto checkpoints_later = [&] {
+        replica->jobs.maybe_remove_checkpoints();
+        replica->run_for(1s);
+        return replica.checkpoints();
+    };
+    CHECK(checkpoints_later() == 2);
+    being_sent.reset();
+    CHECK(checkpoints_later() == 1);
+    CHECK(read_file(replica.last_checkpoint + "/text") == "ab");
+}
+
 TEST_CASE("stored_database_is_given_back_as_soon_as_its_checkpoint_is_made") {
     Databases two;
     OnDisk& replica = two.leader;

@@ -89,11 +89,15 @@ struct Guarded {
     }
 
     Service service;
-    TypeGuard guard{service};
+    RecordedLog log;
+    TypeGuard guard{service, log.logger()};
 };
 
 struct Pair {
     int first = 0, second = 0;
+};
+struct Triple {
+    int first = 0, second = 0, third = 0;
 };
 struct Single {
     int first = 0;
@@ -171,6 +175,46 @@ TEST_CASE("stored_types_accept_a_change_only_for_the_data_so_far") {
     CHECK(site.start(shape_with(textual)) == "");
     CHECK(!site.history.accepts_snapshots);
     CHECK(site.history.accepted_up_to == 1);
+}
+
+TEST_CASE("stored_types_advise_no_flag_against_a_misreading_and_log_its_use") {
+    Directory site;
+    site.start(shape_with(narrow));
+    site.append();
+    const std::string refusal = site.start(shape_with(textual));
+    CHECK(contains(refusal, "append a new field"));
+    CHECK(!contains(refusal, "--accept-changed-types"));
+    CHECK(site.start(shape_with(textual), true) == "");
+    CHECK(site.log.count("may be misread because of --accept-changed-types: the command was") == 1);
+}
+
+TEST_CASE("stored_types_accept_the_snapshots_of_the_process_with_the_flag_and_no_later_data") {
+    Directory site;
+    const std::string program = shape_with(narrow);
+    site.start(program, true);
+    site.append();
+    site.append();
+    site.save_snapshot();
+    site.append();
+    for (int starts = 0; starts < 3; ++starts) {
+        CHECK(site.start(program) == "");
+        CHECK(site.history.accepted_up_to == 2);
+        CHECK(!site.history.accepts_snapshots);
+        site.append();
+        site.save_snapshot();
+    }
+}
+
+TEST_CASE("stored_types_accept_nothing_for_a_program_that_drops_more") {
+    Directory site;
+    site.start(shape_with(described<Triple>()));
+    site.append();
+    site.start(shape_with(described<Pair>()), true);
+    REQUIRE(site.history.commands.size() == 1);  // So that the loss can be logged.
+    site.start(shape_with(described<Pair>(), wide));
+    CHECK(site.history.accepted_up_to == 1);
+    site.start(shape_with(described<Single>(), wide));
+    CHECK(site.history.accepted_up_to == 0);
 }
 
 TEST_CASE("stored_types_of_a_backup_are_checked_at_a_restore") {
@@ -269,6 +313,54 @@ TEST_CASE("type_guard_checks_a_snapshot_against_the_type_that_may_have_written_i
     CHECK(!site.refuses_snapshot("", 3, false));
     CHECK(!site.refuses_snapshot(site.guard.describe_snapshot(), 3, true));
     CHECK(!Guarded({.accepts_snapshots = true}).refuses_snapshot(of_wide, 3, false));
+}
+
+TEST_CASE("type_guard_logs_each_field_that_the_flag_lets_it_drop") {
+    const Service service{
+        .apply = {},
+        .save = {},
+        .load = {},
+        .shape = shape_with(described<Single>(), described<Single>()),
+        .type_history = {.commands = {{described<Triple>(), 5}}, .accepted_up_to = 5}};
+    RecordedLog log;
+    TypeGuard guard(service, log.logger());
+    guard.begin_entry({1});
+    for (const Triple& command : {Triple{1, 0, 0}, Triple{1, 2, 0}, Triple{1, 2, 3}})
+        guard.on_command(to_bytes(command), false);
+    const std::string state = to_bytes(Triple{1, 2, 3});
+    const auto check = guard.on_snapshot(to_bytes(SnapshotTypes{described<Triple>()}), {5}, true);
+    guard.log_losses_of_snapshot(check([&](const std::function<void(StreamReader&)>& use) {
+        StreamReader in(state);
+        use(in);
+    }));
+    for (const char* loss : {"a command holds member 2", "a command holds member 3",
+                             "the snapshot holds member 2", "the snapshot holds member 3"})
+        CHECK_MESSAGE(log.count(loss) == 1, loss);
+}
+
+TEST_CASE("kept_answers_of_another_type_are_not_read") {
+    const auto answering = [](const DescribedType& type) -> ScriptedSetup {
+        return {.adapt = [type](Service& made) {
+            made.shape = to_bytes(MachineShape{{}, {}, {}, {}, false, type, identify_type(type)});
+        }};
+    };
+    ScriptedState writer(answering(described<int>()));
+    writer.begin_cluster();
+    writer.submit({{to_bytes(100), Conditions{"key"}}, {to_bytes(100)}});
+    for (const bool has_same_sign : {true, false}) {
+        ScriptedState reader(answering(has_same_sign ? described<long>() : described<unsigned>()));
+        reader.state.load_own(writer.state.save_own());
+        // The session repeats the answers of a batch, and the table those of a key.
+        reader.submit({});
+        Answers kept = reader.answers;
+        reader.submit({{"", Conditions{"key"}}});
+        kept.push_back(reader.answers.at(0));
+        REQUIRE(kept.size() == 3);
+        for (const Answer& answer : kept) {
+            REQUIRE(answer.signature != 0);
+            CHECK(reader.state.runner().can_read(answer) == has_same_sign);
+        }
+    }
 }
 
 TEST_CASE("malformed_shape_of_a_member_counts_as_unknown") {

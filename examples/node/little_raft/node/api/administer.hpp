@@ -24,6 +24,7 @@ inline std::string to_string(const NodeStatus& status) {
     if (status.membership.members.empty()) text += " none";
     if (status.node_version > 1) text += fmt::format(", version {}", status.node_version);
     if (status.lost_disk) text += ", disk lost";
+    if (status.is_contradicted) text += ", has commits that the cluster has lost";
     if (status.stopped) text += ", stopped " + status.fault;
     return text;
 }

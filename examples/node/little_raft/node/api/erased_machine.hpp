@@ -196,6 +196,7 @@ void add_state_digest(Service& service, const M& machine) {
             return StateDigest{digest.value(), digest.is_partial};
         };
         service.digests_off_loop = true;
+        service.digests_fields = true;
     }
 }
 
@@ -238,14 +239,14 @@ void add_types(Service& service, const DescribedType& state) {
     const DescribedType command = ShapeBuilder::type_of<typename M::Command>();
     DescribedType answer;
     if constexpr (!std::is_void_v<AnswerOf<M>>) answer = ShapeBuilder::type_of<AnswerOf<M>>();
-    const MachineShape shape{command.shape, state.shape, command.details, state.details,
-                             HasTimers<M>};
-    service.shape = node::to_bytes(shape);
+    MachineShape shape{command.shape, state.shape,  command.details,
+                       state.details, HasTimers<M>, answer};
     service.program = identify_program<M>(shape, answer.shape);
-    service.answer_type = identify_type(answer);
+    service.answer_type = shape.answer_id = identify_type(answer);
     // Another version may compute node_digest() in another way.
     const std::uint64_t of_digest = HasOwnDigest<M> ? service.version_max : identify_type(state);
-    service.state_type = Digest().add(service.program).add(of_digest).value() | 1;
+    service.state_type = shape.state_id = Digest().add(service.program).add(of_digest).value() | 1;
+    service.shape = node::to_bytes(shape);
 }
 
 inline void add_bytes_from_streams(Service& service) {

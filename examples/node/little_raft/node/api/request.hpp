@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "../util/comparison_gap.hpp"
 #include "../util/limits.hpp"
 #include "../util/unique_function.hpp"
 #include "service.hpp"
@@ -59,8 +60,9 @@ struct NodeMemberVersion {
 struct NodeStatus {
     Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
     Membership membership;
-    std::string identity;     ///< The cluster's, in hex. Empty until it is known.
-    bool takes_part = false;  ///< False before a cluster begins, and after a lost disk.
+    std::string identity;  ///< The cluster's, in hex. Empty until it is known.
+    /// False before a cluster begins, after a lost disk, and if it is contradicted.
+    bool takes_part = false;
     bool lost_disk = false;
     bool stopped = false;
     std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
@@ -76,6 +78,13 @@ struct NodeStatus {
     /// The version of the machine that is in force, by the entries that this replica has applied.
     std::uint64_t node_version = node::detail::first_node_version;
     std::vector<NodeMemberVersion> member_versions = {};
+    /// The cluster has lost entries that this replica knows as committed. It takes no part, and its
+    /// directory may have the only copy.
+    bool is_contradicted = false;
+    /// Whether the loop submits small batches of the log itself, without the disk thread.
+    bool uses_direct_appends = false;
+    /// Where a divergence would not be found.
+    std::vector<NodeComparisonGap> comparison_gaps = {};
 };
 
 namespace node {

@@ -27,6 +27,9 @@ struct Answer {
         version_is_too_low
     } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.
+    /// Of an answer that another program may come to read; see detail::AnswerSignature. 0: none, as
+    /// from version 0.3.0.
+    std::uint32_t signature = 0;
 };
 
 /// Returns the bytes of a state as it was when this was made. Called once, in any thread.
@@ -95,6 +98,7 @@ struct Service {
     /// Of an on-disk machine. `apply` adds each command to it.
     std::shared_ptr<detail::TypeUsage> command_usage = {};
     detail::TypeHistory type_history = {};  ///< The engine sets it.
+    bool digests_fields = false;  ///< digest_state is the node's own, and not node_digest().
 
     detail::ProgramVersions versions(std::uint64_t hold = 0) const {
         return {version_min, version_max, hold};

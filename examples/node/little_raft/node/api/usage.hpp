@@ -29,7 +29,7 @@ inline constexpr const char* usage = R"(
                               With 10000, a large state also waits until the log has a quarter of
                               its size, and an on-disk machine waits for --log-bytes-max alone
   --log-bytes-max N           so much log causes a snapshot, too (67108864)
-  --accept-changed-types      open data that this program's types may misread or partly drop
+  --accept-changed-types      drop the stored fields that this program's types lack
   --cluster-version-max N     hold the cluster at this version, so that you can go back
   --hold-version N            hold the state machine at this version, so that you can go back
   --http [IP:]PORT            status page, /metrics, /live and /ready, if the program has them

@@ -6,8 +6,11 @@
 // of the members.
 //
 // The request is a handshake for whoever listens, and the reply its refusal. It is repeated about
-// once a second until the replica votes, and each time the leader takes the next step: it removes
-// the predecessor, adds a learner, or makes that a voter. Each step needs a majority.
+// once a second until the replica votes, and each time the leader takes the next step: it adds a
+// learner, or makes that a voter. Each step needs a majority.
+//
+// The change that adds the learner also removes its predecessor. Between two changes, the other
+// members could raise a version that the successor's program lacks.
 //
 // Safety: a follower names the leader, and passes nothing on. So a request is never older than a
 // handshake, and cannot remove the successor of the replica that sent it.
@@ -117,14 +120,15 @@ class JoinResponder {
     /// Returns the reply, which has the outcome of a change only if that comes at once.
     std::string on_request(ReplicaId id, const auto& address, Time now) {
         if (status_.leader != status_.id) return describe_leader();
-        if (!transport_.find_member(id)) {
-            if (machine_.was_member(id)) return refusal_of_removed(id.value);
+        const Member* own = transport_.find_member(id);
+        if (!own && machine_.was_member(id)) return refusal_of_removed(id.value);
+        // A change that waits for a majority adds its learners first.
+        if (!own || own->learner)
             for (const auto& [other, its] : transport_.members())
-                if (other != id && has_address(other, address)) return replace(other, id, now);
-        }
+                if (other != id && has_address(other, address))
+                    return replace(other, {id, address.text(), /*learner=*/true}, now);
         // Liveness: each addition that it began again would keep all others out until its timeout.
-        if (const Member* own = transport_.find_member(id);
-            own && own->learner && is_silent(id, now))
+        if (own && own->learner && is_silent(id, now))
             return "the leader gets no response at " + own->address + "; is that address right?";
         const auto reply = std::make_shared<std::string>("this replica is being added");
         changes_.add(id, address, false, now,
@@ -146,18 +150,21 @@ class JoinResponder {
         return std::string(leader_hint) + leader->second.text();
     }
 
-    std::string replace(ReplicaId old, ReplicaId successor, Time now) {
+    std::string replace(ReplicaId old, const Member& successor, Time now) {
         if (!is_silent(old, now))
             return fmt::format("replica {} has this address, and stays as long as it responds",
                                old.value);
         const auto reply = std::make_shared<std::string>(
             fmt::format("replica {}, which had this address, is being removed", old.value));
-        changes_.remove(old, now, [=, log = transport_.logger()](const Outcome& outcome) {
+        const auto ended = [=, log = transport_.logger()](const Outcome& outcome) {
             *reply = outcome.why + outcome.obstacle;
             if (outcome.kind == Outcome::done)
                 log.warn("replica {} was removed: it was silent, and replica {} has its address",
-                         old.value, successor.value);
-        });
+                         old.value, successor.id.value);
+        };
+        const bool adds = !transport_.find_member(successor.id) &&
+                          transport_.membership().members.size() < members_max;
+        changes_.remove(old, now, ended, adds ? std::optional(successor) : std::nullopt);
         return *reply;
     }
 

@@ -107,7 +107,7 @@ class Driver {
 
     /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
     Time now() const { return Env::now() + skipped_; }
-    bool takes_part() const { return bootstrap_.takes_part() && !rollback_.has_rolled_back(); }
+    bool takes_part() const { return bootstrap_.takes_part() && !rollback_.keeps_replica_out(); }
     bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
 
@@ -134,18 +134,22 @@ class Driver {
         woken_ = false;
         const Time began = now();
         rollback_.advance();
-        const bool polls = !rollback_.has_rolled_back() && bootstrap_.advance(began);
+        const bool polls = !rollback_.keeps_replica_out() && bootstrap_.advance(began);
         program_.before_poll(began);
         health_.watch_sync(storage_.waited(), log_);
         if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) give_way();
         if (health_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
-        Time due = polls ? poll() : stand_aside();
+        Time due = began + recheck_after;
+        if (!polls)
+            stand_aside();
+        else if (!rollback_.awaits_reminders(began))
+            due = poll();
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
         if (placement_.is_due(began) && place_leader()) due = began;
-        rollback_.has_rolled_back() ? connections().ask_to_join({}) : join_requester_.advance();
+        rollback_.keeps_replica_out() ? connections().ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
         due = std::min(due, program_.after_poll(now()));
@@ -184,6 +188,9 @@ class Driver {
     }
 
  private:
+    /// While the replica is not polled.
+    static constexpr std::chrono::milliseconds recheck_after{20};
+
     static const Start& start_of(const Storage& storage) {
         storage.refuse_unfinished_restore();
         storage.refuse_missing_snapshot();
@@ -221,6 +228,7 @@ class Driver {
             const Time due = replica_.poll(at);
             polled_at_ = at;
             rollback_.after_poll();
+            if (rollback_.keeps_replica_out()) return at;
             // The snapshot begins before further messages arrive, and so at the entry that is due.
             if (maybe_request_snapshot(at)) continue;
             if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
@@ -245,13 +253,12 @@ class Driver {
     }
 
     /// While this replica takes no part, it promises nothing.
-    Time stand_aside() {
+    void stand_aside() {
         connections().receive_messages();
         // A founder that waits for the others again must keep term 0, which shows that it has no
         // log.
-        if (rollback_.has_rolled_back() && (status().leader || status().role != Role::follower))
+        if (rollback_.keeps_replica_out() && (status().leader || status().role != Role::follower))
             leave_role();
-        return now() + std::chrono::milliseconds(20);
     }
 
     /// For a replica that has taken part until now. Its clock stands, so that it starts no
@@ -378,7 +385,7 @@ class Driver {
     /// True: it is time to end.
     bool go_on_stopping() {
         const bool is_late = now() >= *stop_asked_ + 2 * options_.raft.election_timeout_range.max;
-        if (is_late || !view().has_majority() || rollback_.has_rolled_back()) return true;
+        if (is_late || !view().has_majority() || rollback_.keeps_replica_out()) return true;
         if (leads()) hands_over_ = hand_over(*stop_asked_);
         // The successor may still need this replica's vote.
         return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
@@ -431,6 +438,7 @@ class Driver {
          options_.members_option, options_.test_hooks.is_new},
         status()};
     RollbackGuard<Transport, Storage> rollback_{transport_, storage_, status(),
+                                                options_.raft.election_timeout_range.min,
                                                 replacement_commands()};
     Administration<View, Machine> administration_{transport_,
                                                   machine_,

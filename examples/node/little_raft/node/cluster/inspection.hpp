@@ -102,6 +102,11 @@ class Inspection {
         return known.empty() ? "none" : to_hex(known);
     }
     std::string describe_rollback() const {
+        if (origin_.contradiction)
+            return fmt::format(
+                "keep this directory: it has committed entries up to {} that leader {} lacked, and "
+                "takes no part\n",
+                origin_.contradiction->committed.value, origin_.contradiction->leader.value);
         if (!origin_.forgotten) return {};
         return fmt::format(
             "went back in time: it had acknowledged entry {} in term {}, and takes no part\n",

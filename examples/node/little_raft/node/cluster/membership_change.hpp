@@ -37,15 +37,22 @@ class MembershipChange {
 
     bool is_idle() const { return !change_; }
 
-    /// Both are called on a leader.
+    /// These two are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
         auto step = view_.find_member(id) ? Change::catching_up : Change::as_learner;
         begin({step, id, address.text(), learner, now + patience_, std::move(ended)},
               refuse_addition(id, address, learner));
     }
-    void remove(ReplicaId id, Time now, OnOutcome ended) {
+    /// The same change adds the successor, if there is one.
+    void remove(ReplicaId id, Time now, OnOutcome ended, std::optional<Member> successor = {}) {
         if (is_slow_to_catch_up(now)) suspended_ = std::exchange(change_, std::nullopt);
-        begin({Change::removal, id, {}, false, now + patience_, std::move(ended)},
+        begin({Change::removal,
+               id,
+               {},
+               false,
+               now + patience_,
+               std::move(ended),
+               std::move(successor)},
               refuse_removal(id));
         if (!change_) change_ = std::exchange(suspended_, std::nullopt);
     }
@@ -84,10 +91,11 @@ class MembershipChange {
         bool learner;         // ... as that and no more.
         Time deadline;
         OnOutcome ended;
-        bool asked = false;       // The library has it,
-        bool committed = false;   // ... and will make it.
-        Index round_target = {};  // While it catches up: what was committed
-        Time round_began = {};    // ... at this time.
+        std::optional<Member> successor = {};  // Of one that is removed.
+        bool asked = false;                    // The library has it,
+        bool committed = false;                // ... and will make it.
+        Index round_target = {};               // While it catches up: what was committed
+        Time round_began = {};                 // ... at this time.
         std::string obstacle = {};
     };
     /// A learner that is no more than this behind holds up no commit for long.
@@ -176,19 +184,25 @@ class MembershipChange {
     std::optional<Membership> hand_over() {
         earlier_waits_ = false;
         if (!change_ || change_->asked || change_->step == Change::catching_up) return std::nullopt;
-        // Safety: whoever had it may have voted or acknowledged what another does not know. All
-        // that was committed before is applied by now.
-        if (change_->step == Change::as_learner && machine_.was_member(change_->id)) {
-            end({Outcome::refused, "that id was a member's before; a new replica needs a new one"});
-            return std::nullopt;
-        }
-        change_->asked = true;
         Membership wanted{view_.membership().members};
         std::erase_if(wanted.members, [&](const auto& m) { return m.id == change_->id; });
-        if (change_->step != Change::removal)
-            wanted.members.push_back(
-                {change_->id, change_->address, change_->step == Change::as_learner});
+        if (const std::optional<Member> added = member_to_add()) {
+            // Safety: whoever had it may have voted or acknowledged what another does not know. All
+            // that was committed before is applied by now.
+            if (change_->step != Change::as_voter && machine_.was_member(added->id)) {
+                end({Outcome::refused,
+                     "that id was a member's before; a new replica needs a new one"});
+                return std::nullopt;
+            }
+            wanted.members.push_back(*added);
+        }
+        change_->asked = true;
         return wanted;
+    }
+
+    std::optional<Member> member_to_add() const {
+        if (change_->step == Change::removal) return change_->successor;
+        return Member{change_->id, change_->address, change_->step == Change::as_learner};
     }
 
     void on_membership(const Membership& membership, MembershipState state) {

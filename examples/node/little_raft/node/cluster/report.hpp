@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "../util/acknowledgement.hpp"
+#include "../util/comparison_gap.hpp"
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
 #include "timings.hpp"
@@ -70,11 +72,13 @@ struct Report {
     std::vector<SnapshotReport> snapshots = {};
     bool changes_members = false;
     bool takes_part = false, lost_disk = false, was_removed = false, is_joining = false;
+    bool is_contradicted = false;  ///< See Contradiction.
     bool is_stopping = false, has_stopped = false, has_fault = false;
 
     Duration sync_wait = {};   ///< The age of the sync that is under way,
     Duration apply_wait = {};  ///< ... and of the oldest committed entry that is not applied.
     Duration usual_sync = {};
+    bool uses_direct_appends = false;
     Timings timings = {};
     std::uint64_t snapshot_failures = 0;                               ///< In a row.
     std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.
@@ -82,6 +86,8 @@ struct Report {
 
     // From the program.
     std::set<ReplicaId> diverged_from = {};
+    /// Empty for kv_server, which compares nothing.
+    std::optional<std::vector<NodeComparisonGap>> comparison_gaps = {};
     std::uint64_t commands = 0;                      ///< Those that were submitted to this replica.
     std::string own_metrics = {};                    ///< In Prometheus' format.
     std::optional<OverloadReport> overload = {};     ///< Empty if the program does not measure it.
@@ -128,10 +134,12 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
     report.cluster_version = storage.cluster_version();
     report.changes_members = !transport.membership().outgoing.empty();
     report.lost_disk = introduction.disk == introduction.lost;
+    report.is_contradicted = storage.contradiction().has_value();
     report.was_removed = transport.was_removed();
     report.is_joining = transport.asks_to_join();
     report.sync_wait = storage.waited();
     report.usual_sync = storage.figures().usual;
+    report.uses_direct_appends = storage.uses_direct_appends();
     report.certificate_expiry = transport.certificate_expiry();
     const auto& peers = transport.counters();
     report.refusals = {{"cluster", peers.refused_cluster},

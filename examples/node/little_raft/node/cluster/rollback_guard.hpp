@@ -1,18 +1,20 @@
-// Keeps a replica out of the cluster when its disk went back in time, for example to an earlier
-// image of a virtual machine. Such a replica could elect a leader that lacks acknowledged writes.
+// Keeps a replica out of the cluster when a disk went back in time, for example to an earlier image
+// of a virtual machine.
 //
-// Only a leader can notice it: the replica refuses entries that it had acknowledged. The leader
-// then adds that acknowledgement to its Introduction to the replica. So the replica gets it at
-// once, and again with each new connection, also after the leader has stepped down. Earlier
-// versions ignore the addition.
+// Its own disk. Such a replica could elect a leader that lacks acknowledged writes. So a leader
+// remembers what each follower has acknowledged, also after it has stepped down, and puts that into
+// each Introduction. The replica checks the acknowledgement against its own term and log. If that
+// proves a loss, the replica marks its directory. Once the mark is durable, it announces a lost
+// disk.
 //
-// The replica checks the acknowledgement against its own term and log. If that proves a loss, the
-// replica stops taking part, and marks its directory. Once the mark is durable, the replica
-// announces a lost disk.
+// The disks of others. If they have elected such a leader, this replica may have the only copy of
+// those writes. It marks its directory too, because a restart forgets the commit index, and the
+// leader would then overwrite the log.
 #ifndef LITTLE_RAFT_NODE_ROLLBACK_GUARD_HPP
 #define LITTLE_RAFT_NODE_ROLLBACK_GUARD_HPP
 
 #include <functional>
+#include <map>
 
 #include "../transport/handshake.hpp"
 #include "../util/logger.hpp"
@@ -28,27 +30,43 @@ class RollbackGuard {
 
     /// The transport does not listen yet. All that this refers to outlives it.
     RollbackGuard(Transport& transport, Storage& storage, const Status& status,
-                  TellCommands tell_commands)
+                  Duration election_timeout, TellCommands tell_commands)
         : transport_(transport),
           storage_(storage),
           status_(status),
+          election_timeout_(election_timeout),
           tell_commands_(std::move(tell_commands)) {
-        transport_.on_lost_disk = [this](ReplicaId id) { remind(id); };
+        transport_.acknowledged_by = [this](ReplicaId id) { return acknowledged_by(id); };
+        transport_.on_contradiction = [this](ReplicaId leader) { on_contradiction(leader); };
         transport_.on_reminder = [this](const Introduction& said) { check_reminder(said); };
+        if (storage_.contradiction()) log_contradiction();
         advance();
     }
     RollbackGuard(const RollbackGuard&) = delete;
 
     /// Safety: once this is true, no message of another replica may reach the Replica.
-    bool has_rolled_back() const { return storage_.forgotten().has_value(); }
+    bool keeps_replica_out() const { return has_rolled_back() || storage_.contradiction(); }
 
-    /// A leader resets a follower's match index before it reports the loss, so this keeps a copy.
-    /// The copy is exact, because a refusal counts only if it answers a message of a later poll.
+    /// True: the replica must not be polled yet. Reminders arrive on the connections that others
+    /// dial. So a restarted replica waits for the members that it has reached to dial back, for one
+    /// election timeout at most.
+    bool awaits_reminders(Time now) {
+        if (!waits_until_) waits_until_ = storage_.has_log() ? now + election_timeout_ : now;
+        if (now >= *waits_until_) return false;
+        for (const auto& [id, address] : transport_.members())
+            if (transport_.is_connected(id) && !transport_.is_dialled_by(id)) return true;
+        return false;
+    }
+
+    /// A leader resets a match index when it steps down or finds a loss, so this keeps a copy. The
+    /// copy is exact, because a refusal counts only if it answers a message of a later poll.
     void after_poll() {
-        match_indexes_.clear();
         if (status_.role != Role::leader) return;
         for (const Progress& peer : status_.progress)
-            match_indexes_.emplace_back(peer.id, peer.match_index);
+            // Safety: a follower that has not responded in this term may not know the term.
+            if (peer.id != status_.id && peer.match_index > Index{})
+                acknowledged_[peer.id] = {status_.term, peer.match_index,
+                                          std::min(peer.match_index, status_.commit_index)};
     }
 
     /// Called in each turn of the loop.
@@ -62,10 +80,11 @@ class RollbackGuard {
     }
 
  private:
-    void remind(ReplicaId id) {
-        for (const auto& [peer, match] : match_indexes_)
-            if (peer == id)
-                transport_.remind(id, {status_.term, match, std::min(match, status_.commit_index)});
+    bool has_rolled_back() const { return storage_.forgotten().has_value(); }
+
+    std::optional<Acknowledgement> acknowledged_by(ReplicaId id) const {
+        const auto found = acknowledged_.find(id);
+        return found == acknowledged_.end() ? std::nullopt : std::optional(found->second);
     }
 
     /// Terms and indexes of another cluster prove nothing.
@@ -81,7 +100,7 @@ class RollbackGuard {
     }
 
     void check_reminder(const Introduction& said) {
-        if (has_rolled_back() || !belongs_to_cluster_of(said)) return;
+        if (keeps_replica_out() || !belongs_to_cluster_of(said)) return;
         if (said.you_acknowledged->proves_loss(status_.term, status_.last_log_index))
             storage_.save_forgotten(*said.you_acknowledged);
     }
@@ -104,12 +123,33 @@ class RollbackGuard {
                                      : "start it again. It then joins with a new id");
     }
 
+    void on_contradiction(ReplicaId leader) {
+        if (keeps_replica_out()) return;
+        storage_.save_contradiction({leader, status_.commit_index});
+        log_contradiction();
+    }
+
+    void log_contradiction() const {
+        log_.critical(
+            "this replica takes no part: it has committed entries up to {}, and replica {} became "
+            "the leader without all of them. The disks of other replicas went back in time. Keep "
+            "{}: it may have the only copy of acknowledged writes. A restart does not change that",
+            storage_.contradiction()->committed.value, storage_.contradiction()->leader.value,
+            storage_.directory());
+        log_.critical(
+            "To continue with this replica's data, stop all replicas and run --alone here. That "
+            "loses what the others have written since. To continue with their data, copy this "
+            "directory to a safe place, and replace this replica");
+    }
+
     Transport& transport_;
     Storage& storage_;
     const Status& status_;
+    Duration election_timeout_;
     TellCommands tell_commands_;
     Logger log_ = transport_.logger();
-    std::vector<std::pair<ReplicaId, Index>> match_indexes_;  // After the last poll, as leader.
+    std::map<ReplicaId, Acknowledgement> acknowledged_;  // The last of each follower.
+    std::optional<Time> waits_until_;
 };
 
 }  // namespace little_raft::node::detail

@@ -39,7 +39,7 @@ class SnapshotAdapter {
 
     void create_snapshot(Index index, Term term, const Membership& membership) {
         failures_.on_begin(Disk::now());
-        steps_being_saved_ = facts_.replay_steps;
+        being_saved_ = facts_;
         attempt_to_save([&] {
             machine().begin_save(
                 storage_.snapshots().begin_own({{term, index}, membership}),
@@ -55,7 +55,8 @@ class SnapshotAdapter {
             const std::optional<std::uint64_t> size = machine().take_saved_size();
             if (!size) return;
             failures_.on_success();
-            facts_ = {*size, facts_.replay_steps - steps_being_saved_};
+            facts_ = {*size, facts_.replay_steps - being_saved_.replay_steps,
+                      facts_.migrations - being_saved_.migrations};
             is_saved = true;
         });
         return is_saved ? std::optional(facts_.size) : std::nullopt;
@@ -102,6 +103,7 @@ class SnapshotAdapter {
     void on_save_progress(Time at) { failures_.on_begin(at); }
     /// See SnapshotFacts.
     void add_replay_steps(std::uint64_t steps) { facts_.replay_steps += steps; }
+    void add_migration() { ++facts_.migrations; }
     /// Of the leader's snapshot, while it arrives.
     std::optional<std::uint64_t> bytes_received() const { return receiver_.bytes_written(); }
     /// See TransferWorker::stop.
@@ -129,7 +131,7 @@ class SnapshotAdapter {
     Logger log_;
     SnapshotFailures failures_;
     SnapshotFacts facts_;
-    std::uint64_t steps_being_saved_ = 0;  // The part of replay_steps that the save covers.
+    SnapshotFacts being_saved_;  // The part of facts_ that the save covers.
     bool has_started_ = false;
     SnapshotSender<T, Disk> sender_;
     Receiver receiver_;

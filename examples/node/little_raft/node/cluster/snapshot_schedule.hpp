@@ -27,6 +27,8 @@ struct SnapshotFacts {
     /// The work that a restart would repeat, beyond reading the log. A step takes about as long as
     /// saving four bytes.
     std::uint64_t replay_steps = 0;
+    /// Of the user's machine. A restart would need the earlier rules to repeat them.
+    std::uint64_t migrations = 0;
 };
 
 class SnapshotSchedule {
@@ -69,6 +71,7 @@ class SnapshotSchedule {
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
         if (status.last_applied == status.snapshot.index) return nullptr;
+        if (facts.migrations > 0) return "the version of the state machine has risen";
         const std::uint64_t percent =
             little_raft::detail::SnapshotPolicy::staggered_percent(status);
         const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;

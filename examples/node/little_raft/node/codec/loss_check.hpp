@@ -39,6 +39,13 @@ inline std::uint64_t missing_enumerators(const PartDetails& written, const PartD
     return reading.enumerators == 0 ? 0 : written.enumerators & ~reading.enumerators;
 }
 
+/// A signed number takes as many bits encoded as it does in memory.
+inline bool fits_in_bits(const ShapePart& part, std::uint64_t number, std::uint64_t bits) {
+    if (bits == 0 || bits >= std::numeric_limits<std::uint64_t>::digits) return true;
+    if (part.kind != ShapePart::floating_point) return number >> bits == 0;
+    return codec::to_number(codec::from_number<float>(number)) == number;
+}
+
 /// These name what a reader lacks, for messages. `index` counts from 0.
 inline std::string describe_child(const Shape& shape, const ShapePart& part, std::size_t index) {
     if (part.kind != ShapePart::variant)
@@ -59,6 +66,8 @@ class LossCheck {
         bool is_skippable = false;
         /// False: the writer cannot have written these bytes, so another program has.
         bool fits_writer = true;
+        /// If it is set, it collects the skippable parts, and these do not end the walk.
+        std::set<std::string>* skipped = nullptr;
     };
 
     LossCheck(DescribedType written, DescribedType reading)
@@ -78,6 +87,13 @@ class LossCheck {
         walk(in, {0, 0, 0}, result);
         result.fits_writer &= result.loss || in.complete();
         return result;
+    }
+    /// As check(), for a reader that accepts losses. Adds each part that it loses.
+    template <class In>
+    void list_losses(In& in, std::set<std::string>& losses) const {
+        Result result{.skipped = &losses};
+        walk(in, {0, 0, 0}, result);
+        if (result.loss) losses.insert(*result.loss);
     }
     std::optional<std::string> find_loss(std::string_view bytes) const {
         Reader in(bytes);
@@ -121,7 +137,9 @@ class LossCheck {
         in.refuse();
     }
     static void lose_skippable(auto& in, Result& result, std::string what) {
-        if (!in.failed()) result.is_skippable = true;
+        if (in.failed()) return;
+        if (result.skipped) return void(result.skipped->insert(std::move(what)));
+        result.is_skippable = true;
         lose(in, result, std::move(what));
     }
 
@@ -180,19 +198,12 @@ class LossCheck {
         const PartDetails& had = written_.details_of(at.written);
         const PartDetails& has = reading_.details_of(at.reading);
         const std::uint64_t number = in.number();
-        if (!fits(was, number, has.bits))
+        if (!fits_in_bits(was, number, has.bits))
             return lose(in, result, fmt::format("a number that needs more than {} bits", has.bits));
         const std::uint64_t bit = enumerator_bit(was, number);
         if (had.enumerators != 0 && (bit & ~had.enumerators) != 0) result.fits_writer = false;
         if ((bit & missing_enumerators(had, has)) != 0)
             lose_skippable(in, result, describe_enumerator(was, bit));
-    }
-
-    /// A signed number takes as many bits encoded as it does in memory.
-    static bool fits(const ShapePart& part, std::uint64_t number, std::uint64_t bits) {
-        if (bits == 0 || bits >= std::numeric_limits<std::uint64_t>::digits) return true;
-        if (part.kind != ShapePart::floating_point) return number >> bits == 0;
-        return codec::to_number(codec::from_number<float>(number)) == number;
     }
 
     DescribedType written_, reading_;

@@ -71,6 +71,10 @@ struct MachineShape {
     Shape command, state;
     std::vector<PartDetails> command_details = {}, state_details = {};
     bool has_timers = false;
+    // Version 0.3.0 lacks the following.
+    DescribedType answer = {};  ///< Empty for void.
+    /// Service::answer_type and Service::state_type.
+    std::uint64_t answer_id = 0, state_id = 0;
 
     DescribedType command_type() const { return {command, command_details}; }
     DescribedType state_type() const { return {state, state_details}; }

@@ -188,11 +188,15 @@ class StreamReader {
         return value;
     }
 
+    static std::size_t at_most(std::size_t count, std::uint64_t available) {
+        return available < count ? static_cast<std::size_t>(available) : count;
+    }
+
     std::string_view peek(std::size_t count) {
-        count = std::min(count, remaining());
+        count = at_most(count, remaining());
         if (at_ + count > window_at_ + window_.size()) {
             window_at_ = at_;
-            window_.resize(std::min(std::max(count, block_bytes_), end_ - at_));
+            window_.resize(at_most(std::max(count, block_bytes_), end_ - at_));
             read_(at_, window_);
         }
         return {window_.data() + (at_ - window_at_), count};

@@ -53,8 +53,8 @@ class Leadership {
     Time advance_timer(Time now) {
         if (!machine_.is_at_rest() || machine_.cluster_version() < version_of_services)
             return never;
-        // Safety: that member would stop at the entry.
-        if (machine_.state().runner().types.has_member_without_timers) return never;
+        // Safety: a program without timers would stop at the entry.
+        if (machine_.state().runner().types.holds_timers) return never;
         if (now < next_look_) return looked_at_ == status_.last_applied ? wake_at_ : next_look_;
         next_look_ = now + timer_interval;
         if (std::exchange(looked_at_, status_.last_applied) != status_.last_applied)

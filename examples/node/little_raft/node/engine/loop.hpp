@@ -158,9 +158,10 @@ class BasicLoop {
         if (now >= expire_at_) {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
+            machine_.jobs().maybe_remove_checkpoints();
             refuse_gated(now);
             expire(now, why_late());
-            publish_overload(now);
+            publish_each_tick(now);
             expire_at_ = now + tick;
         }
         calls_.look_up_answers(now);
@@ -316,6 +317,7 @@ class BasicLoop {
 
     const char* why_late() const {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
+        if (storage_.contradiction()) return why_contradicted;
         if (!driver_.takes_part()) return "this replica waits for all members of a new cluster";
         if (!view_.find_member(status_.id)) return "this replica is no member";
         if (view_.was_removed()) return "this replica was removed from the cluster";
@@ -330,6 +332,7 @@ class BasicLoop {
         published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
         published_.lost_disk = has_lost_disk();
+        published_.is_contradicted = storage_.contradiction().has_value();
         published_.divergences = checks_.divergences();
         published_.snapshot_work.clear();
         machine_.list_snapshot_work(published_.snapshot_work);
@@ -346,19 +349,22 @@ class BasicLoop {
         return {calls_.refusals() + inbox_refusals_, calls_.expected_wait()};
     }
 
-    /// Once in each tick, because publish() must stay cheap.
-    void publish_overload(Time now) {
+    /// What changes slowly or costs more, because publish() must stay cheap.
+    void publish_each_tick(Time now) {
         const OverloadReport present = overload();
         overload_log_.advance(present, now);
         std::lock_guard lock(mutex_);
         published_.overload_refusals = present.refusals;
         published_.expected_wait = present.expected_wait;
+        published_.uses_direct_appends = storage_.uses_direct_appends();
+        published_.comparison_gaps = checks_.gaps();
     }
 
     void complete(Report& report) const {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = calls_.commands_taken();
         report.overload = overload();
+        report.comparison_gaps = checks_.gaps();
         report.node_version = published_.node_version;
         for (const auto& [id, version, hold, holds_back] : published_.member_versions)
             for (MemberReport& member : report.members)

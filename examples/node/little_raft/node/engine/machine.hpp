@@ -44,6 +44,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
               [&proposer](const SessionReply& reply) { proposer.on_reply(reply); }, Env::tuning(),
               log_) {
         proposer_.set_needs_time(state_.service().needs_time());
+        proposer_.can_read = [this](const Answer& kept) { return state_.runner().can_read(kept); };
         state_.on_early_answers = std::bind_front(&Proposer::on_early_answers, &proposer);
     }
     BasicMachine(const BasicMachine&) = delete;
@@ -223,9 +224,6 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     bool is_raft_state_busy() const { return jobs_.is_busy(); }
 
  private:
-    /// More than any snapshot costs; see SnapshotFacts.
-    static constexpr std::uint64_t steps_of_upgrade = std::uint64_t{1} << 40;
-
     // ----- What the adapter calls ----------------------------------------------------------------
 
     void begin_save(std::shared_ptr<typename Storage::Draft> draft, auto install) {
@@ -301,7 +299,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         record_node_version(version);
         if (storage_.durable_node_version() < version) return false;
         // A snapshot follows, so that a restart no longer needs the earlier rules.
-        if (version == storage_.node_version()) this->add_replay_steps(steps_of_upgrade);
+        if (version == storage_.node_version()) this->add_migration();
         return true;
     }
 

@@ -9,13 +9,6 @@ namespace little_raft::node::detail {
 
 inline std::int64_t whole_seconds(Duration duration) { return duration / std::chrono::seconds(1); }
 
-/// "replica 1", or "replicas 1, 2".
-std::string name_replicas(const auto& ids) {
-    std::string list;
-    for (const ReplicaId id : ids) list += (list.empty() ? " " : ", ") + std::to_string(id.value);
-    return (ids.size() == 1 ? "replica" : "replicas") + list;
-}
-
 inline std::string blocked_loop(const Report& report) {
     return fmt::format("the loop has been blocked for {} s", whole_seconds(report.blocked_for));
 }
@@ -48,6 +41,7 @@ inline std::string why_not_ready(const Report& report) {
     if (report.blocked_for > wait_max) return blocked_loop(report);
     if (report.is_stopping) return "this replica is stopping";
     if (report.lost_disk) return "this replica has lost its disk, and must be replaced";
+    if (report.is_contradicted) return why_contradicted;
     if (report.was_removed) return "this replica was removed from the cluster";
     if (!report.takes_part) return "this replica waits for all members of a new cluster";
     if (!report.find_member(report.raft.id))

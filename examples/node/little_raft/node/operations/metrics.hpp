@@ -59,6 +59,9 @@ inline void write_raft_metrics(MetricsText& out, const Report& report) {
     out.gauge("term", "The term of Raft.", raft.term.value);
     out.gauge("cluster_version", "The version of the cluster's log.", report.cluster_version);
     out.gauge("commit_index", "The last entry known to be committed.", raft.commit_index.value);
+    out.gauge("commits_contradicted",
+              "Whether the cluster has lost entries that this replica knows as committed.",
+              report.is_contradicted);
     out.gauge("applied_index", "The last entry whose effect is seen here.",
               raft.last_applied.value);
     out.gauge("log_index", "The last entry of the log.", raft.last_log_index.value);
@@ -86,6 +89,16 @@ inline void write_member_metrics(MetricsText& out, const Report& report) {
                matches);
     out.family("peers_refused_total", "counter", "Connections of replicas that were refused.",
                refusals);
+}
+
+inline void write_gap_metrics(MetricsText& out, const std::vector<NodeComparisonGap>& gaps) {
+    std::set<ReplicaId> of_answers, of_states;
+    for (const NodeComparisonGap& gap : gaps)
+        (gap.of_state ? of_states : of_answers).insert(gap.others.begin(), gap.others.end());
+    out.family("members_not_compared", "gauge",
+               "Members with which this replica cannot compare everything.",
+               {{"check=\"answers\"", static_cast<double>(of_answers.size())},
+                {"check=\"states\"", static_cast<double>(of_states.size())}});
 }
 
 inline void write_version_metrics(MetricsText& out, const Report& report, std::uint64_t in_force) {
@@ -121,6 +134,8 @@ inline void write_snapshot_metrics(MetricsText& out, const Report& report) {
 
 inline void write_time_metrics(MetricsText& out, const Report& report) {
     out.counter("syncs_total", "Syncs of the disk.", report.timings.sync.count);
+    out.gauge("direct_appends", "Whether small batches are written as direct appends.",
+              report.uses_direct_appends);
     out.gauge("usual_sync_seconds", "How long a sync usually takes.",
               Seconds(report.usual_sync).count());
     out.gauge("sync_wait_seconds", "The age of the sync that is under way.",
@@ -144,6 +159,7 @@ inline std::string metrics_text(const Report& report, std::string prefix) {
     MetricsText out(std::move(prefix));
     write_raft_metrics(out, report);
     write_member_metrics(out, report);
+    if (report.comparison_gaps) write_gap_metrics(out, *report.comparison_gaps);
     if (report.node_version) write_version_metrics(out, report, *report.node_version);
     write_snapshot_metrics(out, report);
     write_time_metrics(out, report);

@@ -82,9 +82,13 @@ inline std::vector<std::string> status_table(const Report& report) {
                     raft.term.value),
         fmt::format("log up to {}, committed {}, applied {}, snapshot {}",
                     raft.last_log_index.value, raft.commit_index.value, raft.last_applied.value,
-                    raft.snapshot.index.value)};
+                    raft.snapshot.index.value),
+        fmt::format("direct appends are {}", report.uses_direct_appends ? "on" : "off")};
     if (!report.diverged_from.empty())
         lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
+    if (report.comparison_gaps)
+        for (const NodeComparisonGap& gap : *report.comparison_gaps)
+            lines.push_back(describe_gap(gap));
     if (report.overload && *report.overload != OverloadReport{})
         lines.push_back(fmt::format("expected wait {} ms, refused for overload since the start {}",
                                     report.overload->expected_wait / std::chrono::milliseconds(1),
@@ -136,6 +140,15 @@ inline std::optional<Json> overload_json(const std::optional<OverloadReport>& ov
                          {"expected_wait", Seconds(overload->expected_wait).count()}});
 }
 
+inline std::optional<Json> gaps_json(const std::optional<std::vector<NodeComparisonGap>>& gaps) {
+    if (!gaps) return std::nullopt;
+    return Json::array(*gaps, [](const NodeComparisonGap& gap) {
+        return Json::object({{"check", gap.of_state ? "states" : "answers"},
+                             {"members", Json::array(gap.others, id_json)},
+                             {"reason", gap.reason}});
+    });
+}
+
 inline Json status_json(const Report& report) {
     const Status& raft = report.raft;
     const std::string problem = why_not_ready(report);
@@ -154,7 +167,9 @@ inline Json status_json(const Report& report) {
                          {"commit_index", raft.commit_index.value},
                          {"applied_index", raft.last_applied.value},
                          {"snapshot_index", raft.snapshot.index.value},
+                         {"direct_appends", report.uses_direct_appends},
                          {"diverged_from", Json::array(report.diverged_from, id_json)},
+                         {"not_compared", gaps_json(report.comparison_gaps)},
                          {"overload", overload_json(report.overload)},
                          {"members_change", report.changes_members},
                          {"members", Json::array(report.members, member_of_report)},

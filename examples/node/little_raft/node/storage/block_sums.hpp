@@ -19,7 +19,8 @@ class WordSum {
     WordSum() = default;
     WordSum(std::uint64_t offset, std::string_view bytes) {
         const std::size_t size = bytes.size();
-        const std::size_t begin = std::min(size, (word_bytes - offset % word_bytes) % word_bytes);
+        const std::size_t begin =
+            std::min<std::size_t>(size, (word_bytes - offset % word_bytes) % word_bytes);
         const std::size_t end = size - (size - begin) % word_bytes;
         add_part_of_word(offset, bytes.substr(0, begin));
         add_words(offset + begin, bytes.substr(begin, end - begin));

@@ -42,9 +42,13 @@ struct Origin {
     /// The version of the user's database while that has no position: the node_version_min of the
     /// program that has created it. 0: it is unknown.
     std::uint64_t empty_database_version = detail::first_node_version;
+    /// If the cluster has lost entries that are committed here. See RollbackGuard.
+    std::optional<detail::Contradiction> contradiction = {};
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";
+    /// Safety: version 0.3.0 would ignore `contradiction`, and overwrite the log.
+    static constexpr std::string_view format_with_contradiction = "little_raft replica 4\n";
 
     /// Version 0.1.0b refuses the second format, which is written once the directory needs more
     /// than the first cluster version.
@@ -62,6 +66,7 @@ struct Origin {
         }
         // A damaged file, or a file of an unknown format, fails again in the same way.
         file.format = format_with_forgotten;
+        file.other_format = format_with_contradiction;
         return file.template read_value<Origin>();
     }
     template <class Disk>
@@ -69,6 +74,7 @@ struct Origin {
         auto file = file_in<Disk>(directory);
         if (cluster_version > detail::first_cluster_version) file.format = file.other_format;
         if (forgotten) file.format = format_with_forgotten;
+        if (contradiction) file.format = format_with_contradiction;
         file.write(to_bytes(*this));
     }
 };

@@ -21,6 +21,9 @@
 
 namespace little_raft::node {
 
+static_assert(sizeof(off_t) >= 8,
+              "little_raft: the node needs files over 2 GiB; compile with -D_FILE_OFFSET_BITS=64");
+
 namespace detail {
 /// Large files are synced, dropped from the page cache and freed in steps of this size.
 inline constexpr std::uint64_t disk_step_bytes = std::uint64_t{8} << 20;
@@ -62,6 +65,14 @@ class File {
         bytes.resize(read(0, bytes));
         return bytes;
     }
+    /// What the disk has, and not what the page cache shows. Precondition: the file was just
+    /// synced.
+    std::string read_past_cache(std::uint64_t offset, std::size_t size) const {
+        drop_whole_cache();
+        std::string bytes(size, '\0');
+        bytes.resize(read(offset, bytes));
+        return bytes;
+    }
 
     /// The next write goes there.
     void seek(std::uint64_t offset) { offset_ = static_cast<off_t>(offset); }
@@ -79,11 +90,16 @@ class File {
     /// Later writes go straight to the disk, if the file system allows that. Their addresses,
     /// offsets and sizes should be multiples of 4096.
     void bypass_cache() {
-        if (detail::is_direct_io_disabled() || is_in_memory() || !set_direct(true)) return;
+        const std::uint32_t system = file_system();
+        if (detail::is_direct_io_disabled() || system == tmpfs || !set_direct(true)) return;
+        is_known_to_sync_ = system == ext4 || system == xfs;
         // A direct write would have to wait until the cached pages of its range are gone.
-        ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
+        drop_whole_cache();
     }
     bool bypasses_cache() const { return bypasses_cache_; }
+    /// Whether an asynchronous write is known to be durable when its end is reported. Safety: Btrfs
+    /// with nodatacow reported the end without a sync, in Linux 5.15 to 6.0.
+    bool syncs_direct_writes() const { return bypasses_cache_ && is_known_to_sync_; }
     void sync() {
         if (::fsync(fd_) != 0) throw DiskError::of_errno("cannot sync " + path_);
     }
@@ -146,11 +162,16 @@ class File {
     }
 
  private:
-    bool is_in_memory() const {
-        constexpr int tmpfs = 0x01021994;
+    /// The magic numbers of file systems.
+    static constexpr std::uint32_t tmpfs = 0x01021994, ext4 = 0xef53, xfs = 0x58465342;
+
+    /// 0 if it is unknown.
+    std::uint32_t file_system() const {
         struct statfs system {};
-        return ::fstatfs(fd_, &system) == 0 && system.f_type == tmpfs;
+        return ::fstatfs(fd_, &system) == 0 ? static_cast<std::uint32_t>(system.f_type) : 0;
     }
+
+    void drop_whole_cache() const { ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
 
     bool set_direct(bool is_direct) {
         const int flags = ::fcntl(fd_, F_GETFL) & ~O_DIRECT;
@@ -176,7 +197,7 @@ class File {
     int fd_;
     struct stat opened_ {};
     off_t offset_ = 0;
-    bool bypasses_cache_ = false;
+    bool bypasses_cache_ = false, is_known_to_sync_ = false;
 };
 
 /// Makes durable which files a directory has.

@@ -71,7 +71,7 @@ class SegmentWriter {
 
     /// A file system that keeps refusing is asked again with the next segment.
     bool takes_direct_appends() const {
-        return file_->bypasses_cache() && refusals_in_a_row_ < refusals_max;
+        return file_->syncs_direct_writes() && refusals_in_a_row_ < refusals_max;
     }
 
     /// False: write_staged() has to write the batch. A file that must grow would block the caller.

@@ -96,9 +96,11 @@ class BasicSegments {
 
     // ----- Instead of write_staged(), without waiting for the disk; see SegmentWriter ------------
 
+    /// Whether the system allows them, as far as is known.
+    bool allows_direct_appends() const { return writer_->takes_direct_appends(); }
+    /// Whether the next batch may be a direct append.
     bool takes_direct_appends() const {
-        return !is_segment_due() && writer_->takes_direct_appends() &&
-               synced_.can_write_in_memory();
+        return !is_segment_due() && allows_direct_appends() && synced_.can_write_in_memory();
     }
     bool submit_staged(typename Disk::DirectWriter& direct) {
         if (!writer_->submit_staged(direct)) return false;
@@ -282,13 +284,24 @@ class BasicSegments {
         if (chain.shows_torn_write(rest))
             log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
         if (access_ == LogAccess::read_only || segment.number != last()) return;
-        // After a sync that failed, the system may show bytes that it will never write by itself.
         const std::uint64_t durable = std::max(segment.size, last_begins);
-        auto file = std::make_unique<File>(path, O_WRONLY);
-        file->seek(durable);
-        file->write(std::string_view(bytes).substr(durable, whole - durable));
+        auto file = std::make_unique<File>(path, O_RDWR);
+        make_durable(*file, durable, std::string_view(bytes).substr(durable, whole - durable));
         segment.size = whole;
         writer_.emplace(std::move(file), segment, std::move(chain), std::move(copy), buffer_);
+    }
+
+    /// For the last batch that a crashed process has written. After a sync that failed, the system
+    /// may show bytes that it will never write by itself. seal() syncs what this writes.
+    ///
+    /// Safety: a batch that is on the disk may have been acknowledged. It is not written again,
+    /// because a power loss could tear that write.
+    static void make_durable(File& file, std::uint64_t offset, std::string_view batch) {
+        if (batch.empty()) return;
+        file.sync();
+        if (file.read_past_cache(offset, batch.size()) == batch) return;
+        file.seek(offset);
+        file.write(batch);
     }
 
     std::string directory_;

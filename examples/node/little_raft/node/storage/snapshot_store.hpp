@@ -97,9 +97,16 @@ class SnapshotStore {
         return reserve(fmt::format("{}{:016x}", checkpoint_prefix, Disk::random_number()));
     }
 
+    /// Whether a checkpoint has lost its last user since remove_unused_checkpoints() began.
+    bool has_unused_checkpoint() const {
+        const std::lock_guard lock(mutex_);
+        return std::any_of(reservations_.begin(), reservations_.end(), is_released);
+    }
+
     /// Never throws: what it cannot remove now waits for the next call.
     void remove_unused_checkpoints() {
         const std::lock_guard removing(remove_mutex_);
+        forget_released();
         try {
             for (const std::string& name : Disk::list_directories(directory_))
                 if (is_checkpoint_name(name) && !is_reserved(name))
@@ -124,9 +131,15 @@ class SnapshotStore {
     Reservation reserve(std::string name) {
         auto reservation = std::make_shared<const std::string>(std::move(name));
         const std::lock_guard lock(mutex_);
-        std::erase_if(reservations_, [](const auto& other) { return other.expired(); });
         reservations_.push_back(reservation);
         return reservation;
+    }
+    static bool is_released(const std::weak_ptr<const std::string>& reservation) {
+        return reservation.expired();
+    }
+    void forget_released() {
+        const std::lock_guard lock(mutex_);
+        std::erase_if(reservations_, is_released);
     }
 
     /// A database may make a checkpoint under a longer name, and rename it.

@@ -78,6 +78,7 @@ class DiskStorage {
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
         log_.emplace(directory_, Logger{options.on_event}, options.segment_bytes);
         stored_ = log_->load();
+        log_allows_direct_appends_ = log_->segments().allows_direct_appends();
         snapshots_.open({options.on_event});
         has_log_ = snapshots_.latest() || stored_.term.value > 0 || !stored_.entries.empty();
         if (!found && has_log_) throw DiskError::of_damage(origin_path_ + " is missing");
@@ -248,6 +249,14 @@ class DiskStorage {
         origin_.forgotten = acknowledgement;
         save_origin();
     }
+    /// The same for committed entries that the cluster has lost.
+    const std::optional<detail::Contradiction>& contradiction() const {
+        return origin_.contradiction;
+    }
+    void save_contradiction(const detail::Contradiction& contradiction) {
+        origin_.contradiction = contradiction;
+        save_origin();
+    }
 
     /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
     /// later.
@@ -258,7 +267,10 @@ class DiskStorage {
         if (!origin_.identity.empty() && identity != origin_.next_identity)
             return fail(
                 DiskError::of_damage(snapshots_.path() + " belongs to another cluster").what());
-        if (identity == origin_.next_identity) origin_.forgotten.reset();
+        if (identity == origin_.next_identity) {
+            origin_.forgotten.reset();
+            origin_.contradiction.reset();
+        }
         origin_.identity = identity;
         save_origin();
     }
@@ -320,6 +332,10 @@ class DiskStorage {
     /// From now on, the loop submits small batches itself where the system allows that. The caller
     /// must watch the writer, and call poll_direct_append() when a write has ended.
     typename Disk::DirectWriter& enable_direct_appends() { return direct_.emplace(); }
+    /// As of the last sync. Some batches still go to the thread; see may_append_directly().
+    bool uses_direct_appends() const {
+        return direct_ && direct_->is_available() && log_allows_direct_appends_;
+    }
     void poll_direct_append() {
         if (!is_submitted_) return;
         if (const auto result = direct_->poll()) end_direct_append(*result);
@@ -490,6 +506,7 @@ class DiskStorage {
     void count_sync(Time began, bool is_direct) {
         const auto took =
             std::chrono::duration_cast<std::chrono::microseconds>(Disk::now() - began);
+        log_allows_direct_appends_ = !has_failed_ && log_->segments().allows_direct_appends();
         std::lock_guard lock(mutex_);
         figures_.direct_appends += is_direct;
         ++figures_.syncs;
@@ -570,6 +587,7 @@ class DiskStorage {
     std::atomic<bool> works_ = false, has_failed_ = false, closes_ = false;
     std::atomic<int> origin_jobs_ = 0;  // That have not ended.
     std::optional<typename Disk::DirectWriter> direct_;
+    std::atomic<bool> log_allows_direct_appends_ = false;
     bool is_submitted_ = false;  // The sync that is on is a direct append.
 
     std::mutex mutex_;  // Of the next two.

@@ -47,7 +47,12 @@ class ReleaseMachine final : public WatchedMachine {
         return release_.encode(
             {command.number, novelty_of(command), command.padding, command.timer});
     }
-    std::optional<WallTime> own_timer() const override { return instance_.view().timer; }
+    std::optional<WallTime> own_timer() const override {
+        // While a member may go back to a release without timers, no timer fires.
+        const AccountView state = instance_.view();
+        const Release& old = laws_.release_of({Rollout::old_release});
+        return old.has_timers || state.version() > old.version ? state.timer : std::nullopt;
+    }
     bool has_state_of(const WatchedMachine& other) const override {
         const AccountView a = instance_.view();
         const AccountView b = static_cast<const ReleaseMachine&>(other).instance_.view();
@@ -82,9 +87,10 @@ class ReleaseMachine final : public WatchedMachine {
         service.apply_in_context = [this](std::string_view bytes, const NodeApplyContext& context) {
             return take(context, [&] { return own_.apply_in_context(bytes, context); });
         };
-        service.on_timer = [this](const NodeApplyContext& context) {
-            return take(context, [&] { return own_.on_timer(context); });
-        };
+        if (own_.on_timer)
+            service.on_timer = [this](const NodeApplyContext& context) {
+                return take(context, [&] { return own_.on_timer(context); });
+            };
         if (!own_.on_upgrade) return;
         service.on_upgrade = [this](const NodeApplyContext& context) {
             read();

@@ -46,10 +46,12 @@ struct Release {
     Instance (*make_machine)(bool is_on_disk);
     /// Precondition: its types have the novelty.
     std::string (*encode)(const Payment&);
+    bool has_timers = true;
 
     std::string text() const {
         return "versions " + std::to_string(version_min) + " to " + std::to_string(version) +
-               (has_new_types ? " with the new types" : " with the old types");
+               (has_new_types ? " with the new types" : " with the old types") +
+               (has_timers ? "" : " and no timers");
     }
 };
 

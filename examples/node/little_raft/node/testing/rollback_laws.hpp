@@ -20,6 +20,8 @@ class RollbackLaws {
                                  computer.messages_sent() == computer.run()->sent_until_told,
                              "a replica that was told takes no part", detail);
         if (computer.is_wiped) return;
+        verdict_.require(!status.is_contradicted, "no leader contradicts what is committed",
+                         detail);
         verdict_.require(!is_marked(computer), "only a disk that went back is marked", detail);
         verdict_.require(!could_be_accused(status), "no acknowledgement accuses a healthy replica",
                          detail);

@@ -155,6 +155,10 @@ class SimulatedFile {
         return inode_->visible.copy(into.data(), into.size(), std::min(offset, size()));
     }
     std::string read_all() const { return inode_->visible; }
+    std::string read_past_cache(std::uint64_t offset, std::size_t size) const {
+        const std::string& durable = inode_->durable;
+        return offset < durable.size() ? durable.substr(testing::as_size(offset), size) : "";
+    }
     void seek(std::uint64_t offset) { offset_ = offset; }
     void write(std::string_view bytes) {
         if (bytes.empty()) return;
@@ -179,6 +183,7 @@ class SimulatedFile {
         bypasses_cache_ = appends_of(*Process::current) != Volume::Appends::through_cache;
     }
     bool bypasses_cache() const { return bypasses_cache_; }
+    bool syncs_direct_writes() const { return bypasses_cache_; }
     void sync() {
         if (volume_.begin_operation(path_)) return inode_->sync();
         // As in Linux, what failed stays visible, and no later sync writes it.

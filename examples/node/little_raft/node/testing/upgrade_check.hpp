@@ -94,7 +94,7 @@ class UpgradeCheck {
     void require_answer_type() const {
         constexpr UpgradeFault fault{
             "the type of the answers has changed",
-            "A retry with a key could get a kept answer of the old type. If you accept that, pass "
+            "A retry with a key would find the old answer gone. If you accept that, pass "
             "{.compare_answers = false}."};
         const Shape &recorded = record_.answer_shape, &present = subject_.answer_shape;
         if (recorded.empty() != present.empty())

@@ -19,7 +19,8 @@ struct Inode {
         std::optional<std::string> bytes;
         bool is_direct = false;
     };
-    /// A direct write that is torn may ruin each block that it touches, as a whole.
+    /// A torn write may ruin the bytes that it overwrites. A direct write may ruin each block that
+    /// it touches, as a whole.
     static constexpr std::size_t block_bytes = 128;
 
     void change(Change change) {
@@ -53,7 +54,8 @@ struct Inode {
         const std::uint64_t kept_of_four = random.below(5);
         const bool keeps_size = random.one_in(4);  // The lost sectors at the end are zeros then.
         for (const auto& [offset, bytes, is_direct] : std::exchange(unsynced, {})) {
-            if (is_direct && kept_of_four % 2 == 1) ruin_blocks(offset, bytes->size());
+            if (bytes && kept_of_four % 2 == 1)
+                ruin(offset, bytes->size(), is_direct ? block_bytes : 1);
             if (!bytes && random.below(4) < kept_of_four) durable.resize(offset);
             for (std::size_t at = 0; bytes && at < bytes->size();) {
                 const std::size_t size = sector - (offset + at) % sector;
@@ -67,10 +69,11 @@ struct Inode {
         visible = durable;
     }
 
-    void ruin_blocks(std::size_t offset, std::size_t size) {
+    void ruin(std::size_t offset, std::size_t size, std::size_t unit) {
         const std::size_t end = std::min(offset + size, durable.size());
-        for (std::size_t at = offset - offset % block_bytes; at < end; at += block_bytes)
-            apply({at, std::string(block_bytes, '?')}, durable);
+        const std::size_t begin = offset - offset % unit;
+        if (begin < end)
+            apply({begin, std::string((end - begin + unit - 1) / unit * unit, '?')}, durable);
     }
 
     static void apply(const Change& change, std::string& to) {

@@ -45,7 +45,7 @@ struct Introduction {
     std::uint64_t version_max = detail::first_cluster_version;
     bool starts_tls = false;      ///< See TransportOptions::starts_tls.
     std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
-    /// What the other side has acknowledged, and has refused later. See RollbackGuard.
+    /// What the other side has acknowledged to this process. See RollbackGuard.
     std::optional<detail::Acknowledgement> you_acknowledged = {};
     /// Only in a cluster with priorities. See LeaderPlacement.
     std::optional<detail::PlacementNotice> placement = {};

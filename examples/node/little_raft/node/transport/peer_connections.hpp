@@ -143,6 +143,7 @@ class PeerConnections {
             if (session->from) found.push_back({*session->from, session->address, session->said});
         return found;
     }
+    bool is_dialled_by(ReplicaId id) const { return listener_.find(id) != nullptr; }
     /// The --address that this replica had when it last connected. It outlasts the connection.
     std::optional<Address> announced_address(ReplicaId id) const {
         const auto found = announced_addresses_.find(id);
@@ -152,13 +153,12 @@ class PeerConnections {
         const Session* session = listener_.find(id);
         return session && session->said && session->said->disk == Introduction::lost;
     }
-    /// Called in a poll, when this replica leads and another has lost what it had acknowledged.
-    std::function<void(ReplicaId)> on_lost_disk = [](ReplicaId) {};
-    /// From now on, that replica is told on each connection what it has acknowledged.
-    void remind(ReplicaId id, const Acknowledgement& acknowledgement) {
-        reminders_[id] = acknowledgement;
-        tell_all();
-    }
+    /// Called in a poll, when a leader lacks entries that are committed here.
+    std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
+    /// What a replica has acknowledged to this process. Each introduction reminds it of that.
+    std::function<std::optional<Acknowledgement>(ReplicaId)> acknowledged_by = [](ReplicaId) {
+        return std::nullopt;
+    };
     /// Called with each introduction that has `you_acknowledged`, before any later message.
     std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
     /// Makes the next poll end the replica's role and forget its leader, without an answer to
@@ -276,9 +276,10 @@ class PeerConnections {
             "replica {} no longer has what it had acknowledged: its disk was lost or restored. "
             "Stop it, remove it, and add a new one under a new id",
             id.value);
-        on_lost_disk(id);
+        tell_all();
     }
     void register_raft_event(const RaftEvent& event) {
+        if (event.name == "commit_contradicted") on_contradiction(*event.peer);
         if (event.peer != nobody) events_.add(event, Network::now());
     }
 
@@ -409,8 +410,7 @@ class PeerConnections {
         said.takes_acknowledgements = true;
         const Session* session = listener_.find(id);
         if (session && session->said) said.answer = session->said->question;
-        if (const auto reminder = reminders_.find(id); reminder != reminders_.end())
-            said.you_acknowledged = reminder->second;
+        said.you_acknowledged = acknowledged_by(id);
         return said;
     }
 
@@ -528,7 +528,6 @@ class PeerConnections {
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::map<std::string, std::shared_ptr<Link>> join_links_;
     std::map<ReplicaId, Address> announced_addresses_;
-    std::map<ReplicaId, Acknowledgement> reminders_;
     std::vector<std::shared_ptr<Channel>> unflushed_sessions_;  // Filled by send_back().
     std::vector<Message> received_;
     Urgency<Append> urgency_;

@@ -1,5 +1,5 @@
-// What a leader tells a replica that no longer has entries which it had acknowledged. The replica
-// stores it as the reason why it takes no part. This is a format on the wire and on disk.
+// The evidence that a disk went back in time. A replica stores it as the reason why it takes no
+// part. These are formats on the wire and on disk.
 #ifndef LITTLE_RAFT_NODE_ACKNOWLEDGEMENT_HPP
 #define LITTLE_RAFT_NODE_ACKNOWLEDGEMENT_HPP
 
@@ -7,6 +7,7 @@
 
 namespace little_raft::node::detail {
 
+/// What a replica has told a leader, and is reminded of.
 struct Acknowledgement {
     Term term;        ///< In this term, the replica told the leader ...
     Index index;      ///< ... that its log was durable up to this entry.
@@ -24,6 +25,15 @@ struct Acknowledgement {
         return own_last_index < (own_term == term ? index : committed);
     }
 };
+
+/// A leader lacks entries that this replica knows as committed. So other replicas have lost them.
+struct Contradiction {
+    ReplicaId leader;
+    Index committed;  ///< This replica's commit index at that time.
+};
+
+inline constexpr const char* why_contradicted =
+    "this replica has committed entries that the cluster has lost; the log says what to do";
 
 }  // namespace little_raft::node::detail
 

@@ -1,4 +1,5 @@
-// Which types the other members' programs have, for the CommandGate and for timers.
+// Which types the other members' programs have: for the CommandGate, for timers, and for the
+// comparison of answers.
 //
 // The register of programs is replicated, so it covers members that are down. But it lags behind a
 // start, and does not exist before version_of_programs. So members also tell each other their
@@ -128,27 +129,45 @@ class MemberTypes {
             LossCheck check(guard_.own().command_type(), shape.command_type());
             if (check.can_lose()) programs.push_back({std::move(check), members, is_presumed});
         };
-        std::vector<std::uint64_t> without_timers;
+        std::map<ReplicaId, MachineShape> shapes;
         for (const auto& [bytes, members] : others_.known) {
             const MachineShape shape = parse_shape(bytes);
-            if (!shape.command.empty() && !shape.has_timers)
-                without_timers.insert(without_timers.end(), members.begin(), members.end());
+            for (const std::uint64_t id : members) shapes.emplace(ReplicaId{id}, shape);
             add(shape, members, false);
         }
         if (!others_.presumed.empty()) add(parse_shape(previous_shape_), others_.presumed, true);
         if (!others_.known.contains(others_.in_force))
             add(parse_shape(others_.in_force), {}, false);
         gate_.set_programs(std::move(programs));
-        hold_timers_for(without_timers);
+        hold_timers(why_timers_wait(shapes));
+        context_.machine.state().runner().shared_answers.set_members(std::move(shapes));
     }
 
-    void hold_timers_for(const std::vector<std::uint64_t>& members) {
-        const bool were_held = std::exchange(guard_.has_member_without_timers, !members.empty());
-        if (!were_held && !members.empty() && service_.on_timer)
-            context_.log.warn(
-                "the program of replica {} has no on_timer, so no timer fires until that replica "
-                "is upgraded or removed",
-                members.front());
+    /// Empty: timers may fire.
+    std::string why_timers_wait(const std::map<ReplicaId, MachineShape>& shapes) const {
+        const auto lacks_timers = [](const MachineShape& shape) {
+            return !shape.command.empty() && !shape.has_timers;
+        };
+        for (const auto& [id, shape] : shapes)
+            if (lacks_timers(shape))
+                return fmt::format(
+                    "the program of replica {} has no on_timer, so no timer fires until that "
+                    "replica is upgraded or removed",
+                    id.value);
+        // Only the register knows of timers. The directory records the types alone.
+        if (others_.in_force != cluster_.shape_in_force ||
+            !lacks_timers(parse_shape(others_.in_force)))
+            return {};
+        return fmt::format(
+            "the program of version {} has no on_timer, so no timer fires while that version is in "
+            "force",
+            cluster_.node_version);
+    }
+
+    void hold_timers(const std::string& why) {
+        guard_.holds_timers = !why.empty();
+        if (std::exchange(logged_hold_, why) != why && !why.empty() && service_.on_timer)
+            context_.log.warn("{}", why);
     }
 
     const EngineContext<Env>& context_;
@@ -162,6 +181,7 @@ class MemberTypes {
     std::uint64_t connects_ = 0;
     std::set<ReplicaId> told_;  // Since the last connect.
     Others others_;
+    std::string logged_hold_;
 };
 
 }  // namespace little_raft::node::detail

@@ -48,6 +48,9 @@ class Proposer {
     std::uint64_t refusals() const { return flow_.refusals(); }
     Duration expected_wait() const { return flow_.expected_wait(); }
 
+    /// Asked for each answer that another program may have stored.
+    std::function<bool(const Answer&)> can_read = [](const Answer&) { return true; };
+
     /// Whether the state holds large answers for this process.
     bool has_kept_answers() const { return has_kept_answers_; }
     /// What the next process should give to close_first(), in case this one is killed.
@@ -315,6 +318,8 @@ class Proposer {
                         "not done: too many idempotency keys are in use");
         if (answer.refusal == Answer::version_is_too_low)
             return fail(ended, NodeError::not_done, "not done: " + answer.bytes);
+        if (answer.signature != 0 && !can_read(answer))
+            return fail(ended, NodeError::of_gone_answer());
         succeed(ended, answer.bytes);
     }
 

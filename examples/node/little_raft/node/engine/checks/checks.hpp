@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_CHECKS_HPP
 
 #include "../engine_context.hpp"
+#include "comparison_gaps.hpp"
 #include "divergence_file.hpp"
 #include "verifications.hpp"
 
@@ -15,21 +16,28 @@ class Checks {
     Checks(const EngineContext<Env>& context, const std::string& directory,
            std::function<void(Proposal)> propose)
         : view_(context.view),
+          counters_(context.counters),
+          state_(context.machine.state()),
           divergences_(context.status.id, context.log),
           file_(directory, divergences_, context.log),
-          answers_(context.machine.state().runner().history, context.machine.state().service(),
+          gaps_(context.status.id, state_.service(), state_.runner().shared_answers, context.log),
+          answers_(state_.runner().history, state_.runner().shared_answers, state_.service(),
                    context.status, divergences_, context.send),
           verifications_(context.machine, context.status, divergences_,
                          2 * context.options.election_timeout,
                          {std::move(propose), context.send, context.send}) {}
 
     const std::vector<NodeDivergence>& divergences() const { return divergences_.all(); }
+    const std::vector<NodeComparisonGap>& gaps() const { return gaps_.all(); }
     Verifications<Env>& verifications() { return verifications_; }
     /// False while an alarm is yet to be stored.
     bool is_idle() const { return file_.is_idle(); }
 
     void on_member_message(ReplicaId from, const PeerMessage& message) {
-        if (const auto* report = std::get_if<AnswerReport>(&message)) answers_.on(from, *report);
+        if (const auto* report = std::get_if<AnswerReport>(&message)) {
+            answers_.on(from, *report);
+            gaps_.on(from, *report);
+        }
         if (const auto* report = std::get_if<StateReport>(&message))
             verifications_.on(from, *report);
     }
@@ -37,6 +45,7 @@ class Checks {
     /// Called now and then.
     void advance(Time now) {
         answers_.advance(now, view_);
+        gaps_.advance(view_, counters_.connects);
         verifications_.advance(now, view_);
         divergences_.forget_if([this](ReplicaId id) { return !view_.members().contains(id); });
         file_.advance(now);
@@ -44,8 +53,11 @@ class Checks {
 
  private:
     const ClusterView<Address>& view_;
+    const TransportCounters& counters_;
+    ReplicatedState& state_;
     Divergences divergences_;
     DivergenceFile<typename Env::Disk> file_;
+    ComparisonGaps gaps_;
     AnswerComparison answers_;
     Verifications<Env> verifications_;
 };

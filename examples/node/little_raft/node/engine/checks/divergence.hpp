@@ -2,8 +2,8 @@
 //
 // A leader and each other member tell each other the digest of what they have answered since their
 // last report. The receiver compares it once it has applied that range, if it did so in this
-// process and its answers have the same type. Reports are not in the log, and a lost report is not
-// repeated.
+// process. If their answers have different types, both take the digest of what these types share.
+// Reports are not in the log, and a lost report is not repeated.
 #ifndef LITTLE_RAFT_NODE_DIVERGENCE_HPP
 #define LITTLE_RAFT_NODE_DIVERGENCE_HPP
 
@@ -69,10 +69,12 @@ class AnswerComparison {
  public:
     using Send = std::function<void(ReplicaId, const AnswerReport&)>;
 
-    /// History, status and divergences outlive this.
-    AnswerComparison(const AnswerHistory& history, const Service& service, const Status& status,
-                     Divergences& divergences, Send send)
+    /// Histories, status and divergences outlive this.
+    AnswerComparison(const AnswerHistory& history, const SharedAnswers& shared,
+                     const Service& service, const Status& status, Divergences& divergences,
+                     Send send)
         : history_(history),
+          shared_(shared),
           program_(service.program),
           answer_type_(service.answer_type),
           status_(status),
@@ -80,7 +82,7 @@ class AnswerComparison {
           send_(std::move(send)) {}
 
     void on(ReplicaId from, const AnswerReport& report) {
-        if (!are_comparable(answer_type_, report.answer_type, report.program == program_)) return;
+        if (!history_for(report)) return;
         std::deque<AnswerReport>& waiting = peers_[from].waiting;
         if (waiting.size() < waiting_max) waiting.push_back(report);
     }
@@ -115,22 +117,39 @@ class AnswerComparison {
         std::deque<AnswerReport> waiting;
     };
 
+    /// Null if the report cannot be compared.
+    const AnswerHistory* history_for(const AnswerReport& report) const {
+        if (are_comparable(answer_type_, report.answer_type, report.program == program_))
+            return &history_;
+        return shared_.history_of(report.answer_type);
+    }
+
     void report_to(ReplicaId id) {
+        const std::uint64_t shared_type = shared_.type_with(id);
+        const AnswerHistory& history =
+            shared_type != 0 ? *shared_.history_of(shared_type) : history_;
         const Index after =
-            std::max(history_.begin(), std::exchange(peers_[id].reported_up_to, history_.end()));
-        if (const auto digest = history_.digest_of(after, history_.end()))
-            send_(id, {program_, after, history_.end(), *digest, answer_type_});
+            std::max(history.begin(), std::exchange(peers_[id].reported_up_to, history.end()));
+        const auto digest = history.digest_of(after, history.end());
+        if (!digest) return;
+        // Version 0.2.0 goes by the program, and must not take a digest of shared parts.
+        if (shared_type != 0) return send_(id, {0, after, history.end(), *digest, shared_type});
+        send_(id, {program_, after, history.end(), *digest, answer_type_});
     }
 
     /// The other one learns of a difference from the reply.
-    void compare(ReplicaId other, const AnswerReport& report) {
-        const auto own = history_.digest_of(report.after, report.last);
-        if (own && *own != report.digest &&
-            divergences_.add(other, report.after, report.last, false))
-            send_(other, {program_, report.after, report.last, *own, answer_type_});
+    void compare(ReplicaId other, AnswerReport report) {
+        const AnswerHistory* history = history_for(report);
+        const auto own = history ? history->digest_of(report.after, report.last) : std::nullopt;
+        if (!own || *own == report.digest) return;
+        if (!divergences_.add(other, report.after, report.last, false)) return;
+        if (history == &history_) report.program = program_;
+        report.digest = *own;
+        send_(other, report);
     }
 
     const AnswerHistory& history_;
+    const SharedAnswers& shared_;
     std::uint64_t program_, answer_type_;
     const Status& status_;
     Divergences& divergences_;

@@ -57,6 +57,9 @@ class StateFiles {
         scratch_ = storage_.snapshots().reserve_checkpoint();
         database_.emplace(*service_.database, path_of(scratch_));
     }
+    bool has_unused_checkpoint() const {
+        return service_.database && storage_.snapshots().has_unused_checkpoint();
+    }
     void remove_unused_checkpoints() const {
         if (service_.database) storage_.snapshots().remove_unused_checkpoints();
     }
@@ -116,26 +119,16 @@ class StateFiles {
         if (database_ && checkpoint.position.number == 0 &&
             state_.cluster.node_version != storage_.empty_database_version())
             storage_.save_empty_database_version(unknown_version);
-        if (database_)
-            return {[=, this](const OnBytes& on_bytes) {
-                        check_types(on_bytes);
-                        // Safety: no earlier program may open the new database.
-                        storage_.flush_origin();
-                        database_->restore(snapshot, checkpoint, on_bytes);
-                        remove_unused_checkpoints();
-                    },
-                    [this, at = checkpoint.position] { skip_up_to(at, at); }};
-        if (service_.read_state && service_.streams_off_loop)
-            return {[=, this](const OnBytes& on_bytes) {
-                check_types(on_bytes);
-                read_state(snapshot, begin, returning_free_memory(on_bytes));
-            }};
-        const auto bytes = std::make_shared<std::string>();
+        const Load load = load_users_part(snapshot, checkpoint, begin);
+        const auto losses = std::make_shared<TypeGuard::Losses>();
         return {[=](const OnBytes& on_bytes) {
-                    check_types(on_bytes);
-                    *bytes = read_rest(snapshot, begin, on_bytes);
+                    *losses = check_types(on_bytes);
+                    load.read(on_bytes);
                 },
-                [this, bytes] { service_.load(*bytes); }};
+                [=, this] {
+                    state_.runner().types.log_losses_of_snapshot(*losses);
+                    load.finish();
+                }};
     }
 
     /// At the start, all in this thread. The snapshot may be null.
@@ -144,7 +137,8 @@ class StateFiles {
         SnapshotReader<Membership, Disk> reader(snapshot);
         StreamReader in = reader.stream(0);
         const CheckpointFront checkpoint = load_own(in.bytes());
-        prepare_type_check(snapshot, in.offset(), /*is_stored_here=*/true)(on_bytes);
+        state_.runner().types.log_losses_of_snapshot(
+            prepare_type_check(snapshot, in.offset(), /*is_stored_here=*/true)(on_bytes));
         if (database_) {
             database_->open(snapshot, checkpoint, state_.runner().cluster(), on_bytes);
             if (may_lack_migrations(snapshot, checkpoint))
@@ -228,6 +222,26 @@ class StateFiles {
         out.flush();
     }
 
+    /// Of a leader's snapshot. That part starts at `begin`.
+    Load load_users_part(const OpenSnapshot& snapshot, const CheckpointFront& checkpoint,
+                         std::uint64_t begin) {
+        if (database_)
+            return {[=, this](const OnBytes& on_bytes) {
+                        // Safety: no earlier program may open the new database.
+                        storage_.flush_origin();
+                        database_->restore(snapshot, checkpoint, on_bytes);
+                        remove_unused_checkpoints();
+                    },
+                    [this, at = checkpoint.position] { skip_up_to(at, at); }};
+        if (service_.read_state && service_.streams_off_loop)
+            return {[=, this](const OnBytes& on_bytes) {
+                read_state(snapshot, begin, returning_free_memory(on_bytes));
+            }};
+        const auto bytes = std::make_shared<std::string>();
+        return {[=](const OnBytes& on_bytes) { *bytes = read_rest(snapshot, begin, on_bytes); },
+                [this, bytes] { service_.load(*bytes); }};
+    }
+
     /// Without a database, the result is empty.
     CheckpointFront load_own(std::string_view front) {
         if (front.ends_with(checkpoint_suffix) != database_.has_value())
@@ -239,15 +253,14 @@ class StateFiles {
         return checkpoint;
     }
 
-    /// Called after load_own(). The result throws if this program would drop a part of the user's
+    /// Called after load_own(). The result is a TypeGuard::SnapshotCheck of the user's
     /// state, which starts at `begin`. It runs before the machine is touched, in any thread.
-    std::function<void(const OnBytes&)> prepare_type_check(const OpenSnapshot& snapshot,
-                                                           std::uint64_t begin,
-                                                           bool is_stored_here) {
+    std::function<TypeGuard::Losses(const OnBytes&)> prepare_type_check(
+        const OpenSnapshot& snapshot, std::uint64_t begin, bool is_stored_here) {
         const auto check = state_.runner().types.on_snapshot(
             state_.cluster.types_of_writer, snapshot->head().last_included.index, is_stored_here);
         return [=](const OnBytes& on_bytes) {
-            check([&](const auto& use) {
+            return check([&](const auto& use) {
                 SnapshotReader<Membership, Disk> reader(snapshot);
                 // It can be cancelled, but its bytes do not count as loaded.
                 const OnBytes on_checked = [&](std::uint64_t) { on_bytes(0); };

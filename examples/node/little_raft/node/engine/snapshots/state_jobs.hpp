@@ -84,6 +84,19 @@ class StateJobs {
         is_busy_ = load_ || (is_released_ && !*is_released_);
     }
 
+    /// Called now and then. A checkpoint outlives its snapshot while a follower receives it.
+    void maybe_remove_checkpoints() {
+        if (removal_ && removal_->has_ended()) removal_.reset();
+        if (removal_ || !files_.has_unused_checkpoint()) return;
+        try {
+            removal_ = std::make_unique<Job>(
+                "removes a checkpoint", 0,
+                [this](JobProgress&) { files_.remove_unused_checkpoints(); }, [] {}, [] {});
+        } catch (const std::system_error&) {
+            return;  // There is no thread just now.
+        }
+    }
+
  private:
     static constexpr std::chrono::seconds retry_interval{5};
 
@@ -122,7 +135,7 @@ class StateJobs {
     std::optional<typename Files::Load> load_;
     std::uint64_t load_size_ = 0;
     Time retry_at_ = {};
-    std::unique_ptr<Job> load_job_;
+    std::unique_ptr<Job> load_job_, removal_;
 };
 
 }  // namespace little_raft::node::detail

@@ -7,11 +7,11 @@
 
 #include "../../api/command_id.hpp"
 #include "../../api/erased_machine.hpp"
-#include "../../codec/digest.hpp"
-#include "answer_history.hpp"
+#include "../../codec/answer_signature.hpp"
 #include "database.hpp"
 #include "key_table.hpp"
 #include "proposal.hpp"
+#include "shared_answers.hpp"
 #include "type_guard.hpp"
 
 namespace little_raft::node::detail {
@@ -29,9 +29,9 @@ inline std::string describe_needed_version(std::uint64_t needed, std::uint64_t i
 class CommandRunner {
  public:
     /// The service outlives this.
-    CommandRunner(const Service& service, const Tuning& tuning)
+    CommandRunner(const Service& service, const Tuning& tuning, Logger log = {})
         : keys(tuning),
-          types(service),
+          types(service, std::move(log)),
           call_timer(service.on_timer),
           service_(service),
           version_(service.version_min) {}
@@ -39,6 +39,7 @@ class CommandRunner {
     KeyTable keys;
     TypeGuard types;
     AnswerHistory history;
+    SharedAnswers shared_answers{types.own()};
     /// For recovery. Called before each command, timer and upgrade hook; false leaves it out.
     std::function<bool(const CommandId&)> before_command;
     /// Calls the user's on_timer. A database puts itself in between; see Database::run_timer.
@@ -69,6 +70,18 @@ class CommandRunner {
                in_database_.number < index.value * numbers_per_entry + offset;
     }
 
+    /// For an answer of this program that is stored or sent; see AnswerSignature.
+    void sign(Answer& answer) const {
+        const bool is_value = !answer.threw && !answer.is_gone && answer.refusal == Answer::none;
+        if (is_value && answer.signature == 0 && types.own().answer_id != 0)
+            answer.signature = AnswerSignature::of(answer.bytes, types.own().answer);
+    }
+    /// Precondition: the answer has a signature.
+    bool can_read(const Answer& answer) const {
+        return types.own().answer_id == 0 ||
+               answer.signature == AnswerSignature::of(answer.bytes, types.own().answer);
+    }
+
     /// Of the last entry with commands or a timer.
     WallTime time() const { return WallTime(time_); }
     /// When the timers were due that a recovery has left out.
@@ -78,13 +91,19 @@ class CommandRunner {
         position_ = position;
         time_ = time;
         digest_ = Digest().add_number(position.index.value);
+        shared_answers.begin_entry(position.index);
         has_skipped_ = false;
         types.begin_entry(position.index);
         has_checks_ = before_command || service_.database || types.watches_commands();
     }
     void end_entry() {
-        if (has_skipped_) return history.clear();
+        if (has_skipped_) return clear_histories();
         history.add(position_.index, digest_.value());
+        shared_answers.end_entry(position_.index);
+    }
+    void clear_histories() {
+        history.clear();
+        shared_answers.clear();
     }
 
     Answer run(const CommandId& id, const BatchItem& item) {
@@ -171,7 +190,9 @@ class CommandRunner {
             return {.bytes = {}, .refusal = Answer::too_many_keys};
         Answer answer = apply(id, bytes.substr(bytes.size() - in.remaining()));
         if (key.empty()) return answer;
-        keys.add(key, answer);
+        Answer kept = answer;
+        sign(kept);
+        keys.add(key, std::move(kept));
         return answer.is_gone ? keys.answer_to_retry(key) : answer;
     }
 
@@ -261,6 +282,7 @@ class CommandRunner {
     /// The text of an exception may differ, so it counts only that there was one.
     void note(const Answer& answer) {
         digest_.add_number(answer.threw ? UINT64_MAX : answer.digest);
+        if (!shared_answers.empty()) shared_answers.add(answer);
     }
 
     bool is_in_database(std::uint64_t number) {

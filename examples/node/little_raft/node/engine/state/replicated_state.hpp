@@ -39,7 +39,7 @@ class ReplicatedState {
         : service_(std::move(service)),
           on_reply_(std::move(on_reply)),
           kept_answer_bytes_max_(tuning.kept_answer_bytes_max),
-          runner_(service_, tuning),
+          runner_(service_, tuning, log),
           log_(std::move(log)) {
         cluster.node_version = service_.version_min;
     }
@@ -143,7 +143,7 @@ class ReplicatedState {
         runner_.keys.load(in);
         if (!in.complete()) throw_unreadable("the snapshot");
         runner_.set_cluster(to_hex(cluster.identity));
-        runner_.history.clear();
+        runner_.clear_histories();
         on_programs();
     }
 
@@ -168,7 +168,7 @@ class ReplicatedState {
     std::string save_with(const ClusterState& saved) const {
         std::string own = to_bytes(saved);
         runner_.keys.save(own);
-        sessions_.save(own);
+        sessions_.save(own, [this](Answer& answer) { runner_.sign(answer); });
         return own;
     }
 

@@ -88,19 +88,21 @@ class SessionTable {
         return bytes;
     }
 
-    /// Appends the table, in the format of Sessions' snapshots.
-    void save(std::string& bytes) const {
+    /// Appends the table, in the format of Sessions' snapshots. `sign` gets a copy of each answer.
+    void save(
+        std::string& bytes, const std::function<void(Answer&)>& sign = [](Answer&) {}) const {
         const std::size_t begin = bytes.size();
         auto number = [&](std::uint64_t value) { session_detail::append_number(bytes, value); };
-        const SessionState<Answers> state = table_.save();
+        SessionState<Answers> state = table_.save();
         number(state.opened);
         number(state.sessions.size());
-        for (const Session<Answers>& session : state.sessions) {
+        for (Session<Answers>& session : state.sessions) {
             number(session.client.value);
             number(session.first_unanswered);
             number(session.answers_max);
             number(session.answers.size());
-            for (const auto& [sequence, answers] : session.answers) {
+            for (auto& [sequence, answers] : session.answers) {
+                for (Answer& answer : answers) sign(answer);
                 const std::string encoded = to_bytes(answers);
                 number(sequence);
                 number(encoded.size());

@@ -32,10 +32,11 @@ class StoredTypes {
         auto note = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
         last_index_ = storage.follow_found_log(note).last.index;
         snapshot_index_ = storage.found_snapshot_index();
-        if (options.accept_changed_types)
+        if (options.accept_changed_types) {
             contents_.accepted_up_to = std::max(last_index_, snapshot_index_);
-        else
-            check(has_commands, snapshot_index_ > Index{});
+            contents_.accepts_snapshots = true;
+        }
+        check(has_commands, snapshot_index_ > Index{});
         history_.accepted_up_to = contents_.accepted_up_to.value;
     }
 
@@ -78,6 +79,8 @@ class StoredTypes {
         // See TypeHistory. Version 0.2.0 ignores these two.
         DescribedType previous_command = {};
         Index accepted_up_to = {};
+        // The last process has accepted whichever snapshot it has left. Version 0.3.0 ignores it.
+        bool accepts_snapshots = false;
 
         bool is_well_formed() const {
             for (const auto* versions : {&commands, &states})
@@ -100,8 +103,10 @@ class StoredTypes {
         if (!stored) return;
         check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
         check_and_keep(has_state, stored->states, contents_.states, "the state");
-        contents_.accepted_up_to = stored->accepted_up_to;
-        contents_.previous_command = previous_command(*stored);
+        if (!contents_.accepts_snapshots) {
+            contents_.accepted_up_to = accepted_earlier(*stored);
+            contents_.previous_command = previous_command(*stored);
+        }
         is_recorded_ = to_bytes(*stored) == to_bytes(contents_);
         history_.previous_command = contents_.previous_command;
         for (const Version& version : contents_.commands)
@@ -109,6 +114,19 @@ class StoredTypes {
                 history_.commands.push_back({version.type(), version.replaced_at->value});
         for (const Version& version : contents_.states)
             if (version.replaced_at) history_.states.push_back(version.type());
+    }
+
+    /// The operator has accepted the losses of one program. A program that would lose more needs
+    /// the flag again.
+    Index accepted_earlier(const Contents& stored) const {
+        const auto loses_more = [](const std::vector<Version>& earlier, const Version& own) {
+            return !earlier.empty() && LossCheck(earlier.front().type(), own.type()).can_lose();
+        };
+        if (loses_more(stored.commands, contents_.commands.front()) ||
+            loses_more(stored.states, contents_.states.front()))
+            return {};
+        return std::max(stored.accepted_up_to,
+                        stored.accepts_snapshots ? snapshot_index_ : Index{});
     }
 
     DescribedType previous_command(const Contents& stored) const {
@@ -125,8 +143,10 @@ class StoredTypes {
                 throw DiskError::of_damage(file_.path + " is damaged");
             return stored;
         } catch (const DiskError& error) {
+            if (contents_.accepts_snapshots) return std::nullopt;
             throw DiskError(fmt::format(
-                "{}. To open the data without that file, give --accept-changed-types once",
+                "{}. To open the data without that file, give --accept-changed-types once to the "
+                "program that has written the data",
                 error.with_advice("the data itself may be sound").what()));
         }
     }
@@ -140,11 +160,10 @@ class StoredTypes {
             if (is_same || replaced_at < snapshot_index_) continue;
             const auto place =
                 ShapeChange::find_misreading(earlier.shape, kept.front().shape, root);
-            if (place && has_data)
-                throw DiskError(fmt::format(
-                    "this program would misread the data that {} describes: {}. Undo that change "
-                    "or, if no stored value is affected, give --accept-changed-types once",
-                    file_.path, *place));
+            if (place && has_data) {
+                refuse_or_log(*place);
+                continue;
+            }
             if (place)
                 log_.warn(
                     "{}. None is stored here, but this program cannot share a cluster with a "
@@ -154,6 +173,16 @@ class StoredTypes {
             if (has_data || (has_database_ && !place))
                 kept.push_back({earlier.shape, replaced_at, earlier.details});
         }
+    }
+
+    /// The flag opens such data, but it is not advised: each value in that place may change.
+    void refuse_or_log(const std::string& misreading) const {
+        if (!contents_.accepts_snapshots)
+            throw DiskError(fmt::format(
+                "this program would misread the data that {} describes: {}. Undo that change. To "
+                "retype a field, keep it, append a new field, and convert it in on_node_upgrade",
+                file_.path, misreading));
+        log_.warn("stored values may be misread because of --accept-changed-types: {}", misreading);
     }
 
     Logger log_;

@@ -10,6 +10,7 @@
 
 #include "../../api/erased_machine.hpp"
 #include "../../codec/type_usage.hpp"
+#include "../../util/logger.hpp"
 #include "program_register.hpp"
 
 namespace little_raft::node::detail {
@@ -17,7 +18,9 @@ namespace little_raft::node::detail {
 /// `shape` is that of a Service. The result is empty if nothing is known.
 inline MachineShape parse_shape(std::string_view shape) {
     const MachineShape parsed = from_bytes<MachineShape>(shape).value_or(MachineShape{});
-    return is_well_formed(parsed.command) && is_well_formed(parsed.state) ? parsed : MachineShape{};
+    const bool is_sound = is_well_formed(parsed.command) && is_well_formed(parsed.state) &&
+                          is_well_formed(parsed.answer.shape);
+    return is_sound ? parsed : MachineShape{};
 }
 
 /// What a snapshot says about the program that saved it. This is a stored format.
@@ -30,20 +33,24 @@ class TypeGuard {
  public:
     /// Reads the user's part of a snapshot from its beginning, as often as it is called.
     using ReadState = std::function<void(const std::function<void(StreamReader&)>&)>;
-    /// Throws Unreadable. Any thread may call it.
-    using SnapshotCheck = std::function<void(const ReadState&)>;
+    using Losses = std::set<std::string>;
+    /// Throws Unreadable, or returns the losses that the operator has accepted. Any thread may call
+    /// it.
+    using SnapshotCheck = std::function<Losses(const ReadState&)>;
 
     /// The service outlives this.
-    explicit TypeGuard(const Service& service)
-        : service_(service), own_(parse_shape(service.shape)) {
+    explicit TypeGuard(const Service& service, Logger log = {})
+        : service_(service), own_(parse_shape(service.shape)), log_(std::move(log)) {
         if (usage_) usage_->clear();
         for (const auto& [type, last_index] : history_.commands)
             add_writer(earlier_, type, last_index);
-        follows_newer_program_ = !earlier_.empty();
+        for (const Writer& writer : earlier_)
+            follows_newer_program_ |=
+                history_.accepted_up_to == 0 || writer.last_index > history_.accepted_up_to;
     }
 
-    /// A leader then proposes no timer.
-    bool has_member_without_timers = false;
+    /// A member runs a program without timers, or may go back to such a program.
+    bool holds_timers = false;
 
     const MachineShape& own() const { return own_; }
     /// Whether this directory may have commands that this program cannot read whole.
@@ -78,7 +85,7 @@ class TypeGuard {
         // Safety: the database has the effect of this command, which this program does not know.
         if (is_in_database && !is_accepted && service_.decodes && !service_.decodes(bytes))
             throw_unreadable("a command");
-        if (!is_accepted) check_command(bytes);
+        is_accepted ? log_losses_in(bytes) : check_command(bytes);
         if (is_in_database && usage_) usage_->add(bytes);  // Otherwise Service::apply adds it.
     }
 
@@ -99,18 +106,25 @@ class TypeGuard {
             !(is_well_formed(written->state.shape) && written->commands.is_well_formed()))
             written.reset();
         const auto lacking = usage_ && written ? usage_->merge(written->commands) : std::nullopt;
-        if (history_.accepts_snapshots || index.value <= history_.accepted_up_to)
-            return [](const ReadState&) {};
-        if (lacking)
-            return [part = *lacking](const ReadState&) {
-                refuse_snapshot("the database has applied commands with " + part, advice_to_accept);
-            };
         std::vector<LossCheck> checks;
         if (written) checks.emplace_back(written->state, own_.state_type());
         if (!written && is_stored_here)
             for (const DescribedType& type : history_.states)
                 checks.emplace_back(type, own_.state_type());
-        return std::bind_front(&check_state, std::move(checks));
+        const bool is_accepted =
+            history_.accepts_snapshots || index.value <= history_.accepted_up_to;
+        return [=](const ReadState& read) {
+            if (is_accepted) return lacking ? Losses{*lacking} : losses_in_state(checks, read);
+            if (lacking)
+                refuse_snapshot("the database has applied commands with " + *lacking,
+                                advice_to_accept);
+            check_state(checks, read);
+            return Losses{};
+        };
+    }
+    /// Called on the loop, with the result of a SnapshotCheck.
+    void log_losses_of_snapshot(const Losses& losses) const {
+        for (const std::string& loss : losses) log_loss("the snapshot", loss);
     }
 
  private:
@@ -125,7 +139,11 @@ class TypeGuard {
     /// Of several possible writers, one suffices that finds the value read whole.
     class Verdict {
      public:
-        void add(LossCheck::Result result) {
+        template <class In>
+        void add(const LossCheck& check, In& in) {
+            LossCheck::Result result = check.check(in);
+            // The flag would accept a misreading further on, too.
+            result.is_skippable &= !check.can_misread();
             is_whole_ |= result.fits_writer && !result.loss;
             if (!first_.loss) first_ = std::move(result);
         }
@@ -154,13 +172,41 @@ class TypeGuard {
         return writers;
     }
 
-    void check_command(std::string_view command) const {
-        Verdict verdict;
+    void for_each_writer(std::string_view command, const auto& use) const {
         for (const auto* writers : {&earlier_, &registered_, &announced_})
             for (const Writer& writer : *writers) {
                 Reader in(command);
-                verdict.add(writer.check.check(in));
+                use(writer.check, in);
             }
+    }
+    Verdict judge(std::string_view command) const {
+        Verdict verdict;
+        for_each_writer(command,
+                        [&](const LossCheck& check, Reader& in) { verdict.add(check, in); });
+        return verdict;
+    }
+
+    void log_loss(std::string_view where, std::string_view loss) const {
+        log_.warn("{} holds {}, which is lost because of --accept-changed-types", where, loss);
+    }
+    /// Each part is logged once.
+    void log_losses_in(std::string_view command) {
+        if (!judge(command).loss()) return;
+        Losses losses;
+        for_each_writer(command,
+                        [&](const LossCheck& check, Reader& in) { check.list_losses(in, losses); });
+        for (const std::string& loss : losses)
+            if (logged_.insert(loss).second) log_loss("a command", loss);
+    }
+    static Losses losses_in_state(const std::vector<LossCheck>& checks, const ReadState& read) {
+        Losses losses;
+        for (const LossCheck& check : checks)
+            if (check.can_lose()) read([&](StreamReader& in) { check.list_losses(in, losses); });
+        return losses;
+    }
+
+    void check_command(std::string_view command) const {
+        const Verdict verdict = judge(command);
         if (const auto loss = verdict.loss())
             throw Unreadable(
                 fmt::format("this program cannot read a command, because it holds {}{}", *loss,
@@ -170,7 +216,7 @@ class TypeGuard {
     static void check_state(const std::vector<LossCheck>& checks, const ReadState& read) {
         Verdict verdict;
         for (const LossCheck& check : checks)
-            if (check.can_lose()) read([&](StreamReader& in) { verdict.add(check.check(in)); });
+            if (check.can_lose()) read([&](StreamReader& in) { verdict.add(check, in); });
         if (const auto loss = verdict.loss())
             refuse_snapshot("the snapshot holds " + *loss, verdict.advice());
     }
@@ -185,6 +231,8 @@ class TypeGuard {
     const Service& service_;
     const TypeHistory& history_ = service_.type_history;
     MachineShape own_;
+    Logger log_;
+    Losses logged_;  // Of commands.
     std::shared_ptr<TypeUsage> usage_ = service_.command_usage;
     std::vector<Writer> earlier_, registered_, announced_;
     std::uint64_t index_ = 0;  // Of the entry that is being applied.

@@ -1,0 +1,77 @@
+// Whether this program reads an answer as the program that has stored it. A kept answer outlives
+// its program, and travels to other members.
+#ifndef LITTLE_RAFT_NODE_ANSWER_SIGNATURE_HPP
+#define LITTLE_RAFT_NODE_ANSWER_SIGNATURE_HPP
+
+#include "loss_check.hpp"
+
+namespace little_raft::node::detail {
+
+/// A digest of the types that one value uses. The writer stores it with the bytes, and a reader
+/// computes it again with its own type. So a wider integer or a further alternative changes
+/// nothing.
+///
+/// Safety: a struct with a further field has another signature. Shapes do not tell whether that
+/// field is the last one, or has shifted the others.
+///
+/// This is a stored format.
+class AnswerSignature {
+ public:
+    /// 0 if the bytes are no whole value of this type. The type of `void` is empty.
+    static std::uint32_t of(std::string_view bytes, const DescribedType& type) {
+        AnswerSignature signature(type);
+        Reader in(bytes);
+        if (!type.shape.empty()) signature.add(in, 0, 0);
+        return in.complete() ? static_cast<std::uint32_t>(signature.digest_.value()) | 1 : 0;
+    }
+
+ private:
+    explicit AnswerSignature(const DescribedType& type) : type_(type) {}
+
+    void add(Reader& in, std::uint32_t place, int depth) {
+        const ShapePart& part = type_.shape[place];
+        if (depth > shape_depth_max) return in.refuse();
+        if (ShapeChange::is_counted(part)) return add_items(in, part, depth + 1);
+        digest_.add_number(part.kind);
+        if (part.kind == ShapePart::plain_struct) {
+            Reader members(in.bytes());
+            for (const std::uint32_t member : part.children) add(members, member, depth + 1);
+            if (!members.complete()) in.refuse();
+        } else if (part.kind == ShapePart::variant) {
+            const std::uint32_t held = part.children[in.number_below(part.children.size())];
+            // Alternatives often have equal shapes, so only their names show a new order.
+            digest_.add_bytes(short_name(type_.shape[held].name));
+            add(in, held, depth + 1);
+        } else if (part.kind == ShapePart::string || part.kind == ShapePart::encoded_by_user) {
+            in.bytes();
+        } else {
+            if (!part.unit.empty()) digest_.add_bytes(part.unit).add_bytes(part.clock);
+            if (!fits_in_bits(part, in.number(), type_.details_of(place).bits)) in.refuse();
+        }
+    }
+
+    void add_items(Reader& in, const ShapePart& part, int depth) {
+        // A set or a map would drop items with equal keys.
+        const bool has_unique_keys = part.kind == ShapePart::set || part.kind == ShapePart::map;
+        digest_.add_number(has_unique_keys ? part.kind : ShapePart::sequence);
+        const std::uint64_t count = in.number_below(in.remaining());
+        if (ShapeChange::has_length(part) ? count != part.length
+                                          : part.kind == ShapePart::optional && count > 1)
+            return in.refuse();
+        for (std::size_t i = 0; i < count && !in.failed(); ++i)
+            add(in, ShapeChange::child(part, i), depth);
+    }
+
+    /// Without scopes and template arguments, which compilers spell differently.
+    static std::string_view short_name(std::string_view name) {
+        if (name.ends_with('>')) name = name.substr(0, name.find('<'));
+        return name.substr(name.rfind(':') + 1);
+    }
+
+    const DescribedType& type_;
+    Digest digest_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ANSWER_SIGNATURE_HPP

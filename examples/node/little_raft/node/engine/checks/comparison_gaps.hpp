@@ -1,0 +1,98 @@
+// Where a divergence would go unnoticed, and why.
+#ifndef LITTLE_RAFT_NODE_COMPARISON_GAPS_HPP
+#define LITTLE_RAFT_NODE_COMPARISON_GAPS_HPP
+
+#include "../../util/comparison_gap.hpp"
+#include "../../util/logger.hpp"
+#include "../state/shared_answers.hpp"
+#include "peer_reports.hpp"
+
+namespace little_raft::node::detail {
+
+class ComparisonGaps {
+ public:
+    /// The service and the members' shapes outlive this.
+    ComparisonGaps(ReplicaId own, const Service& service, const SharedAnswers& shapes, Logger log)
+        : own_(own), service_(service), shapes_(shapes), log_(std::move(log)) {}
+
+    const std::vector<NodeComparisonGap>& all() const { return gaps_; }
+
+    /// Version 0.3.0 and earlier tell the type of their answers only in these reports.
+    void on(ReplicaId from, const AnswerReport& report) {
+        if (report.program != 0) reports_[from] = report;
+    }
+
+    /// Called now and then. `connects` counts the connections since the start.
+    void advance(const auto& view, std::uint64_t connects) {
+        // After a connect, the sender of a report may be another program.
+        if (std::exchange(connects_, connects) != connects) reports_.clear();
+        std::vector<NodeComparisonGap> gaps;
+        for (const bool of_state : {false, true})
+            for (const auto& [id, address] : view.members())
+                if (const char* reason = of_state ? why_not_states(id) : why_not_answers(id))
+                    if (id != own_) add(gaps, of_state, reason, id);
+        for (const NodeComparisonGap& gap : gaps)
+            if (std::find(gaps_.begin(), gaps_.end(), gap) == gaps_.end())
+                log_.tell(gap.reason == other_answers ? Event::warning : Event::info,
+                          describe_gap(gap));
+        gaps_ = std::move(gaps);
+    }
+
+ private:
+    static constexpr const char* other_answers = "the programs' answers have different types";
+    static constexpr const char* own_encoding = "values with their own encoding are left out";
+
+    static bool has_own_encoding(const Shape& shape) {
+        return std::any_of(shape.begin(), shape.end(), [](const ShapePart& part) {
+            return part.kind == ShapePart::encoded_by_user;
+        });
+    }
+
+    static void add(std::vector<NodeComparisonGap>& gaps, bool of_state, const char* reason,
+                    ReplicaId id) {
+        for (NodeComparisonGap& gap : gaps)
+            if (gap.of_state == of_state && gap.reason == reason) return gap.others.push_back(id);
+        gaps.push_back({of_state, {id}, reason});
+    }
+
+    const AnswerReport* report_of(ReplicaId id) const {
+        const auto found = reports_.find(id);
+        return found == reports_.end() ? nullptr : &found->second;
+    }
+
+    /// These two return null if all is compared.
+    const char* why_not_answers(ReplicaId id) const {
+        if (const MachineShape* shape = shapes_.shape_of(id)) {
+            if (shape->answer_id != service_.answer_type && shapes_.type_with(id) == 0)
+                return other_answers;
+        } else if (const AnswerReport* report = report_of(id)) {
+            const bool is_same_program = report->program == service_.program;
+            if (!are_comparable(service_.answer_type, report->answer_type, is_same_program))
+                return other_answers;
+        }
+        return answers_are_partial_ ? own_encoding : nullptr;
+    }
+    const char* why_not_states(ReplicaId id) const {
+        if (!service_.digest_state) return "the machine has no node_digest()";
+        const MachineShape* shape = shapes_.shape_of(id);
+        const AnswerReport* report = report_of(id);
+        if (shape ? shape->state_id != service_.state_type
+                  : report && report->program != service_.program)
+            return "the programs have different types or versions";
+        return state_is_partial_ ? own_encoding : nullptr;
+    }
+
+    ReplicaId own_;
+    const Service& service_;
+    const SharedAnswers& shapes_;
+    Logger log_;
+    const bool answers_are_partial_ = has_own_encoding(shapes_.own().answer.shape);
+    const bool state_is_partial_ = service_.digests_fields && has_own_encoding(shapes_.own().state);
+    std::map<ReplicaId, AnswerReport> reports_;  // The last of each member.
+    std::uint64_t connects_ = 0;
+    std::vector<NodeComparisonGap> gaps_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_COMPARISON_GAPS_HPP
