@@ -31,6 +31,18 @@ function(little_raft_order_exceptions target)
     endif()
 endfunction()
 
+# For the programs that include support/partial_calls.hpp.
+function(little_raft_wrap_system_calls target)
+    foreach(source IN LISTS ARGN)
+        file(STRINGS "${source}" wraps REGEX "^#include .*/partial_calls.hpp")
+        if(wraps)
+            target_link_options(${target} PRIVATE
+                                LINKER:--wrap=pread,--wrap=pwrite,--wrap=write,--wrap=recv,--wrap=send,--wrap=syscall)
+            return()
+        endif()
+    endforeach()
+endfunction()
+
 # Files share a program if they instantiate the same templates. node_loops and node_real_parts are programs of their own only so
 # that tests/run can leave them out. Builds with sanitizers and clang-tidy take all files, and are faster with fewer units.
 option(LITTLE_RAFT_FEW_UNITS "Compile the node's tests in as few translation units as possible" OFF)
@@ -84,6 +96,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     endif()
     target_link_libraries(${program} PRIVATE node_test_settings ${libraries})
     little_raft_order_exceptions(${program})
+    little_raft_wrap_system_calls(${program} ${sources})
     if(program MATCHES "^node_two_programs")
         # It specializes a template of the node and checks the names of types, so it needs its own namespaces.
         target_sources(${program} PRIVATE ${sources})

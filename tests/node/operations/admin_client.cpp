@@ -13,6 +13,7 @@
 
 #include "little_raft/node/api/command_line.hpp"
 #include "tests/node/fixtures/scratch.hpp"
+#include "tests/support/partial_calls.hpp"
 
 namespace {
 
@@ -341,4 +342,20 @@ TEST_CASE("admin_help_and_version_end_the_program_unless_they_are_its_own") {
         CHECK(run({"--", name}).status == goes_on);
         CHECK(run({name, "status"}, {{{name + " TEXT"s, &text}}}).status == goes_on);
     }
+}
+
+TEST_CASE("admin_client_goes_on_after_short_and_interrupted_calls") {
+    PlayedReplica replica;
+    const Ran ran = replica.capture([&] {
+        auto status = std::async(std::launch::async, [&] {
+            const PartialCalls calls({.bytes_max = 3, .read_error = EINTR});
+            return replica.run_client({"remove", "2"}, false);
+        });
+        replica.serve([](const Descriptor& socket) { say(socket, "pwaiting\noremoved\nx0\n"); });
+        return status.get();
+    });
+    CHECK(replica.request == "text\0remove\0"s + "2\0\0"s);
+    CHECK(ran.status == 0);
+    CHECK(ran.out == "removed\n");
+    CHECK(ran.errors == "program: waiting\n");
 }

@@ -10,6 +10,7 @@
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
 #include "tests/node/fixtures/waiting.hpp"
+#include "tests/support/partial_calls.hpp"
 
 namespace {
 
@@ -266,4 +267,22 @@ TEST_CASE("operator_ports_need_their_thread_only_for_http") {
 TEST_CASE("http_port_takes_no_host_name") {
     CHECK_THROWS_WITH(node::detail::listen_for_http(node::Address::parse("localhost:1").value()),
                       doctest::Contains("cannot listen on localhost:1"));
+}
+
+TEST_CASE("request_port_goes_on_after_short_and_interrupted_calls") {
+    for (const int error : {EINTR, EAGAIN}) {
+        Port port;
+        port.next_part = "the whole response";
+        port.is_last_part = true;
+        Client client(port.scratch);
+        client.send("request;;");
+        {
+            const PartialCalls calls({2, error, error});
+            for (int round = 0; round < 50; ++round) port.take_round();
+            CHECK(calls.has_cut());
+        }
+        CHECK(port.requests == Requests{"request;;"});
+        CHECK(!client.is_connected());
+        CHECK(client.received == "the whole response");
+    }
 }

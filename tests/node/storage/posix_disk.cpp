@@ -11,6 +11,7 @@
 #include "little_raft/node/storage/files.hpp"
 #include "little_raft/node/storage/permissions.hpp"
 #include "tests/node/fixtures/scratch.hpp"
+#include "tests/support/partial_calls.hpp"
 
 namespace {
 
@@ -246,4 +247,32 @@ TEST_CASE("mapped_page_is_given_up_once_its_file_is_emptied") {
     file.write("efgh");
     page.overwrite("XY");
     CHECK(file.read_all() == "efgh");
+}
+
+TEST_CASE("real_file_goes_on_after_short_and_interrupted_calls") {
+    const std::string text = "0123456789abcdefghij";
+    for (const std::size_t bytes_max : {1u, 3u, 19u}) {
+        Scratch scratch;
+        File file(scratch.path + "/file", O_RDWR | O_CREAT);
+        const PartialCalls calls({bytes_max, EINTR, EINTR});
+        file.write(text);
+        file.write(text);
+        CHECK(file.read_all() == text + text);
+        std::string piece(12, '?');
+        CHECK(file.read(5, std::span(piece).first(8)) == 8);
+        CHECK(piece == "56789abc????");
+        CHECK(file.read(30, piece) == 10);
+        CHECK(piece == "abcdefghij??");
+        CHECK(calls.has_cut());
+    }
+}
+
+TEST_CASE("real_file_reports_a_failure_that_follows_a_short_call") {
+    Scratch scratch;
+    File file(scratch.path + "/file", O_RDWR | O_CREAT);
+    file.write("0123456789");
+    for (const bool writes : {false, true}) {
+        const PartialCalls calls({.bytes_max = 3, .bytes_until_eio = 5});
+        CHECK(error_code_of([&] { writes ? file.write("abcdef") : void(file.read_all()); }) == EIO);
+    }
 }

@@ -8,6 +8,7 @@
 #include "tests/node/fixtures/authority.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/shortage.hpp"
+#include "tests/support/partial_calls.hpp"
 
 namespace {
 
@@ -315,4 +316,29 @@ TEST_CASE("resolver_fails_for_a_name_when_no_thread_can_start") {
     run_until(io, [&] { return of_name && of_address; });
     CHECK((*of_name == std::errc::resource_unavailable_try_again));
     CHECK(!*of_address);
+}
+
+TEST_CASE("tcp_stream_delivers_each_byte_once_through_short_and_refused_calls") {
+    for (const bool tls : {false, true})
+        for (const std::size_t bytes_max : {3u, 2048u, 100'000u}) {
+            INFO("TLS: ", tls, ", bytes in a call: ", bytes_max);
+            Streams two(tls);
+            const int error = bytes_max < 100'000 ? EAGAIN : 0;
+            const PartialCalls calls({.bytes_max = bytes_max, .write_error = error});
+            REQUIRE(!two.start());
+            std::string text, arrived;
+            while (text.size() < std::min<std::size_t>(200 * bytes_max, 600'000))
+                text += std::to_string(text.size());
+            Ended written;
+            const auto hang_up = [&](std::error_code failure) {
+                into(written)(failure);
+                two.dialer.socket().shutdown(tcp::socket::shutdown_send);
+            };
+            if (two.dialer.write(text, hang_up)) hang_up({});
+            std::error_code end;
+            while (!end && arrived.size() <= text.size()) end = two.read(arrived, 5000);
+            CHECK((arrived == text));
+            CHECK((end == asio::error::eof));
+            CHECK((written == std::error_code()));
+        }
 }

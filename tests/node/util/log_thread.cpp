@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "tests/node/fixtures/waiting.hpp"
+#include "tests/support/partial_calls.hpp"
 
 using namespace thread_tests;
 
@@ -90,4 +91,21 @@ TEST_CASE("log_thread_is_waited_for_while_it_keeps_up") {
         *is_written = true;
     });
     CHECK((*is_written || Clock::now() - began >= 20ms));
+}
+
+TEST_CASE("log_line_is_written_whole_in_spite_of_short_and_interrupted_writes") {
+    int ends[2];
+    REQUIRE(::pipe2(ends, O_NONBLOCK) == 0);
+    const int usual = ::dup(STDERR_FILENO);
+    ::dup2(ends[1], STDERR_FILENO);
+    {
+        const PartialCalls calls({.bytes_max = 3, .write_error = EINTR, .bytes_until_eio = 17});
+        node::detail::write_to_standard_error("a whole line\n");
+        node::detail::write_to_standard_error("lost after a failure\n");
+    }
+    ::dup2(usual, STDERR_FILENO);
+    std::array<char, 100> written{};
+    CHECK(::read(ends[0], written.data(), written.size() - 1) > 0);
+    CHECK(std::string(written.data()) == "a whole line\nlost");
+    for (const int descriptor : {usual, ends[0], ends[1]}) ::close(descriptor);
 }
