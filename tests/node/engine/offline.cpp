@@ -45,6 +45,17 @@ struct Stopped {
         storage.append({index}, {entry});
         storage.sync_and_wait();
     }
+    /// Appends to the log of the cluster that a recovery has begun. Returns the last index.
+    std::uint64_t go_on_with(const std::vector<Proposal>& proposals) const {
+        OfflineStorage storage = open();
+        const LogPosition base = storage.load().last_included;
+        OfflineStorage::Entries entries;
+        for (const Proposal& proposal : proposals) entries.push_back({base.term, proposal});
+        storage.save_vote(base.term, std::nullopt);
+        storage.append(base.index + 1, entries);
+        storage.sync_and_wait();
+        return base.index.value + entries.size();
+    }
     Origin origin() const { return Origin::read_from<SimulatedDisk>(directory).value(); }
 
     /// What a recovery says or throws.
@@ -410,4 +421,88 @@ TEST_CASE("offline_restore_is_complete_or_can_be_repeated") {
     };
     lose_power_at_each_write(
         site, [&] { return site.restore(); }, check);
+}
+
+TEST_CASE("offline_skip_leaves_out_exactly_the_commands_that_it_names") {
+    Stopped site;
+    site.append(6, {{2}, Proposal{.command = OpenSession{}}});
+    site.append(7, {{2}, Proposal{{2}, 1, 1, Batch{batch_of({"d", "e"})}}});
+    const std::string names[] = {"1.1.1", "1.1.2", "1.2.1", "2.1.1", "2.1.2"};
+    for (unsigned chosen = 0; chosen < 1u << std::size(names); ++chosen) {
+        NodeOptions options{.replay = true};
+        std::string expected;
+        for (std::size_t place = 0; place < std::size(names); ++place) {
+            if (chosen >> place & 1)
+                options.skip.insert(options.skip.begin(), names[place]);
+            else
+                expected += "abcde"[place];
+        }
+        CHECK(site.run(options).starts_with("The log applies"));
+        CHECK(site.text == expected);
+    }
+}
+
+TEST_CASE("offline_gap_and_skip_hold_for_one_recovery_only") {
+    Stopped site;
+    site.go_alone();
+    std::uint64_t session = 1;
+    std::string expected = "abc";
+    using Gap = std::optional<std::uint64_t>;
+    for (const Gap& gap : {Gap(0), Gap(7), Gap(), Gap(0)}) {
+        ++session;  // No recovery gives out the number of a session again.
+        CAPTURE(session);
+        const std::uint64_t last = site.go_on_with(
+            {{.command = OpenSession{}}, {{session}, 1, 1, Batch{batch_of({"x", "y"})}}});
+        NodeOptions options{.alone = true, .index_gap = gap};
+        if (session % 2 == 0) options.skip = {fmt::format("{}.1.1", session)};
+        expected += options.skip.empty() ? "xy" : "y";
+        REQUIRE(contains(site.run(options), "a new cluster"));
+        CHECK(site.state() == expected);
+        const std::uint64_t skipped = site.open().load().last_included.index.value - last - 1;
+        CHECK((gap ? skipped == *gap : skipped >= default_index_gap(0s)));
+    }
+}
+
+TEST_CASE("offline_skipped_timer_rests_through_later_recoveries_until_it_is_removed") {
+    Stopped site;
+    // Each command moves the timer to a later time.
+    site.service.next_timer = [&] { return WallTime(1s * std::ssize(site.text)); };
+    site.service.on_timer = [&](const NodeApplyContext&) { return Answer{site.text += "t"}; };
+    const auto skipped_timers = [&] {
+        SnapshotReader<Membership, SimulatedDisk> reader(site.open().open_snapshot());
+        const std::string own(reader.stream(0).bytes());
+        ReplicatedState state(site.service, [](const SessionReply&) {});
+        state.load_own(own);
+        return state.cluster.skipped_timers;
+    };
+    site.append(6, {{2}, Proposal{.command = TimerTick{1h}}});
+    REQUIRE(contains(site.run({.alone = true, .skip = {"timer.6"}}), "a new cluster"));
+    for (int recovery = 0; recovery < 3; ++recovery) {
+        CHECK((skipped_timers() == std::set{WallTime(3s)}));
+        site.go_alone();
+    }
+    site.back_up();
+    REQUIRE(contains(site.restore(), "a new cluster"));
+    CHECK((skipped_timers() == std::set{WallTime(3s)}));
+    site.go_on_with({{.command = Batch{batch_of({"d"})}}, {.command = TimerTick{1h}}});
+    site.go_alone();
+    CHECK(skipped_timers().empty());
+    CHECK(site.state() == "abcdt");
+}
+
+TEST_CASE("offline_move_outlasts_each_earlier_command_line_and_no_later_move") {
+    Stopped site;
+    std::vector<std::string> earlier;
+    std::string present = address_of(1).text();
+    for (const std::string next : {"a:1", "b:1", "c:1", "a:1"}) {
+        earlier.push_back(std::exchange(present, next));
+        REQUIRE(contains(site.run({.moves = {{{1}, next}}}), "knows the new addresses"));
+        CHECK(line_of(site.inspect(), "members") ==
+              "1=" + next + " 2=127.0.0.2:7000 3=127.0.0.3:7000");
+        for (const std::string& address : earlier) {
+            const Start founding{address, std::vector<Member>{{{1}, address}, voter(2), voter(3)}};
+            const OfflineStorage storage({"/data", {1}, "node", founding, {}}, [] {});
+            CHECK(storage.start().address == next);
+        }
+    }
 }

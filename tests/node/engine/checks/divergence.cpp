@@ -279,3 +279,31 @@ TEST_CASE("answers_that_cannot_be_compared_are_shown_while_that_lasts") {
     pair.one.advance();
     CHECK(pair.one.gaps.all().empty());
 }
+
+TEST_CASE("alarms_last_through_any_number_of_restarts_until_they_are_settled") {
+    SimulatedProcess process;
+    process.make_directory("/data");
+    std::string expected;
+    // Each process raises (+) or settles (-) the alarm of one replica, or does nothing.
+    for (const std::string change : {"+2", "  ", "+3", "+2", "-2", "  ", "-3", "  ", "+2", "  "}) {
+        CAPTURE(change);
+        Divergences alarms({1}, {});
+        DivergenceFile<SimulatedDisk> file("/data", alarms, {});
+        std::string found;
+        for (const NodeDivergence& alarm : alarms.all()) found += std::to_string(alarm.other.value);
+        CHECK(found == expected);
+        const ReplicaId other{change[1] == '2' ? 2u : 3u};
+        if (change[0] == '+') {
+            const bool is_new = !contains(expected, change.substr(1));
+            CHECK(alarms.add(other, {1}, {2}, false) == is_new);
+            if (is_new) expected += change[1];
+        } else if (change[0] == '-') {
+            alarms.forget_if([&](ReplicaId id) { return id == other; });
+            std::erase(expected, change[1]);
+        }
+        file.advance(process.now());
+        process.run_for(1s);
+        file.advance(process.now());
+        CHECK(file.is_idle());
+    }
+}

@@ -32,6 +32,10 @@ struct Answered : SimulatedProcess {
     std::optional<AnswerFile<SimulatedDisk>> file;
 };
 
+struct DiskOfFewKeys : SimulatedDisk {
+    static Tuning tuning() { return {.keys_max = 3}; }
+};
+
 }  // namespace
 
 TEST_CASE("answer_file_goes_on_after_a_restart_for_its_own_cluster_only") {
@@ -78,5 +82,32 @@ TEST_CASE("answer_file_loses_only_the_answers_that_it_cannot_write") {
         SimulatedDisk::remove("/data/answers");
         site.add("d");
         CHECK(site.found() == "d");
+    }
+}
+
+TEST_CASE("answer_file_stays_bounded_and_keeps_the_latest_answers_however_often_it_restarts") {
+    const Tuning tuning = DiskOfFewKeys::tuning();
+    const auto key_of = [](std::size_t number) { return std::to_string(100 + number); };
+    std::vector<std::uint64_t> bytes_without_restarts;
+    for (const std::size_t answers_per_process : {100u, 1u, 2u, 5u, 7u}) {
+        CAPTURE(answers_per_process);
+        SimulatedProcess process;
+        process.make_directory("/data");
+        std::optional<KeyTable> table;
+        std::optional<AnswerFile<DiskOfFewKeys>> file;
+        std::vector<std::uint64_t> bytes;
+        for (std::size_t count = 0; count < 40; ++count) {
+            if (count % answers_per_process == 0) {
+                file.reset();
+                file.emplace("/data", table.emplace(tuning), Logger{}).begin("ours", true);
+                for (std::size_t age = 1; age <= std::min(count, tuning.keys_max); ++age)
+                    CHECK(table->find_answer({{}, key_of(count - age)}));
+            }
+            table->add(key_of(count), {"answer"});
+            bytes.push_back(SimulatedDisk::size_of("/data/answers"));
+        }
+        if (bytes_without_restarts.empty()) bytes_without_restarts = bytes;
+        CHECK((bytes == bytes_without_restarts));
+        CHECK(!std::is_sorted(bytes.begin(), bytes.end()));
     }
 }

@@ -236,3 +236,29 @@ TEST_CASE("database_passes_timers_without_position_on_to_its_checkpoints") {
     site.database.reset();
     CHECK(site.calls == "<><><>");
 }
+
+TEST_CASE("database_is_rebuilt_by_the_same_rule_at_each_of_many_restarts") {
+    Site site(/*its_timers_store_position=*/true);
+    site.open();
+    std::size_t effects = 0;
+    bool is_in_doubt = false;
+    for (int step = 0; step < 400; ++step) {
+        CAPTURE(step);
+        const std::uint64_t choice = site.random.below(6);
+        if (choice < 3) {
+            site.reopen();
+            if (std::exchange(is_in_doubt, false)) effects = 0;
+        } else if (choice == 3) {
+            site.write_effect(/*stores_position=*/true);
+            ++effects;
+        } else {
+            // What on_timer does is the same throughout a process, but may change with the program.
+            if (site.calls.ends_with('<')) site.timers_store_position = choice == 4;
+            site.calls += 't';
+            site.fire_timer();
+            is_in_doubt = !site.timers_store_position;
+            ++effects;
+        }
+        REQUIRE(site.effects() == effects);
+    }
+}

@@ -21,12 +21,13 @@ struct Introductions {
     std::map<std::uint64_t, Introduction> said;
 };
 
-/// Replica 1 is new, and leads. All three programs have version 2.
+/// Replica 1 is new, and leads. All three programs have the same version.
 struct Rising {
-    Rising() {
+    explicit Rising(std::uint64_t version = 2, std::optional<std::uint64_t> own_hold = {})
+        : version_max(version), options{.hold_version = own_hold} {
         options.election_timeout = 1s;
         view.establish({three_voters});
-        for (std::uint64_t id = 1; id <= 3; ++id) members.start(id, {1, 2});
+        for (std::uint64_t id = 1; id <= 3; ++id) members.start(id, {1, version});
     }
     bool raises(Duration later = {}) {
         const bool has_news = upgrades.advance(now += later);
@@ -34,6 +35,13 @@ struct Rising {
         CHECK(has_news == !taken.empty());
         return std::any_of(taken.begin(), taken.end(),
                            [](const Proposal& one) { return one.holds<RaiseNodeVersion>(); });
+    }
+    /// Applies each upgrade that it proposes. Returns the version in force.
+    std::uint64_t rise() {
+        const std::uint64_t& in_force = replica.machine.state().cluster.node_version;
+        for (std::uint64_t round = 0; round < version_max; ++round)
+            if (raises(1s)) replica.apply({.command = RaiseNodeVersion{in_force + 1}});
+        return in_force;
     }
     bool admits(Duration later = {}) {
         raises(later);
@@ -66,8 +74,10 @@ struct Rising {
         replica.status.leader = ReplicaId{id};
     }
 
+    std::uint64_t version_max;
     SimulatedProcess process;
-    DrivenMachine replica{process, "/data", [](Service& made) { made.version_max = 2; }};
+    DrivenMachine replica{process, "/data",
+                          [this](Service& made) { made.version_max = version_max; }};
     NodeOptions options;
     ScriptedView view;
     TransportCounters counters;
@@ -281,4 +291,76 @@ TEST_CASE("release_is_not_done_while_a_member_lacks_the_version") {
         site.advance();
         CHECK(site.release.is("not_done", "replica 2 runs a program of version 1"));
     }
+}
+
+TEST_CASE("hold_lets_the_version_rise_up_to_the_lowest_hold") {
+    for (std::uint64_t own = 1; own <= 4; ++own)
+        for (std::uint64_t other = 1; other <= 4; ++other) {
+            Rising site(3, own);
+            site.replica.begin_cluster();
+            site.members.start(3, {1, 3, other});
+            CHECK(site.rise() == std::min({own, other, site.version_max}));
+        }
+}
+
+TEST_CASE("hold_ends_only_when_its_member_has_left_or_runs_without_it") {
+    Held site;
+    const std::vector<Member> two{voter(1), voter(2)}, demoted{voter(1), voter(2), learner(3)};
+    for (const Membership& membership :
+         {Membership{demoted, three_voters}, Membership{demoted}, Membership{two, demoted}}) {
+        site.view.establish(membership);
+        site.members.start(3, {1, 2, 1});
+        CHECK(site.rise() == 1);
+        site.members.said.erase(3);
+        CHECK(site.rise() == 1);
+    }
+    site.record(3, {{1, 2, 1}});
+    SUBCASE("it has left") {
+        site.members.start(3, {1, 2, 1});
+        site.view.establish({two});
+    }
+    SUBCASE("it runs without it") { site.members.start(3, {1, 2}); }
+    CHECK(site.rise() == 2);
+}
+
+TEST_CASE("release_overrides_a_hold_only_up_to_the_version_that_all_members_had") {
+    Rising site(4, 1);
+    site.replica.begin_cluster();
+    site.members.start(3, {1, 3});
+    site.upgrades.add_release(site.release.call(Call::release_version));
+    SUBCASE("a later program starts while the call is open") {
+        CHECK(site.raises());
+        site.members.start(3, {1, 4});
+    }
+    SUBCASE("it starts afterwards") {}
+    CHECK(site.rise() == 3);
+    CHECK(site.release.kind == "done");
+    site.members.start(3, {1, 4});
+    site.hear(2, VersionRelease{3});  // A late repetition.
+    CHECK(site.rise() == 3);
+    Ending next;
+    site.upgrades.add_release(next.call(Call::release_version));
+    CHECK(site.rise() == 4);
+}
+
+TEST_CASE("release_that_has_not_taken_effect_leaves_the_hold_in_force") {
+    Held site;
+    SUBCASE("it has reached a follower") {
+        site.elect(2);
+        site.hear(3, VersionRelease{2});
+        site.advance();
+        site.elect(1);
+    }
+    SUBCASE("its entry is lost, and its time is over") {
+        site.upgrades.add_release(site.release.call(Call::release_version, site.now + 10s));
+        CHECK(site.raises());
+        site.advance(10s);
+    }
+    SUBCASE("it was refused") {
+        site.members.start(2, {1, 1});
+        site.upgrades.add_release(site.release.call(Call::release_version));
+        site.advance();
+        site.members.start(2, {1, 2});
+    }
+    CHECK(site.rise() == 1);
 }
