@@ -1,5 +1,6 @@
 // What a Driver does about who leads: priorities, an operator's transfer, and a leader that is
 // sick.
+#include "little_raft/node/engine/state/proposal.hpp"
 #include "tests/node/fixtures/driven_cluster.hpp"
 
 namespace {
@@ -37,6 +38,28 @@ struct Prioritized : DrivenCluster {
         REQUIRE(within(1s, [&] { return !request.is_open(); }));
         REQUIRE(request.kind == "done");
     }
+};
+
+/// Four voters. Replica 1 leads, and replica 2 is preferred.
+struct FourVoters : DrivenCluster {
+    explicit FourVoters(std::uint64_t version_max_of_last = latest_cluster_version)
+        : DrivenCluster(4) {
+        for (std::uint64_t id = 1; id <= 4; ++id) options(id).heartbeat = 200ms;
+        options(2).priority = 1;
+        options(4).cluster_version_max = version_max_of_last;
+        found();
+        run_for(500ms);
+    }
+
+    /// The joint membership lasts for that time, because two replicas respond but store nothing.
+    void remove_last_slowly(Duration time) {
+        for (const std::uint64_t id : {3u, 4u}) hang_disk(id, time);
+        (*this)[1].remove({4}, removal);
+        REQUIRE(within(1s, [this] { return is_joint(); }));
+    }
+    bool is_joint() { return !(*this)[1].view().membership().outgoing.empty(); }
+
+    Ending removal;
 };
 
 }  // namespace
@@ -188,4 +211,63 @@ TEST_CASE("driver_counts_a_snapshot_that_hangs_for_a_minute_as_sickness") {
         CHECK(program.introduction().placement.value().condition ==
               (hangs ? PlacementNotice::unfit : PlacementNotice::ready));
     }
+}
+
+TEST_CASE("driver_never_transfers_for_a_priority_during_a_joint_consensus") {
+    FourVoters cluster;
+    cluster.remove_last_slowly(12s);
+    cluster.run_for(11s);
+    REQUIRE(cluster.is_joint());
+    CHECK(cluster[1].log.count("transferring to") == 0);
+    CHECK(cluster.leads_within(3s, 2));
+}
+
+TEST_CASE("driver_never_raises_the_cluster_version_above_the_limit_of_a_leaving_member") {
+    FourVoters cluster(version_of_services);
+    cluster.remove_last_slowly(2s);
+    const Index joint = cluster[1].status().last_log_index;
+    cluster.run_for(1s);
+    CHECK(cluster[1].status().last_log_index.value == joint.value);
+    CHECK(cluster[1].cluster_version() == version_of_services);
+    CHECK(
+        cluster.within(2s, [&] { return cluster[1].cluster_version() == latest_cluster_version; }));
+}
+
+TEST_CASE("driver_never_refuses_a_vote_for_a_priority") {
+    // The transfer needs the vote of the preferred replica, or of one that yields to it.
+    for (const std::uint64_t silent : {2u, 3u}) {
+        FourVoters cluster;
+        REQUIRE(cluster[3].withholds_pre_votes());
+        cluster.pause(silent, 1min);
+        Ending request;
+        cluster[1].transfer({4}, request);
+        CHECK(cluster.leads_within(400ms, 4));
+    }
+}
+
+TEST_CASE("driver_keeps_an_operators_choice_through_restarts_of_others_until_an_election") {
+    Prioritized cluster({2, 1, 0});
+    cluster.transfer(1, 3);
+    REQUIRE(cluster.leads_within(1s, 3));
+    for (const std::uint64_t id : {1u, 2u}) {
+        cluster.run_for(500ms);
+        cluster.start(id);
+    }
+    CHECK(!cluster.within(7s, [&] { return cluster.leader() != 3; }));
+    // This election is no operator's, and the preferred replica does not win it.
+    cluster[3].view().transfer_to({2});
+    cluster[3].wake();
+    REQUIRE(cluster.leads_within(1s, 2));
+    CHECK(cluster.leads_within(7s, 1));
+}
+
+TEST_CASE("driver_keeps_the_priorities_after_a_transfer_that_it_has_refused") {
+    Prioritized cluster({0, 1, 0});
+    cluster.kill(3);
+    Ending request;
+    cluster[1].transfer({3}, request);
+    REQUIRE(cluster.within(2s, [&] { return !request.is_open(); }));
+    CHECK(request.kind == "refused");
+    CHECK(cluster[1].introduction().placement.value().chosen.value == 0);
+    CHECK(cluster.leads_within(7s, 2));
 }
