@@ -244,3 +244,24 @@ TEST_CASE("a leader that lacks committed entries is reported") {
     CHECK(told_after(5, {Term{3}, Index{2}}) == contradicted);
     CHECK(told_after(5, {Term{1}, Index{2}}) == "");
 }
+
+TEST_CASE("a second leader of a term is reported once the first is forgotten") {
+    Watched node;
+    const auto told_after = [&](std::uint64_t leader, std::uint64_t term) {
+        node.poll({node.from(leader, term, AppendEntries{})});
+        return told(node);
+    };
+    CHECK(told_after(2, 1) == "");
+    REQUIRE(next_told(node) == "pre_vote_started: no leader is heard\n");
+    node.sent();
+    CHECK(told_after(3, 1) == "commit_contradicted: another replica has led this term #3\n");
+    CHECK(node.sent().empty());
+    CHECK_FALSE(node.status().leader);
+
+    const std::string follows = "election_lost: another replica leads\n";
+    SUBCASE("the first leader may come back") { CHECK(told_after(2, 1) == follows); }
+    SUBCASE("the second may lead a later term") {
+        told_after(3, 2);
+        CHECK(node.status().leader == ReplicaId{3});
+    }
+}

@@ -68,6 +68,8 @@ class Info {
             {"cluster_version", to_text(server_.storage.cluster_version())},
             {"script_steps", to_text(server_.machine.batch_work().steps())},
             {"disk", std::string(disks[server_.peers.introduction().disk])},
+            {"commits_contradicted", server_.storage.contradiction() ? "yes" : "no"},
+            {"direct_appends", server_.storage.uses_direct_appends() ? "yes" : "no"},
             {"elections_started", to_text(status.counters.elections_started)},
             {"members_change", server_.view.membership().outgoing.empty() ? "no" : "yes"},
             {"messages_dropped", to_text(status.counters.dropped)},
@@ -88,6 +90,7 @@ class Info {
             if (const std::uint64_t priority = server_.peers.priority_of(peer.id); priority > 0)
                 text += ",priority=" + to_text(priority);
             if (peer.lost || server_.peers.has_lost_disk(peer.id)) text += ",lost_disk=yes";
+            if (server_.peers.is_contradicted(peer.id)) text += ",contradicted=yes";
             fields.push_back({"member_" + to_text(peer.id.value), text});
         }
         return fields;

@@ -348,7 +348,7 @@ TEST_CASE("driver_keeps_a_replica_out_whose_disk_went_back_in_time") {
         REQUIRE(cluster.within(2s, [&] { return !cluster[3].takes_part(); }));
         const std::uint64_t sent = messages_sent(cluster[3]);
         cluster.run_for(100ms);
-        CHECK(cluster[3].leaders == "1-");
+        CHECK(cluster[3].leaders.empty());
         CHECK(cluster[1].has_lost_disk({3}));
         CHECK(cluster[3].log.count(": remove 3") == (joins_by_itself ? 0 : 1));
         const Term term = cluster[3].status().term;
@@ -411,6 +411,7 @@ TEST_CASE("driver_keeps_commits_that_the_other_replicas_have_lost") {
         CHECK_FALSE(cluster[3].status().leader);
         CHECK(cluster[3].status().last_log_index == committed);
         CHECK(cluster[3].log.count("the only copy of acknowledged writes") == 1);
+        CHECK(cluster[1].log.count("replica 3 takes no part, since it has commits") > 0);
         cluster.start(3);
     }
 }

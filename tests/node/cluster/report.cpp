@@ -17,6 +17,7 @@ struct Sources : ScriptedView {
     Sources() { establish({three_voters}); }
     Report make() { return make_report(status, *this, *this); }
 
+    bool is_contradicted(ReplicaId) const { return false; }
     bool has_lost_disk(ReplicaId id) const { return id.value == announces_loss; }
     std::uint64_t priority_of(ReplicaId id) const { return 10 * id.value; }
     const Introduction& introduction() const { return said; }

@@ -174,8 +174,18 @@ TEST_CASE("contradiction_is_stored_once_and_is_no_lost_disk") {
     replica.believes({{9}, {99}, {99}});
     CHECK_FALSE(replica.mark);
     CHECK(replica.said.disk == Introduction::log);
+    CHECK(replica.said.is_contradicted);
     CHECK(replica.log.count("Keep /data") == 1);
     CHECK(replica.log.count("empty") == 0);
+}
+
+TEST_CASE("late_reminder_warns_of_writes_since_the_restore") {
+    for (const std::uint64_t term : {4u, 6u}) {
+        Guarded replica(term, 10);
+        replica.is_durable = true;
+        REQUIRE(replica.believes(entry_20_of_term_5));
+        CHECK(replica.log.count("copy it to a safe place first") == (term == 6 ? 1 : 0));
+    }
 }
 
 TEST_CASE("reminder_that_has_proved_a_loss_is_kept") {

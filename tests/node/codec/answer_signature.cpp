@@ -18,6 +18,8 @@ struct WideReceipt {
 struct ReceiptWithFee {
     int number = 0, fee = 0, balance = 0;
 };
+enum class Verdict { yes, no };
+enum class LaterVerdict { yes, no, maybe };
 struct Accepted {};
 struct Refused {};
 
@@ -34,6 +36,8 @@ bool is_readable_as(const Written& value) {
 TEST_CASE("signature_outlasts_changes_that_keep_the_value") {
     CHECK(is_readable_as<long>(-100));
     CHECK(is_readable_as<int>(100L));
+    CHECK(is_readable_as<Verdict>(LaterVerdict::no));
+    CHECK(is_readable_as<LaterVerdict>(Verdict::no));
     CHECK(is_readable_as<WideReceipt>(Receipt{1, 100}));
     CHECK(is_readable_as<std::deque<int>>(std::vector{1, 2}));
     CHECK(is_readable_as<std::variant<Receipt, Refused>>(std::variant<Receipt>(Receipt{1, 100})));
@@ -43,6 +47,7 @@ TEST_CASE("signature_outlasts_changes_that_keep_the_value") {
 TEST_CASE("signature_differs_if_the_value_would_change") {
     CHECK(!is_readable_as<unsigned>(100));
     CHECK(!is_readable_as<double>(100u));
+    CHECK(!is_readable_as<Verdict>(LaterVerdict::maybe));
     CHECK(!is_readable_as<int>(std::int64_t{1} << 40));
     CHECK(!is_readable_as<float>(0.1));
     CHECK(!is_readable_as<std::chrono::seconds>(100ms));

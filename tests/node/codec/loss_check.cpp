@@ -250,22 +250,29 @@ TEST_CASE("usage_grows_with_each_value_until_it_is_cleared") {
     CHECK(uses_of(used) == "0/0 0/0 0/0 0/0 0/0 0/0 0/0");
 }
 
+TEST_CASE("usage_names_each_enumerator_that_this_type_lacks") {
+    TypeUsage theirs(list_of(enum_of(0b111)));
+    theirs.add("\2\1\2"s);
+    CHECK(TypeUsage(list_of(enum_of(0b001))).merge(theirs.record()) ==
+          std::set{"the enumerator 1 of "s, "the enumerator 2 of "s});
+}
+
 TEST_CASE("usage_of_another_program_is_added_as_far_as_this_type_has_it") {
     TypeUsage theirs(list_of(variant_of({enum_of(0b111), narrow, narrow})));
     const DescribedType own = around(Kind::optional, {variant_of({enum_of(0b011), narrow})});
     TypeUsage used(own);
     used.add("\1\0\0"s);
     theirs.add("\2\0\1\1\0"s);
-    CHECK(!used.merge(theirs.record()));
+    CHECK(used.merge(theirs.record()).empty());
     CHECK(uses_of(used) == "0/0 2/0 0/3 0/0");
 
     theirs.add("\1\2\0"s);
-    CHECK(used.merge(theirs.record()) == "alternative 3");
+    CHECK(used.merge(theirs.record()) == std::set{"alternative 3"s});
     theirs.clear();
     theirs.add("\1\0\2"s);
-    CHECK(used.merge(theirs.record()) == "the enumerator 2 of ");
+    CHECK(used.merge(theirs.record()) == std::set{"the enumerator 2 of "s});
     CHECK(uses_of(used) == "0/0 2/0 0/3 0/0");
-    CHECK(!TypeUsage(list_of(own_class)).merge(theirs.record()));
+    CHECK(TypeUsage(list_of(own_class)).merge(theirs.record()).empty());
 
     TypeUsage::Record record = used.record();
     CHECK(record.is_well_formed());

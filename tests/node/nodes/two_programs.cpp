@@ -152,9 +152,10 @@ TEST_CASE("programs_usage_names_what_an_older_type_lacks") {
     const auto lacking_after = [](const New& value) {
         TypeUsage first(ShapeBuilder::type_of<New>()), heir = first;
         first.add(value, node::to_bytes(value));
-        CHECK(!heir.merge(first.record()));
+        CHECK(heir.merge(first.record()).empty());
         TypeUsage older(ShapeBuilder::type_of<std::variant<Short, Before>>());
-        return older.merge(heir.record()).value_or("");
+        const auto lacking = older.merge(heir.record());
+        return lacking.empty() ? "" : *lacking.rbegin();
     };
     CHECK(lacking_after(Long{7}).empty());
     CHECK(lacking_after(After::erase).empty());
@@ -207,7 +208,7 @@ TEST_CASE("programs_usage_reads_the_bytes_only_for_a_new_use") {
 TEST_CASE("programs_usage_leaves_out_a_member_that_an_old_command_lacks") {
     TypeUsage usage(ShapeBuilder::type_of<Priced>());
     usage.add(Priced{1}, node::to_bytes(Short{1}));
-    CHECK(!TypeUsage(ShapeBuilder::type_of<Short>()).merge(usage.record()));
+    CHECK(TypeUsage(ShapeBuilder::type_of<Short>()).merge(usage.record()).empty());
 }
 
 template <class C>

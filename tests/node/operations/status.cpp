@@ -45,6 +45,8 @@ TEST_CASE("status_table_shows_each_field") {
     CHECK(std::string(role_of(report.members[0], report)) == "follower");
     CHECK(std::string(state_of(report.members[0], report)) == "lost its disk");
     CHECK(std::string(state_of(report.members[2], report)) == "connected");
+    report.members[2].is_contradicted = true;
+    CHECK(std::string(state_of(report.members[2], report)) == "contradicted");
 }
 
 TEST_CASE("status_table_shows_versions_once_there_is_a_second_one_or_a_hold") {

@@ -205,12 +205,14 @@ TEST_CASE("cluster_state_remembers_the_shape_to_which_a_member_may_go_back") {
 TEST_CASE("cluster_state_forgets_the_program_of_a_removed_member_but_not_its_id") {
     ScriptedState replica;
     const ClusterState& cluster = replica.state.cluster;
-    for (const std::uint64_t id : {1u, 2u}) replica.apply(record_of(id, 1, "shape"));
+    replica.apply(record_of(1, 1, "stays"));
+    replica.apply(record_of(2, 1, "leaves"));
     replica.state.note_members({{voter(1), learner(3)}, {voter(1), voter(2)}});
     CHECK(cluster.programs.size() == 2);
     replica.state.note_members({{voter(1), learner(3)}});
     CHECK(cluster.programs.size() == 1);
     CHECK(cluster.programs.contains({1}));
+    CHECK(cluster.shape_in_force == "stays");
     CHECK((cluster.ids == std::set<ReplicaId>{{1}, {2}, {3}}));
 }
 

@@ -102,6 +102,9 @@ struct Triple {
 struct Single {
     int first = 0;
 };
+struct UnsignedSingle {
+    unsigned first = 0;
+};
 
 /// A struct whose first member refers to a part that does not exist.
 Shape shape_with_missing_part() {
@@ -186,6 +189,21 @@ TEST_CASE("stored_types_advise_no_flag_against_a_misreading_and_log_its_use") {
     CHECK(!contains(refusal, "--accept-changed-types"));
     CHECK(site.start(shape_with(textual), true) == "");
     CHECK(site.log.count("may be misread because of --accept-changed-types: the command was") == 1);
+}
+
+TEST_CASE("dropped_fields_are_logged_beside_a_misreading") {
+    Directory site;
+    site.start(shape_with(described<Pair>()));
+    site.append();
+    CHECK(site.start(shape_with(described<UnsignedSingle>()), true) == "");
+    CHECK(site.log.count("stored values lose member 2") == 1);
+
+    const std::string state = to_bytes(Pair{1, 2});
+    Reader in(state);
+    std::set<std::string> losses;
+    LossCheck(described<Pair>(), described<UnsignedSingle>()).list_losses(in, losses);
+    REQUIRE(losses.size() == 2);
+    CHECK(losses.rbegin()->starts_with("member 2"));
 }
 
 TEST_CASE("stored_types_accept_the_snapshots_of_the_process_with_the_flag_and_no_later_data") {
@@ -344,9 +362,16 @@ TEST_CASE("kept_answers_of_another_type_are_not_read") {
             made.shape = to_bytes(MachineShape{{}, {}, {}, {}, false, type, identify_type(type)});
         }};
     };
-    ScriptedState writer(answering(described<int>()));
-    writer.begin_cluster();
-    writer.submit({{to_bytes(100), Conditions{"key"}}, {to_bytes(100)}});
+    ScriptedState writer(answering(described<int>())), unsigned_writer;
+    const auto write = [](ScriptedState& replica) {
+        replica.begin_cluster();
+        replica.submit({{to_bytes(100), Conditions{"key"}}, {to_bytes(100)}});
+    };
+    SUBCASE("written with signatures") { write(writer); }
+    SUBCASE("taken over from version 0.3.0") {
+        write(unsigned_writer);
+        writer.state.load_own(unsigned_writer.state.save_own());
+    }
     for (const bool has_same_sign : {true, false}) {
         ScriptedState reader(answering(has_same_sign ? described<long>() : described<unsigned>()));
         reader.state.load_own(writer.state.save_own());

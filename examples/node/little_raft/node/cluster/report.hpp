@@ -28,6 +28,7 @@ struct MemberReport {
     std::optional<Index> match_index = {};  ///< Only a leader knows it.
     std::uint64_t priority = 0;             ///< 0 also for a member that is not connected.
     ProgramReport program = {};             ///< From the program.
+    bool is_contradicted = false;
 };
 
 struct SnapshotReport {
@@ -124,6 +125,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
         member.votes = peer && (peer->votes || peer->votes_outgoing);
         member.is_connected = id == status.id || transport.is_connected(id);
         member.lost_disk = (peer && peer->lost) || transport.has_lost_disk(id);
+        member.is_contradicted = transport.is_contradicted(id);
         member.priority = transport.priority_of(id);
         if (peer && report.leads()) member.match_index = peer->match_index;
         if (peer && report.leads() && peer->state == Progress::snapshot && member.is_connected)

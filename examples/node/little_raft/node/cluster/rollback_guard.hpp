@@ -39,7 +39,6 @@ class RollbackGuard {
         transport_.acknowledged_by = [this](ReplicaId id) { return acknowledged_by(id); };
         transport_.on_contradiction = [this](ReplicaId leader) { on_contradiction(leader); };
         transport_.on_reminder = [this](const Introduction& said) { check_reminder(said); };
-        if (storage_.contradiction()) log_contradiction();
         advance();
     }
     RollbackGuard(const RollbackGuard&) = delete;
@@ -71,6 +70,8 @@ class RollbackGuard {
 
     /// Called in each turn of the loop.
     void advance() {
+        if (storage_.contradiction() && !transport_.introduction().is_contradicted)
+            announce_contradiction();
         if (!has_rolled_back() || !storage_.is_forgotten_durable()) return;
         if (transport_.introduction().disk != Introduction::lost) announce_loss();
         if (!tell_commands_) return;
@@ -117,6 +118,11 @@ class RollbackGuard {
         log_.critical(
             "If its latest disk still exists, put that back, and then transfer the leadership. If "
             "the other replicas are no majority, run --alone on the best of those");
+        if (status_.term >= storage_.forgotten()->term)
+            log_.critical(
+                "If restored replicas have served clients, {} may have the only copy of their "
+                "writes. In that case, copy it to a safe place first",
+                storage_.directory());
         log_.critical("To replace it, stop it, empty {}, and {}", storage_.directory(),
                       tell_commands_ ? "add a replica with a new id. The commands follow when "
                                        "another replica is connected"
@@ -124,16 +130,17 @@ class RollbackGuard {
     }
 
     void on_contradiction(ReplicaId leader) {
-        if (keeps_replica_out()) return;
-        storage_.save_contradiction({leader, status_.commit_index});
-        log_contradiction();
+        if (!keeps_replica_out()) storage_.save_contradiction({leader, status_.commit_index});
     }
 
-    void log_contradiction() const {
+    void announce_contradiction() {
+        Introduction introduction = transport_.introduction();
+        introduction.is_contradicted = true;
+        transport_.introduce(std::move(introduction));
         log_.critical(
-            "this replica takes no part: it has committed entries up to {}, and replica {} became "
-            "the leader without all of them. The disks of other replicas went back in time. Keep "
-            "{}: it may have the only copy of acknowledged writes. A restart does not change that",
+            "this replica takes no part: it has committed entries up to {}, and the leader, "
+            "replica {}, has another history. Disks in this cluster went back in time. Keep {}: it "
+            "may have the only copy of acknowledged writes. A restart does not change that",
             storage_.contradiction()->committed.value, storage_.contradiction()->leader.value,
             storage_.directory());
         log_.critical(

@@ -45,9 +45,17 @@ class AnswerSignature {
         } else if (part.kind == ShapePart::string || part.kind == ShapePart::encoded_by_user) {
             in.bytes();
         } else {
-            if (!part.unit.empty()) digest_.add_bytes(part.unit).add_bytes(part.clock);
-            if (!fits_in_bits(part, in.number(), type_.details_of(place).bits)) in.refuse();
+            add_number(in, part, type_.details_of(place));
         }
+    }
+
+    void add_number(Reader& in, const ShapePart& part, const PartDetails& details) {
+        if (!part.unit.empty()) digest_.add_bytes(part.unit).add_bytes(part.clock);
+        const std::uint64_t number = in.number();
+        if (!fits_in_bits(part, number, details.bits)) in.refuse();
+        // A value without an enumerator is readable only if the writer had none for it either.
+        if (missing_enumerators({.enumerators = enumerator_bit(part, number)}, details) != 0)
+            digest_.add_number(number);
     }
 
     void add_items(Reader& in, const ShapePart& part, int depth) {

@@ -59,6 +59,8 @@ inline std::string describe_enumerator(const ShapePart& part, std::uint64_t bits
 
 class LossCheck {
  public:
+    static constexpr const char* misread_value = "a value whose type has changed";
+
     struct Result {
         /// The first part of the value that the reader would drop, refuse or misread.
         std::optional<std::string> loss = {};
@@ -79,6 +81,8 @@ class LossCheck {
     bool can_lose() const { return can_lose_; }
     /// Whether a part has another meaning for the reader.
     bool can_misread() const { return !misread_.empty(); }
+    /// The members of structs that the reader lacks.
+    const std::set<std::string>& lacking_members() const { return lacking_members_; }
 
     /// Reads one value. In is a Reader or a StreamReader. Precondition: can_lose().
     template <class In>
@@ -93,7 +97,10 @@ class LossCheck {
     void list_losses(In& in, std::set<std::string>& losses) const {
         Result result{.skipped = &losses};
         walk(in, {0, 0, 0}, result);
-        if (result.loss) losses.insert(*result.loss);
+        if (!result.loss) return;
+        // The walk has ended early, so any member may be set in the rest.
+        losses.insert(*result.loss);
+        losses.insert(lacking_members_.begin(), lacking_members_.end());
     }
     std::optional<std::string> find_loss(std::string_view bytes) const {
         Reader in(bytes);
@@ -122,6 +129,9 @@ class LossCheck {
                          (is.kind == ShapePart::optional || ShapeChange::has_length(is));
         else
             can_lose_ |= was.children.size() > is.children.size();
+        if (was.kind == ShapePart::plain_struct)
+            for (std::size_t i = is.children.size(); i < was.children.size(); ++i)
+                lacking_members_.insert(describe_child(written_.shape, was, i));
         can_lose_ |= (has.bits != 0 && had.bits > has.bits) || missing_enumerators(had, has) != 0;
         return true;
     }
@@ -147,8 +157,7 @@ class LossCheck {
     void walk(In& in, Place at, Result& result) const {
         const ShapePart &was = written_.shape.at(at.written), &is = reading_.shape.at(at.reading);
         if (at.depth > shape_depth_max) return in.refuse();
-        if (misread_.contains({at.written, at.reading}))
-            return lose(in, result, "a value whose type has changed");
+        if (misread_.contains({at.written, at.reading})) return lose(in, result, misread_value);
         if (ShapeChange::is_counted(was)) return walk_items(in, at, result);
         if (was.kind == ShapePart::variant) return walk_alternative(in, at, result);
         if (was.kind == ShapePart::plain_struct)
@@ -208,6 +217,7 @@ class LossCheck {
 
     DescribedType written_, reading_;
     std::set<std::pair<std::uint32_t, std::uint32_t>> misread_;
+    std::set<std::string> lacking_members_;
     bool can_lose_ = false;
 };
 

@@ -81,19 +81,21 @@ class TypeUsage {
         }
     }
 
-    /// Adds what another program has recorded. Returns a used part that this type lacks, if any.
-    std::optional<std::string> merge(const Record& other) {
-        std::optional<std::string> lacking;
+    /// Adds what another program has recorded. Returns the used parts that this type lacks.
+    std::set<std::string> merge(const Record& other) {
+        std::set<std::string> lacking;
         for_each_meeting(other.shape, type_.shape, [&](std::uint32_t theirs, std::uint32_t own) {
             const ShapePart &was = other.shape.at(theirs), &is = type_.shape.at(own);
             if (ShapeChange::is_counted(was) && ShapeChange::is_counted(is)) return true;
             if (was.kind != is.kind) return false;
             const Use& used = other.uses.at(theirs);
             const PartDetails& has = type_.details_of(own);
-            if (used.children > is.children.size())
-                lacking = describe_child(other.shape, was, used.children - 1);
-            if (const auto bits = missing_enumerators({.enumerators = used.enumerators}, has))
-                lacking = describe_enumerator(was, bits);
+            // Only the last used child is known. Any member before it may be set too.
+            for (std::size_t i = is.children.size(); i < used.children; ++i)
+                if (was.kind != ShapePart::variant || i + 1 == used.children)
+                    lacking.insert(describe_child(other.shape, was, i));
+            std::uint64_t bits = missing_enumerators({.enumerators = used.enumerators}, has);
+            for (; bits != 0; bits &= bits - 1) lacking.insert(describe_enumerator(was, bits));
             use_children(own, std::min<std::uint64_t>(used.children, is.children.size()));
             uses_[own].enumerators |= used.enumerators & has.enumerators;
             return true;

@@ -63,6 +63,7 @@ inline std::string why_not_ready(const Report& report) {
 inline std::string progress_of(const MemberReport& member, const Report& report) {
     const std::string name = fmt::format("replica {}", member.id.value);
     if (member.lost_disk) return name + " has lost its disk";
+    if (member.is_contradicted) return name + " has commits that the cluster has lost";
     if (!member.is_connected) return name + " is not connected at " + member.address;
     for (const SnapshotReport& snapshot : report.snapshots)
         if (snapshot.to == member.id) return describe(snapshot);
@@ -86,7 +87,8 @@ inline std::string progress_of(const AdminCommand& command, const Report& report
         return progress_of(*target, report);
     if (target && command.verb == AdminCommand::transfer) return progress_of(*target, report);
     for (const MemberReport& member : report.members)
-        if (member.id != command.member.id && (!member.is_connected || member.lost_disk))
+        if (member.id != command.member.id &&
+            (!member.is_connected || member.lost_disk || member.is_contradicted))
             return progress_of(member, report);
     if (command.verb == AdminCommand::verify) return "the replicas compare their states";
     return "the leader has yet to commit the change";

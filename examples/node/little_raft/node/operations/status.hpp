@@ -16,6 +16,7 @@ inline const char* role_of(const MemberReport& member, const Report& report) {
 inline const char* state_of(const MemberReport& member, const Report& report) {
     const bool is_own = member.id == report.raft.id;
     if (member.lost_disk || (is_own && report.lost_disk)) return "lost its disk";
+    if (member.is_contradicted || (is_own && report.is_contradicted)) return "contradicted";
     if (is_own) return "this replica";
     return member.is_connected ? "connected" : "not connected";
 }

@@ -197,7 +197,7 @@ function showMembers(status) {
     element("td", "", String(member.id)),
     element("td", "", member.address),
     element("td", member.role, member.role),
-    element("td", member.connected && member.state !== "lost its disk" ? "" : "bad", member.state),
+    element("td", ["connected", "this replica"].includes(member.state) ? "" : "bad", member.state),
     element("td", "", member.lag === null ? "\u2013" : whole(member.lag)),
     ...hasVersions(status) ? [element("td", "", String(member.node_version || "\u2013"))] : [])));
   byId("version-heading").hidden = !hasVersions(status);

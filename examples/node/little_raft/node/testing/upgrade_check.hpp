@@ -85,10 +85,12 @@ class UpgradeCheck {
         for (const RecordedList& list : record_.lists)
             for (const RecordedInput& input : list.inputs)
                 if (input.kind == MachineInput::command) usage.add(input.command);
-        if (const auto part = TypeUsage(program.command_type()).merge(usage.record()))
+        const auto lacking = TypeUsage(program.command_type()).merge(usage.record());
+        if (!lacking.empty())
             throw ReplayFailure{
                 upgrade_faults::truncated_command,
-                fmt::format("This program lacks {}, which the database has applied.\n", *part)};
+                fmt::format("This program lacks {}, which the database has applied.\n",
+                            *lacking.rbegin())};
     }
 
     void require_answer_type() const {

@@ -28,7 +28,8 @@ class Dialer : public std::enable_shared_from_this<Dialer<Address, Network>> {
           introduce_(std::move(introduce)),
           on_welcome_(std::move(on_welcome)) {}
 
-    bool lost = false;  ///< The other side has lost its disk, and is sent no messages.
+    bool lost = false;             ///< The other side has lost its disk, and is sent no messages.
+    bool is_contradicted = false;  ///< As the other side has said last.
     /// If it is set, it hears of each refusal instead of the log.
     std::function<void(const std::string&)> on_complaint;
     /// Gets each frame that the other side's process sends after its welcome. False: hang up.

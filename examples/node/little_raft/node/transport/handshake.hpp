@@ -53,6 +53,9 @@ struct Introduction {
     std::optional<detail::ProgramNotice> program = {};
     /// It takes acknowledgements of entries on the connections that it has dialled.
     bool takes_acknowledgements = false;
+    /// It takes no part; see Contradiction. On the wire, this is the highest bit of `abilities`.
+    bool is_contradicted = false;
+    static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
 
     detail::ProgramNotice program_or_default() const {
         return program.value_or(
@@ -79,7 +82,8 @@ struct Introduction {
             .number(starts_tls);
         const bool writes_placement = placement || program;
         const bool writes_flag = takes_acknowledgements || writes_placement;
-        if (abilities != 0 || you_acknowledged || writes_flag) Writer(out).number(abilities);
+        const std::uint64_t bits = abilities | (is_contradicted ? contradicted_bit : 0);
+        if (bits != 0 || you_acknowledged || writes_flag) Writer(out).number(bits);
         if (you_acknowledged || writes_flag) write(you_acknowledged, out);
         if (writes_flag) Writer(out).number(takes_acknowledgements);
         if (writes_placement) write(placement.value_or(detail::PlacementNotice{}), out);
@@ -109,7 +113,9 @@ struct Introduction {
             said.version_max = reader.number();
         }
         said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
-        said.abilities = reader.remaining() > 0 ? reader.number() : 0;
+        const std::uint64_t bits = reader.remaining() > 0 ? reader.number() : 0;
+        said.abilities = bits & ~contradicted_bit;
+        said.is_contradicted = (bits & contradicted_bit) != 0;
         if (reader.remaining() > 0) said.you_acknowledged = read_acknowledgement(reader);
         said.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;
         if (reader.remaining() > 0) said.placement = read_placement(reader);

@@ -153,6 +153,10 @@ class PeerConnections {
         const Session* session = listener_.find(id);
         return session && session->said && session->said->disk == Introduction::lost;
     }
+    bool is_contradicted(ReplicaId id) const {
+        const Session* session = listener_.find(id);
+        return session && session->said && session->said->is_contradicted;
+    }
     /// Called in a poll, when a leader lacks entries that are committed here.
     std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
     /// What a replica has acknowledged to this process. Each introduction reminds it of that.
@@ -436,6 +440,12 @@ class PeerConnections {
             endpoint_.log.error(
                 "replica {} takes no part, since its disk is empty or went back in time. Its log "
                 "says how to replace it",
+                session.from->value);
+        knew = std::exchange(link->second->is_contradicted, is_contradicted(*session.from));
+        if (!knew && link->second->is_contradicted)
+            endpoint_.log.error(
+                "replica {} takes no part, since it has commits that the cluster has lost. Keep "
+                "its directory, and read its log",
                 session.from->value);
         link->second->tell();  // The answer, if it asked.
     }

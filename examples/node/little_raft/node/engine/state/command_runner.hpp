@@ -34,7 +34,10 @@ class CommandRunner {
           types(service, std::move(log)),
           call_timer(service.on_timer),
           service_(service),
-          version_(service.version_min) {}
+          version_(service.version_min) {
+        keys.sign = [this](Answer& answer) { sign(answer); };
+    }
+    CommandRunner(const CommandRunner&) = delete;
 
     KeyTable keys;
     TypeGuard types;
@@ -190,9 +193,7 @@ class CommandRunner {
             return {.bytes = {}, .refusal = Answer::too_many_keys};
         Answer answer = apply(id, bytes.substr(bytes.size() - in.remaining()));
         if (key.empty()) return answer;
-        Answer kept = answer;
-        sign(kept);
-        keys.add(key, std::move(kept));
+        keys.add(key, answer);
         return answer.is_gone ? keys.answer_to_retry(key) : answer;
     }
 

@@ -46,6 +46,8 @@ class KeyTable {
 
     /// Called for each answer that the table gets, except from a snapshot or by supply().
     std::function<void(const KeyUse&, const Answer&)> on_answer;
+    /// Called for each answer before the table keeps it, because version 0.3.0 has signed none.
+    std::function<void(Answer&)> sign = [](Answer&) {};
 
     bool empty() const { return stored_.entries.empty(); }
     /// Rises whenever the table may have got a key without its answer.
@@ -106,6 +108,7 @@ class KeyTable {
         KeyUse use{stored_.clock, std::move(key)};
         const auto early = early_answers_.extract(use);
         if (answer.is_gone && early) answer = std::move(early.mapped());
+        sign(answer);
         if (answer.is_gone) ++losses_;
         if (!answer.is_gone && !early && on_answer) on_answer(use, answer);
         stored_.entries.push_back({std::move(use.key), use.added, std::move(answer)});
@@ -115,6 +118,7 @@ class KeyTable {
 
     /// Takes an answer that the table lacks, or whose command is yet to come.
     void supply(KeptAnswer kept) {
+        sign(kept.answer);
         const auto place = place_of(kept.use);
         if (!place && kept.use.added >= stored_.clock)
             early_answers_.emplace(std::move(kept.use), std::move(kept.answer));
@@ -141,6 +145,7 @@ class KeyTable {
         answer_bytes_ = first_ = first_kept_ = 0;
         ++losses_;
         if (in.has_more()) codec::take(in, stored_, 0);
+        for (Entry& entry : stored_.entries) sign(entry.answer);
         for (std::uint64_t place = 0; place < end(); ++place) index(place);
         for (Entry& entry : earlier.entries)
             fill_gap({{entry.added, std::move(entry.key)}, std::move(entry.answer)});

@@ -116,7 +116,7 @@ class ReplicatedState {
             for (const Member& member : *half) ids.insert(member.id);
         if (std::erase_if(cluster.programs,
                           [&](const auto& record) { return !ids.contains(record.first); }) > 0)
-            on_programs();
+            take_shape_in_force(cluster.programs);
         cluster.ids.merge(ids);
     }
 

@@ -161,7 +161,7 @@ class StoredTypes {
             const auto place =
                 ShapeChange::find_misreading(earlier.shape, kept.front().shape, root);
             if (place && has_data) {
-                refuse_or_log(*place);
+                refuse_or_log(*place, LossCheck(earlier.type(), kept.front().type()));
                 continue;
             }
             if (place)
@@ -176,13 +176,15 @@ class StoredTypes {
     }
 
     /// The flag opens such data, but it is not advised: each value in that place may change.
-    void refuse_or_log(const std::string& misreading) const {
+    void refuse_or_log(const std::string& misreading, const LossCheck& check) const {
         if (!contents_.accepts_snapshots)
             throw DiskError(fmt::format(
                 "this program would misread the data that {} describes: {}. Undo that change. To "
                 "retype a field, keep it, append a new field, and convert it in on_node_upgrade",
                 file_.path, misreading));
         log_.warn("stored values may be misread because of --accept-changed-types: {}", misreading);
+        for (const std::string& member : check.lacking_members())
+            log_.warn("stored values lose {} because of --accept-changed-types", member);
     }
 
     Logger log_;

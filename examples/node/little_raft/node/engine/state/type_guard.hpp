@@ -105,7 +105,7 @@ class TypeGuard {
         if (written &&
             !(is_well_formed(written->state.shape) && written->commands.is_well_formed()))
             written.reset();
-        const auto lacking = usage_ && written ? usage_->merge(written->commands) : std::nullopt;
+        const Losses lacking = usage_ && written ? usage_->merge(written->commands) : Losses{};
         std::vector<LossCheck> checks;
         if (written) checks.emplace_back(written->state, own_.state_type());
         if (!written && is_stored_here)
@@ -114,9 +114,9 @@ class TypeGuard {
         const bool is_accepted =
             history_.accepts_snapshots || index.value <= history_.accepted_up_to;
         return [=](const ReadState& read) {
-            if (is_accepted) return lacking ? Losses{*lacking} : losses_in_state(checks, read);
-            if (lacking)
-                refuse_snapshot("the database has applied commands with " + *lacking,
+            if (is_accepted) return lacking.empty() ? losses_in_state(checks, read) : lacking;
+            if (!lacking.empty())
+                refuse_snapshot("the database has applied commands with " + *lacking.rbegin(),
                                 advice_to_accept);
             check_state(checks, read);
             return Losses{};
@@ -187,7 +187,8 @@ class TypeGuard {
     }
 
     void log_loss(std::string_view where, std::string_view loss) const {
-        log_.warn("{} holds {}, which is lost because of --accept-changed-types", where, loss);
+        log_.warn("{} holds {}, which is {} because of --accept-changed-types", where, loss,
+                  loss == LossCheck::misread_value ? "misread" : "lost");
     }
     /// Each part is logged once.
     void log_losses_in(std::string_view command) {
