@@ -251,7 +251,7 @@ TEST_CASE("a second leader of a term is reported once the first is forgotten") {
         node.poll({node.from(leader, term, AppendEntries{})});
         return told(node);
     };
-    CHECK(told_after(2, 1) == "");
+    node.poll({node.from(2, 1, AppendEntries{{}, {}, entries_of_terms({1})})});
     REQUIRE(next_told(node) == "pre_vote_started: no leader is heard\n");
     node.sent();
     CHECK(told_after(3, 1) == "commit_contradicted: another replica has led this term #3\n");

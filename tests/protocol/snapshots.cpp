@@ -233,7 +233,7 @@ TEST_CASE("a compacted log meets what its leader sends, in index and in term") {
         bool success;
         std::uint64_t match;
     };
-    for (Row row : {Row{0, 0, true, 4}, {3, 2, true, 4}, {4, 3, true, 4}, {4, 2, false, 4}}) {
+    for (Row row : {Row{0, 0, true, 0}, {3, 2, true, 3}, {4, 3, true, 4}, {5, 3, false, 5}}) {
         CAPTURE(row.prev);
         node.sent();
         node.poll({node.from(2, 3, append(row.prev, row.prev_term, 4, {}))});
@@ -242,6 +242,12 @@ TEST_CASE("a compacted log meets what its leader sends, in index and in term") {
         CHECK(answers[0].success == row.success);
         CHECK(answers[0].match_index == Index{row.match});
     }
+    // Entries that are compacted here, and then a contradiction of a committed entry.
+    node.poll({node.from(2, 3, append(0, 0, 4, {1})), node.from(2, 3, append(4, 2, 4, {}))});
+    const auto answers = node.sent_of<lr::AppendEntriesResponse>();
+    REQUIRE(answers.size() == 1);
+    CHECK(answers[0].success);
+    CHECK(answers[0].match_index == Index{4});
     // A conflict right behind the snapshot.
     node.poll({node.from(2, 3, append(4, 3, 4, {3, 3}))});
     node.poll({node.from(3, 5, append(4, 3, 5, {5}))});

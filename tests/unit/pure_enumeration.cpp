@@ -395,7 +395,8 @@ TEST_CASE("a follower's log after any AppendEntries is that of Figure 2, in memo
                             continue;
                         }
                         const Terms& result = expected ? *expected : log;
-                        std::uint64_t matched = prev < base ? base : prev + entries.size();
+                        std::uint64_t matched =
+                            prev < base && !entries.empty() ? base : prev + entries.size();
                         Terms rest(result.begin() + static_cast<std::ptrdiff_t>(base),
                                    result.end());
                         right = answers[0].success == expected.has_value() &&

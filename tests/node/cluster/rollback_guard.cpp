@@ -180,12 +180,10 @@ TEST_CASE("contradiction_is_stored_once_and_is_no_lost_disk") {
 }
 
 TEST_CASE("late_reminder_warns_of_writes_since_the_restore") {
-    for (const std::uint64_t term : {4u, 6u}) {
-        Guarded replica(term, 10);
-        replica.is_durable = true;
-        REQUIRE(replica.believes(entry_20_of_term_5));
-        CHECK(replica.log.count("copy it to a safe place first") == (term == 6 ? 1 : 0));
-    }
+    Guarded replica(2, 10);
+    replica.is_durable = true;
+    REQUIRE(replica.believes(entry_20_of_term_5));
+    CHECK(replica.log.count("copy it to a safe place first") == 1);
 }
 
 TEST_CASE("reminder_that_has_proved_a_loss_is_kept") {

@@ -118,11 +118,10 @@ class RollbackGuard {
         log_.critical(
             "If its latest disk still exists, put that back, and then transfer the leadership. If "
             "the other replicas are no majority, run --alone on the best of those");
-        if (status_.term >= storage_.forgotten()->term)
-            log_.critical(
-                "If restored replicas have served clients, {} may have the only copy of their "
-                "writes. In that case, copy it to a safe place first",
-                storage_.directory());
+        log_.critical(
+            "If restored replicas have served clients, {} may have the only copy of their "
+            "writes. In that case, copy it to a safe place first",
+            storage_.directory());
         log_.critical("To replace it, stop it, empty {}, and {}", storage_.directory(),
                       tell_commands_ ? "add a replica with a new id. The commands follow when "
                                        "another replica is connected"

@@ -31,9 +31,10 @@ class SimulatedDatabase {
                 SimulatedDisk::list(directory).size() != tables_ + has_journal)
                 throw std::runtime_error("a table is damaged or missing");
             journal_ = has_journal ? read(journal, records) : "";
-            // What a failed sync has left is durable only if it is written again.
+            // What a failed sync has left is durable only if it is written again. A durable
+            // journal is left alone: it may have been a table, which a checkpoint links.
             SimulatedFile file(journal, O_WRONLY | O_CREAT);
-            file.write(journal_);
+            if (file.read_past_cache(0, journal_.size()) != journal_) file.write(journal_);
             file.truncate(journal_.size());
         });
         directory_ = directory;
