@@ -147,7 +147,6 @@ TEST_CASE("auto_join") {
     };
     restart(0, false);
     restart(2, true);
-    CHECK(log_says(cluster, 0, "members: 1 2\n"));
     // It votes: the cluster goes on without one of the others.
     auto votes = [&] {
         const std::string log = read_file(cluster.log(2));
@@ -156,6 +155,8 @@ TEST_CASE("auto_join") {
                std::string("members: 1 2 123456789012").size();
     };
     REQUIRE_MESSAGE(wait_until(votes), cluster.logs());
+    // One change has replaced its predecessor.
+    CHECK(read_file(cluster.log(0)).find("members: 1 2\n") == std::string::npos);
     cluster.process(0).kill_now();
     CHECK(write(cluster, {"SET", "key", "next"}).is("+OK"));
 }

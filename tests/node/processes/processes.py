@@ -286,7 +286,8 @@ def test_older_copy(c):
     c.await_acknowledgement(leader=1, follower=2)
     c[2].kill()
     c.start(2, directory="older")
-    c[1].says("replica 2 no longer has what it had acknowledged")
+    c[2].says("its disk went back in time")
+    c[1].says("replica 2 takes no part")
 
 
 def test_backup(c):
