@@ -611,6 +611,7 @@ TEST_CASE("log_falls_back_on_its_thread") {
     for (const auto& refusal : refusals) {
         ScratchOnDisk scratch;
         std::thread([&] {
+            CAPTURE(refusal.first);
             const bool is_forbidden = forbid(refusal.first, refusal.second);
             Log log(scratch.path, segment_bytes_default);
             log.storage.enable_direct_appends();

@@ -97,7 +97,9 @@ class BasicSegments {
     // ----- Instead of write_staged(), without waiting for the disk; see SegmentWriter ------------
 
     /// Whether the system allows them, as far as is known.
-    bool allows_direct_appends() const { return writer_->takes_direct_appends(); }
+    bool allows_direct_appends() const {
+        return writer_->takes_direct_appends() && !synced_.has_unusable_page();
+    }
     /// Whether the next batch may be a direct append.
     bool takes_direct_appends() const {
         return !is_segment_due() && allows_direct_appends() && synced_.can_write_in_memory();

@@ -42,6 +42,7 @@ class SyncedSize {
         page_->overwrite(record(marker, segment, size));
     }
     bool can_write_in_memory() const { return page_ && page_->is_usable(); }
+    bool has_unusable_page() const { return page_ && !page_->is_usable(); }
 
     void remove() {
         page_.reset();

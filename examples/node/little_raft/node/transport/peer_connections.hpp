@@ -438,8 +438,8 @@ class PeerConnections {
         bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));
         if (!knew && link->second->lost)
             endpoint_.log.error(
-                "replica {} takes no part, since its disk is empty or went back in time. Its log "
-                "says how to replace it",
+                "replica {} takes no part, since its disk is empty or went back in time. It no "
+                "longer has what it had acknowledged. Its log says how to replace it",
                 session.from->value);
         knew = std::exchange(link->second->is_contradicted, is_contradicted(*session.from));
         if (!knew && link->second->is_contradicted)
