@@ -20,7 +20,7 @@ read_together(node_programs
               tests/node/processes/service tests/node/power/power
               GLOBAL tests/node/nodes/two_programs tests/node/fixtures/nodes)
 read_together(kv tests/kv/fuzz_frames GLOBAL examples/kv/kv_server)
-read_together(kv_support GLOBAL tests/kv/cluster tests/kv/faults tests/kv/history tests/kv/main)
+read_together(kv_support GLOBAL tests/kv/cluster tests/kv/faults tests/kv/main)
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               tests/examples/stores/sqlite_store_check)
