@@ -285,4 +285,21 @@ struct Shares {
     lr::LogPosition last_not_after(lr::LogPosition) const { return {{}, index}; }
 };
 
+using SnapshotPolicy = lr::detail::SnapshotPolicy<Machine>;
+
+struct AppliedBytes {
+    std::uint64_t snapshot = 0;  ///< The size of the last snapshot,
+    std::uint64_t saved = 0;     ///< ... of the entries that it covers,
+    std::uint64_t unsaved = 0;   ///< ... and of those that follow.
+};
+
+inline SnapshotPolicy policy_with(AppliedBytes bytes) {
+    SnapshotPolicy policy;
+    policy.on_applied(bytes.saved);
+    policy.cover();
+    policy.on_saved(bytes.snapshot);
+    policy.on_applied(bytes.unsaved);
+    return policy;
+}
+
 }  // namespace support

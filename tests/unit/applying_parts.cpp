@@ -139,11 +139,11 @@ struct Stepping : Positioned {
 /// An Applier with a log of 100 entries.
 template <class M>
 struct Applying {
-    auto job() {
-        auto ignore = [](const auto&) {};
-        using Job = parts::ApplyJob<M, Entry, decltype(ignore), decltype(ignore)>;
-        return Job{machine, log, last_applied, ready, ignore, ignore};
-    }
+    using Applier = parts::Applier<M, std::uint64_t, Entry, Applying>;
+
+    typename Applier::Job job() { return {*this, machine, log, last_applied, ready}; }
+    void on_applied(const Entry&) {}
+    void on_change_settled(lr::MembershipState) {}
     /// With a clock, it has time for five calls.
     template <class C = NoClock>
     std::uint64_t poll(const C& clock = {}) {
@@ -162,7 +162,7 @@ struct Applying {
     M machine;
     lr::Log<Entry> log = log_of_length(100);
     Index last_applied, ready{100};
-    parts::Applier<M, std::uint64_t> applier;
+    Applier applier;
 };
 
 TEST_CASE("Applier: with a clock, each batch is reported when the last one is applied") {

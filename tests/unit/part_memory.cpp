@@ -129,12 +129,12 @@ TEST_CASE("Deferred: while no sync runs, only the latest acknowledgement waits")
 TEST_CASE("SnapshotPolicy: a follower's log may grow further than a leader's") {
     const Options options{.snapshot_delta = 1, .log_bytes_max = 100};
     lr::Status status = leader_status();
-    parts::SnapshotPolicy policy;
-    policy.since = 101 * policy.growth_max();
+    SnapshotPolicy policy;
+    policy.on_applied(101 * policy.growth_max());
     CHECK(policy.is_full(status, options));
     status.role = lr::Role::follower;
     CHECK(!policy.is_full(status, options));
-    policy.since *= constants::follower_growth_factor;
+    policy.on_applied((constants::follower_growth_factor - 1) * policy.unsaved());
     CHECK(policy.is_full(status, options));
 }
 
@@ -143,7 +143,7 @@ TEST_CASE("SnapshotPolicy: a request excuses earlier growth only if no snapshot_
     status.last_applied = {10};
     for (const std::uint64_t delta : {0u, 1u}) {
         const Options options{.snapshot_delta = delta, .log_bytes_max = 100};
-        parts::SnapshotPolicy policy{.since = 100'000};
+        SnapshotPolicy policy = policy_with({.unsaved = 100'000});
         policy.request(status, nullptr, options);
         status.last_applied = {11};
         CHECK(policy.is_full(status, options) == (delta > 0));
@@ -154,18 +154,19 @@ TEST_CASE("SnapshotPolicy: a durable snapshot ends the effects of the start and 
     const Options options{.snapshot_delta = 0, .log_bytes_max = 100};
     lr::Status status = leader_status();
     status.last_applied = {10};
-    parts::SnapshotPolicy policy{.since = 100'000};
+    SnapshotPolicy policy = policy_with({.unsaved = 100'000});
     policy.on_start(log_of_length(1000), Index{});
     policy.request(status, nullptr, options);
     policy.on_failed(now, 1s);
     policy.cover();
     policy.on_saved(10);
-    CHECK((policy.retry_at < now));
+    Machine machine;
+    CHECK(policy.why_begin<true>(machine, status, now - 1ms, options));
     CHECK(!policy.is_full(status, options));
 
     status.snapshot.index = {10};
     status.last_applied = {20};
-    policy.since = 100'000;
+    policy.on_applied(100'000);
     policy.request(status, nullptr, options);
     CHECK(!policy.is_full(status, options));
 }
@@ -182,11 +183,11 @@ TEST_CASE("OutgoingSnapshot: data that travel whole are sent again only after ma
     CHECK(!Outgoing::may_be_under_way(peer, limit, 1s));
 }
 
-TEST_CASE("SnapshotSender: a transfer begins anew unless that follower gets this snapshot") {
+TEST_CASE("SnapshotCopies: a transfer begins anew unless that follower gets this snapshot") {
     Machine machine;
     lr::Status status;
     status.snapshot = {{1}, {9}};
-    parts::SnapshotSender<std::string, lr::Noop> sender;
+    parts::SnapshotCopies<std::string, lr::Noop> sender;
     lr::Progress peer{.id = {2}, .next_index = {10}};
     CHECK(!sender.prepare(machine, peer, status, Index{9}));
 
@@ -256,18 +257,17 @@ TEST_CASE("Backlog: a follower acknowledges a bounded number of bytes beyond wha
 
 TEST_CASE("ElectionTimer: it waits for a slow voter only after doubling has failed") {
     parts::ElectionTimer timer{{100ms, 200ms}, 0, 100ms};
-    timer.voted_at = now;
     const auto extra_wait = [&] {
         timer.restart(now, lr::Role::candidate);
-        timer.add_sync_time(now);
+        timer.add_sync_time(0s);
         return timer.slow_votes_until - timer.deadline;
     };
-    timer.on_late_vote(now + 1s);
+    timer.on_late_vote(1s);
     CHECK((extra_wait() == 0s));
     for (int i = 0; i < constants::election_doublings_max; ++i) timer.on_election_lost();
-    timer.on_late_vote(now + constants::late_vote_timeouts_max * 200ms + 1ms);
+    timer.on_late_vote(constants::late_vote_timeouts_max * 200ms + 1ms);
     CHECK((extra_wait() == 0s));
-    timer.on_late_vote(now + 1s);
+    timer.on_late_vote(1s);
     CHECK((extra_wait() == 1s));
 
     lr::Status status = leader_status();
@@ -275,7 +275,7 @@ TEST_CASE("ElectionTimer: it waits for a slow voter only after doubling has fail
         status.role = role;
         CHECK(timer.awaits_slow_voter(status, now) == (role == lr::Role::candidate));
     }
-    timer.on_late_vote(now + 1s);
+    timer.on_late_vote(1s);
     timer.on_leader_heard();
     CHECK((extra_wait() == 0s));
     CHECK((timer.deadline == now + 100ms));

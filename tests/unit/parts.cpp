@@ -53,12 +53,11 @@ struct Stepping : Machine {
 /// An Applier with a log of 100 committed entries.
 template <class M>
 struct Applying {
-    auto job() {
-        auto on_entry = [this](const Entry&) { ++entries_seen; };
-        auto on_change = [this](lr::MembershipState state) { changes.push_back(state); };
-        using Job = parts::ApplyJob<M, Entry, decltype(on_entry), decltype(on_change)>;
-        return Job{machine, log, last_applied, log.last.index, on_entry, on_change};
-    }
+    using Applier = parts::Applier<M, std::uint64_t, Entry, Applying>;
+
+    typename Applier::Job job() { return {*this, machine, log, last_applied, log.last.index}; }
+    void on_applied(const Entry&) { ++entries_seen; }
+    void on_change_settled(lr::MembershipState state) { changes.push_back(state); }
     template <class C = NoClock>
     std::uint64_t poll(const C& clock = {}) {
         applier.apply_some(job(), parts::WorkBudget<C>{clock, false, 10ms});
@@ -68,7 +67,7 @@ struct Applying {
     M machine;
     lr::Log<Entry> log = log_of_length(100);
     Index last_applied;
-    parts::Applier<M, std::uint64_t> applier;
+    Applier applier;
     int entries_seen = 0;
     std::vector<lr::MembershipState> changes;
 };
@@ -90,7 +89,7 @@ TEST_CASE("ElectionTimer: timeouts vary within their range, and only a losing ca
     }
     timer.restart(now, lr::Role::follower);
     CHECK((timer.deadline == now + timer.timeout));
-    timer.add_sync_time(now);
+    timer.add_sync_time(1h);
     CHECK((timer.deadline == now + timer.timeout + 800ms));
 }
 
@@ -144,7 +143,7 @@ TEST_CASE(
     status.progress.push_back(
         {.id = {2}, .match_index = {20}, .responded = now, .chunk_sent = now});
     auto base_at = [&](lr::Time time) {
-        parts::SnapshotPolicy policy{.behind = 100 * sizeof(Entry)};
+        SnapshotPolicy policy = policy_with({.saved = 100 * sizeof(Entry)});
         return policy.cut(log, status, {}, time, options).index.value;
     };
     CHECK(base_at(now + 4s) == 20);
@@ -177,7 +176,7 @@ TEST_CASE("SnapshotPolicy: only snapshots in the background are staggered, or wa
     lr::Status status = leader_of(3);
     status.id = {3};
     status.last_applied = {67};
-    parts::SnapshotPolicy policy;
+    SnapshotPolicy policy;
     CHECK(!policy.why_begin<false>(machine, status, now, options));
     CHECK(policy.why_begin<true>(machine, status, now, options));
     policy.on_failed(now, 1s);
@@ -189,12 +188,12 @@ TEST_CASE("SnapshotPolicy: only snapshots in the background are staggered, or wa
           "snapshot_delta is reached");
 }
 
-TEST_CASE("SnapshotSender: a former leader sends its spare, unless that is out of date") {
+TEST_CASE("SnapshotCopies: a former leader sends its spare, unless that is out of date") {
     Machine machine;
     machine.saved = {{{1}, {9}}, "abcde"};
     lr::Status status;
     status.snapshot = machine.saved->last_included;
-    parts::SnapshotSender<std::string, lr::Noop> sender;
+    parts::SnapshotCopies<std::string, lr::Noop> sender;
     lr::Progress peer{};
     REQUIRE(sender.prepare(machine, peer, status, Index{9}));
     CHECK(peer.next_index == Index{10});

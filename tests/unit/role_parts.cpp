@@ -42,20 +42,18 @@ TEST_CASE("ElectionTimer: both bounds of the range are drawn, and nothing beyond
 TEST_CASE("ElectionTimer: a candidate allows for its own sync, and once for a vote that was late") {
     parts::ElectionTimer timer{{100ms, 200ms}, 0, 100ms};
     for (int lost = 0; lost < 5; ++lost) timer.on_election_lost();
-    timer.voted_at = now - constants::late_vote_timeouts_max * 200ms;
-    timer.on_late_vote(now);
-    timer.voted_at = now - 30ms;
+    timer.on_late_vote(constants::late_vote_timeouts_max * 200ms);
     lr::Status status = leader_of(5);
     status.role = lr::Role::candidate;
     status.progress[0].responded = status.progress[1].responded = now;
 
     timer.restart(now, lr::Role::candidate);
-    timer.add_sync_time(now);
+    timer.add_sync_time(30ms);
     CHECK((timer.deadline == now + 430ms));
     CHECK(timer.awaits_slow_voter(status, timer.deadline + 3199ms));
     CHECK(!timer.awaits_slow_voter(status, timer.deadline + 3200ms));
     SUBCASE("a majority has responded") { status.progress[4].responded = now; }
-    SUBCASE("the next election") { timer.add_sync_time(now); }
+    SUBCASE("the next election") { timer.add_sync_time(30ms); }
     CHECK(!timer.awaits_slow_voter(status, timer.deadline));
 
     timer.restart(now, lr::Role::pre_candidate);
@@ -285,7 +283,8 @@ TEST_CASE("Members: a removed replica's response counts only in the present term
     Led led;
     led.append(of({1}, {2}));
     const auto counts = [&](std::uint64_t from, std::uint64_t term) {
-        const Message message{{from}, {1}, {term}, lr::AppendEntriesResponse{}};
+        const lr::MessageOf<Machine, lr::Membership> message{
+            {from}, {1}, {term}, lr::AppendEntriesResponse{}};
         return led.members.counts_as_response(message, led.status);
     };
     CHECK((counts(2, 2) && counts(2, 3) && counts(3, 2)));

@@ -55,10 +55,11 @@ struct Cutting {
 
     /// Where the log is to begin. The policy must go on counting exactly what stays.
     std::uint64_t base() {
-        parts::SnapshotPolicy policy{.snapshot = snapshot_bytes, .behind = 80'000, .since = 7};
+        SnapshotPolicy policy =
+            policy_with({.snapshot = snapshot_bytes, .saved = 80'000, .unsaved = 7});
         const lr::LogPosition at = policy.cut(log, status, spare, now, options);
         CHECK(log.holds(at));
-        CHECK(policy.behind == (80 - at.index.value) * 1000);
+        CHECK(policy.saved() == (80 - at.index.value) * 1000);
         CHECK(policy.unsaved() == 7);
         return at.index.value;
     }
@@ -104,8 +105,8 @@ TEST_CASE("SnapshotPolicy: a snapshot is due exactly when one of the limits is r
                               .log_bytes_max = row.bytes_max,
                               .snapshot_growth_percent = row.growth_percent};
         // What an earlier snapshot covers never counts.
-        const parts::SnapshotPolicy policy{
-            .snapshot = row.snapshot, .behind = 1'000'000, .since = row.bytes};
+        const SnapshotPolicy policy =
+            policy_with({.snapshot = row.snapshot, .saved = 1'000'000, .unsaved = row.bytes});
         const char* why = policy.why_due(row.entries, row.percent, options);
         CHECK(std::string(why ? why : "") == row.reason);
     }
@@ -117,7 +118,7 @@ TEST_CASE("SnapshotPolicy: snapshot_delta counts the applied entries after the l
     status.first_log_index = {1};
     status.snapshot.index = {100};
     status.commit_index = status.last_log_index = {500};
-    const parts::SnapshotPolicy policy;
+    const SnapshotPolicy policy;
     for (const std::uint64_t applied : {109U, 110U}) {
         status.last_applied = {applied};
         const char* why =
@@ -132,40 +133,52 @@ TEST_CASE("SnapshotPolicy: replicas take turns by the order of their ids, whatev
     Numbers percents;
     for (const std::uint64_t id : {5U, 70U, 900U}) {
         status.id = {id};
-        percents.push_back(parts::SnapshotPolicy::staggered_percent(status));
+        percents.push_back(parts::staggered_percent(status));
     }
     CHECK((percents == Numbers{100, 84, 67}));
 }
 
 TEST_CASE("SnapshotPolicy: each applied entry counts once, however its snapshot ends") {
-    parts::SnapshotPolicy policy{.behind = 5, .since = 100};
+    SnapshotPolicy policy = policy_with({.saved = 5, .unsaved = 100});
+    // The entries that the next snapshot would newly cover.
+    const auto uncovered = [&] {
+        SnapshotPolicy copy = policy;
+        copy.on_saved(1);
+        return copy.unsaved();
+    };
     policy.cover();
-    policy.since += 30;
+    policy.on_applied(30);
     CHECK(policy.unsaved() == 130);
     SUBCASE("it is durable") {
         policy.on_saved(50);
-        CHECK((Numbers{policy.behind, policy.since, policy.unsaved()} == Numbers{105, 30, 30}));
+        CHECK((Numbers{policy.saved(), uncovered(), policy.unsaved()} == Numbers{105, 30, 30}));
     }
     SUBCASE("it fails, and so does the next") {
         for (int failure = 0; failure < 2; ++failure) {
             policy.on_failed(now, 1s);
-            CHECK((Numbers{policy.behind, policy.since, policy.unsaved()} == Numbers{5, 130, 130}));
+            CHECK((Numbers{policy.saved(), uncovered(), policy.unsaved()} == Numbers{5, 130, 130}));
             policy.cover();
         }
     }
     SUBCASE("a leader's snapshot takes its place") {
         policy.cover();
         policy.on_saved(50);
-        CHECK((Numbers{policy.behind, policy.since, policy.unsaved()} == Numbers{135, 0, 0}));
+        CHECK((Numbers{policy.saved(), uncovered(), policy.unsaved()} == Numbers{135, 0, 0}));
     }
 }
 
 TEST_CASE("SnapshotPolicy: the pause after a failure doubles up to a bound, until one succeeds") {
-    parts::SnapshotPolicy policy;
+    Machine machine;
+    const lr::Status status = leader_status();
+    SnapshotPolicy policy;
+    const auto begins_at = [&](lr::Time time) {
+        return policy.why_begin<true>(machine, status, time, Options{.snapshot_delta = 1});
+    };
     for (int round = 0; round < 2; ++round) {
         for (const int timeouts : {1, 2, 4, 8, 16, 32, 32}) {
             policy.on_failed(now, 300ms);
-            CHECK((policy.retry_at == now + timeouts * 300ms));
+            CHECK(!begins_at(now + timeouts * 300ms - 1ns));
+            CHECK(begins_at(now + timeouts * 300ms));
         }
         policy.on_saved(1);
     }
@@ -186,12 +199,12 @@ TEST_CASE("SnapshotPolicy: the log is full at a multiple of its limit, by role a
         CAPTURE(row.full_at);
         lr::Status status = leader_status();
         status.role = row.role;
-        parts::SnapshotPolicy policy{.snapshot = row.snapshot, .behind = 1'000'000};
+        SnapshotPolicy policy = policy_with({.snapshot = row.snapshot, .saved = 1'000'000});
         if (row.has_failed) policy.on_failed(now, 1s);
-        policy.since = row.full_at - 1;
+        policy.on_applied(row.full_at - 1);
         policy.cover();  // A snapshot that is not durable has freed nothing.
         CHECK(!policy.is_full(status, Options{.log_bytes_max = 100}));
-        ++policy.since;
+        policy.on_applied(1);
         CHECK(policy.is_full(status, Options{.log_bytes_max = 100}));
         CHECK(!policy.is_full(status, Options{.log_bytes_max = 0}));
         CHECK(!policy.is_full(status, Options{.snapshot_delta = 0, .log_bytes_max = 100}));
@@ -204,13 +217,13 @@ TEST_CASE("SnapshotPolicy: a second request has its own index and reason, and ex
     Machine machine;
     const Options options{.snapshot_delta = 0, .log_bytes_max = 100};
     lr::Status status = leader_status();
-    parts::SnapshotPolicy policy{.since = 5'000};
+    SnapshotPolicy policy = policy_with({.unsaved = 5'000});
     policy.request(status, "first", options);
-    policy.since += 15 * 101;  // The request began at the limit of 100.
+    policy.on_applied(15 * 101);  // The request began at the limit of 100.
     status.last_applied = {20};
     policy.request(status, "second", options);
     CHECK(!policy.is_full(status, options));
-    ++policy.since;
+    policy.on_applied(1);
     CHECK(policy.is_full(status, options));
     status.snapshot.index = {19};
     const char* why = policy.why_begin<false>(machine, status, now, options);
@@ -222,26 +235,34 @@ TEST_CASE("SnapshotPolicy: a second request has its own index and reason, and ex
 TEST_CASE("SnapshotPolicy: what a request has excused is forgotten with its snapshot") {
     const Options options{.snapshot_delta = 0, .log_bytes_max = 100};
     lr::Status status = leader_status();
-    parts::SnapshotPolicy policy{.since = 5'000};
+    SnapshotPolicy policy = policy_with({.unsaved = 5'000});
     policy.request(status, nullptr, options);
     policy.cover();
     status.last_applied = {20};
     policy.request(status, nullptr, options);
     policy.on_saved(1);
     status.snapshot.index = {10};
-    policy.since = 16 * 101 - 1;
+    policy.on_applied(16 * 101 - 1);
     CHECK(!policy.is_full(status, options));
-    ++policy.since;
+    policy.on_applied(1);
     CHECK(policy.is_full(status, options));
 }
 
 TEST_CASE("SnapshotPolicy: at the start it finds the entries after the snapshot, and no others") {
-    parts::SnapshotPolicy policy;
+    SnapshotPolicy policy;
     SizedLog log = hundred_entries();
     log.append({{2}, Sized{500 - sizeof(lr::Entry<Sized>)}});
     policy.on_start(log, Index{80});
-    CHECK(policy.found == 20'500);
     CHECK(policy.unsaved() == 0);
+    // A request excuses all growth, except for what was found.
+    const lr::Status status = leader_status();
+    const Options options{.snapshot_delta = 0, .log_bytes_max = 2'000};
+    policy.on_applied(100'000);
+    policy.request(status, nullptr, options);
+    policy.on_applied(16 * 2'001 - 20'500 - 1);
+    CHECK(!policy.is_full(status, options));
+    policy.on_applied(1);
+    CHECK(policy.is_full(status, options));
 }
 
 // ----- What stays behind a snapshot --------------------------------------------------------------
@@ -307,9 +328,9 @@ TEST_CASE("SnapshotPolicy: a log that does not hold the snapshot's last entry co
         Cutting cutting;
         cutting.add_follower(40);
         cutting.status.snapshot = at;
-        parts::SnapshotPolicy policy{.behind = 80'000};
+        SnapshotPolicy policy = policy_with({.saved = 80'000});
         CHECK(policy.cut(cutting.log, cutting.status, {}, now, cutting.options) == at);
-        CHECK(policy.behind == 0);
+        CHECK(policy.saved() == 0);
     }
 }
 
@@ -413,10 +434,10 @@ TEST_CASE("IncomingSnapshot: another snapshot begins empty, and has its own memb
     }
 }
 
-TEST_CASE("SnapshotSender: a copy is replaced only for a new transfer that the log has left") {
+TEST_CASE("SnapshotCopies: a copy is replaced only for a new transfer that the log has left") {
     Machine machine;
     lr::Status status;
-    parts::SnapshotSender<std::string, lr::Noop> sender;
+    parts::SnapshotCopies<std::string, lr::Noop> sender;
     const auto save = [&](std::uint64_t index) {
         status.snapshot = {{1}, {index}};
         machine.saved = {status.snapshot, "abcde"};
@@ -439,10 +460,10 @@ TEST_CASE("SnapshotSender: a copy is replaced only for a new transfer that the l
     CHECK(status.counters.snapshots_sent == 3);
 }
 
-TEST_CASE("SnapshotSender: the spare outlasts further roles, and ends when it is sent again") {
+TEST_CASE("SnapshotCopies: the spare outlasts further roles, and ends when it is sent again") {
     Machine machine;
     lr::Status status;
-    parts::SnapshotSender<std::string, lr::Noop> sender;
+    parts::SnapshotCopies<std::string, lr::Noop> sender;
     sender.outgoing.snapshot = {{{1}, {9}}, "abcde"};
     for (int role = 0; role < 3; ++role) sender.on_role_ended();
     CHECK((sender.outgoing.empty() && sender.spare.index() == Index{9}));

@@ -72,8 +72,7 @@ class SnapshotSchedule {
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
         if (status.last_applied == status.snapshot.index) return nullptr;
         if (facts.migrations > 0) return "the version of the state machine has risen";
-        const std::uint64_t percent =
-            little_raft::detail::SnapshotPolicy::staggered_percent(status);
+        const std::uint64_t percent = little_raft::detail::staggered_percent(status);
         const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;
         if (is_count_reached(status, percent))
             if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
