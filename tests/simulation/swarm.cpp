@@ -17,6 +17,14 @@ TEST_CASE("random schedules of faults break no law, and healed majorities conver
     MESSAGE(result.coverage.to_text());
 }
 
+TEST_CASE("programs that steer their replicas break no law") {
+    Settings settings = Settings::from_environment(
+        {.schedules = 4'000, .wants_all_events = false, .title = "swarm_steered", .steers = true});
+    settings.schedules = (settings.schedules + 3) / 4;
+    Result result = check<DigestTest>(settings);
+    CHECK_MESSAGE(result.passed, result.text);
+}
+
 TEST_CASE("a lease ends while a poll waits for its disk, and so do reads that came meanwhile") {
     // Replica 1 leads and waits 874 ms for its disk, in which the others elect replica 3. Then it
     // is asked for a read, in a poll for which no time has passed.

@@ -17,6 +17,16 @@ TEST_CASE("random schedules of changes and faults break no law, and healed major
     MESSAGE(result.coverage.to_text());
 }
 
+TEST_CASE("programs that steer their replicas break no law") {
+    Settings settings = Settings::from_environment({.schedules = 4'000,
+                                                    .wants_all_events = false,
+                                                    .title = "swarm_members_steered",
+                                                    .steers = true});
+    settings.schedules = (settings.schedules + 3) / 4;
+    Result result = check<MembersTest>(settings);
+    CHECK_MESSAGE(result.passed, result.text);
+}
+
 TEST_CASE("regression: a removed replica that came back with a later term deposed the leader") {
     Result result = replay<MembersTest>(
         "replicas=3 finale=11 async_disk=1 seed=872415837844917108",

@@ -22,6 +22,8 @@ struct SimulationState;
 struct Witnessed {
     std::pair<Term, Time> latest_sent;  ///< Of all that came from leaders.
     Term handed_over_in;                ///< The latest term in which it sent TimeoutNow.
+    Time heard_leader = Time::min();    ///< By its clock, in its present term or an earlier term.
+    bool drops_entries = false;         ///< Its program has asked for that since the last poll.
     /// When it took its latest reads.
     struct Reads {
         Time stamp;
@@ -85,6 +87,7 @@ class Conduct {
     void sends(std::size_t i, const Message& message) {
         Witnessed& seen = s_.nodes[i].witnessed;
         if (std::holds_alternative<TimeoutNow>(message.body)) seen.handed_over_in = message.term;
+        check_stickiness(i, message);
         const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
         if (response && response->heard != Time{}) {
             s_.ghost.require(Law::leader_bookkeeping,
@@ -169,7 +172,8 @@ class Conduct {
     void check_trailing(std::size_t i) {
         const Status& now = s_.status(i);
         const Witnessed::Poll& poll = s_.nodes[i].witnessed.poll;
-        if (now.first_log_index == poll.first_log_index || poll.installs ||
+        const bool was_asked = std::exchange(s_.nodes[i].witnessed.drops_entries, false);
+        if (now.first_log_index == poll.first_log_index || poll.installs || was_asked ||
             SubjectTraits<S>::has_sizes)
             return;
         s_.ghost.require(
@@ -180,9 +184,10 @@ class Conduct {
 
     /// Whatever comes from its leader keeps a follower from elections, its own and those of others.
     void check_contact(std::size_t i, Time clock) {
-        const Node& node = s_.nodes[i];
+        Node& node = s_.nodes[i];
         const Status& now = s_.status(i);
         if (now.term == Term{} || node.witnessed.poll.leader_term != now.term) return;
+        node.witnessed.heard_leader = clock;
         Time contact = Inspect::leader_contact(*node.replica);
         s_.ghost.require(Law::stability, contact == clock || contact == never,
                          "a follower does not note when it heard its leader", i);
@@ -190,6 +195,20 @@ class Conduct {
             Law::stability,
             Inspect::election_deadline(*node.replica) >= clock + ElectionTimeoutRange{}.min,
             "a follower hears its leader and does not restart its election timer", i);
+    }
+
+    /// Whatever its program asks for, a replica begins no PreVote and grants none soon after it has
+    /// heard a leader.
+    void check_stickiness(std::size_t i, const Message& message) {
+        const auto* request = std::get_if<RequestVote>(&message.body);
+        const auto* response = std::get_if<RequestVoteResponse>(&message.body);
+        const bool asks = request && request->pre_vote;
+        const bool grants = response && response->pre_vote && response->vote_granted;
+        const Node& node = s_.nodes[i];
+        // A message that has waited for the disk may be older than the contact.
+        if ((!asks && !grants) || s_.syncs_meanwhile()) return;
+        if (node.clock() - ElectionTimeoutRange{}.min < node.witnessed.heard_leader)
+            s_.ghost.fail(Law::stability, "a follower helps to depose a leader that it hears", i);
     }
 
     /// A replica counts on no snapshot before it is durable.

@@ -42,15 +42,21 @@ enum class Step : std::uint8_t {
     read,        ///< Replica a, or sometimes a leader, is asked for some reads.
     end_sync,    ///< The oldest sync that is on ends, on replica a or the next that has one.
     change,      ///< A leader, or sometimes replica a, is asked for the members that b says.
+    // Only with Settings::steers: the program of replica a calls a function of its Replica.
+    campaign,       ///< campaign().
+    forget_leader,  ///< forget_leader().
+    yield,          ///< yield_first_campaign(), with true if b is odd.
+    drop_entries,   ///< drop_covered_entries(), up to b entries before the snapshot's end.
 };
-inline constexpr std::size_t step_kinds = 23;
+inline constexpr std::size_t step_kinds = 27;
 
 inline const char* name_of(Step step) {
     static constexpr std::array<const char*, step_kinds> names = {
-        "deliver",   "duplicate", "drop",   "corrupt",    "time_out",   "run",
-        "advance",   "propose",   "crash",  "restart",    "partition",  "one_way",
-        "heal",      "pause",     "resume", "clock_rate", "clock_jump", "slow_disk",
-        "fail_sync", "transfer",  "read",   "end_sync",   "change"};
+        "deliver",       "duplicate", "drop",        "corrupt",    "time_out",   "run",
+        "advance",       "propose",   "crash",       "restart",    "partition",  "one_way",
+        "heal",          "pause",     "resume",      "clock_rate", "clock_jump", "slow_disk",
+        "fail_sync",     "transfer",  "read",        "end_sync",   "change",     "campaign",
+        "forget_leader", "yield",     "drop_entries"};
     return names[static_cast<std::size_t>(step)];
 }
 

@@ -203,6 +203,11 @@ class Steps {
                 return change(targets_.asked_to_change(op.a), op.b);
             case Step::read:
                 return read((op.b / 4) % 4 == 0 ? targets_.leader_or(a) : a, 1 + op.b % 4);
+            case Step::campaign:
+            case Step::forget_leader:
+            case Step::yield:
+            case Step::drop_entries:
+                return steer(a, op);
         }
     }
 
@@ -478,6 +483,31 @@ class Steps {
         if (s_.recorder.is_on())
             s_.recorder.begin_step("The next sync of " + detail::replica_name(i) + " will fail.");
         detail::end_step(s_);
+    }
+
+    void steer(std::size_t i, const Op& op) {
+        if (s_.recorder.is_on())
+            s_.recorder.begin_step("The program of " + detail::replica_name(i) +
+                                   " asks its replica for '" + name_of(op.step) + "'.");
+        Node& node = s_.nodes[i];
+        if (node.replica && !node.paused) {
+            auto& replica = *node.replica;
+            if (op.step == Step::campaign) replica.campaign();
+            if (op.step == Step::forget_leader) replica.forget_leader();
+            if (op.step == Step::yield) replica.yield_first_campaign(op.b % 2 == 1);
+            if constexpr (Traits::snapshotting)
+                if (op.step == Step::drop_entries) drop_entries(node, op.b % 4);
+            detail::poll_replica(s_, i);
+        }
+        detail::end_step(s_);
+    }
+
+    /// With `kept` 0, it also names entries that no snapshot covers.
+    static void drop_entries(Node& node, std::uint64_t kept) {
+        const Index end = node.replica->status().snapshot.index;
+        node.witnessed.drops_entries = true;
+        if (kept == 0) return node.replica->drop_covered_entries();
+        node.replica->drop_covered_entries(end - (std::min)(kept, end.value));
     }
 
     void end_sync(std::size_t i) {

@@ -195,6 +195,15 @@ inline Case draw_case(std::uint64_t seed, std::uint64_t index, bool members_chan
     return drawn;
 }
 
+/// Replaces some steps by calls with which programs steer their replicas.
+inline void add_steering(Random& random, Schedule& schedule) {
+    constexpr std::array steps = {Step::campaign, Step::campaign, Step::forget_leader, Step::yield,
+                                  Step::drop_entries};
+    const std::uint64_t distance = random.one_in(2) ? 10 : 40;
+    for (Op& op : schedule)
+        if (random.one_in(distance)) op.step = steps[random.index(steps.size())];
+}
+
 // ----- Settings and results ----------------------------------------------------------------------
 
 struct Settings {
@@ -208,6 +217,9 @@ struct Settings {
     std::string timeline_directory = {};  ///< Empty: the working directory.
     bool shrinks = true;  ///< Whether a schedule that fails is made short, which takes a while.
     bool prints_counters = false;  ///< Whether the text of a passing check has all counters.
+    /// Whether schedules also call campaign(), forget_leader(), yield_first_campaign() and
+    /// drop_covered_entries().
+    bool steers = false;
 
     /// LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS, LITTLE_RAFT_TIMELINE_DIR and
     /// LITTLE_RAFT_COUNTERS, where they are set. Throws std::invalid_argument where a number is
@@ -645,10 +657,20 @@ struct Block {
 };
 
 template <class S>
+Case case_of(const Settings& settings, std::uint64_t index) {
+    Case drawn = draw_case(settings.seed, index, SubjectTraits<S>::members_change);
+    Random random(drawn.configuration.seed);
+    // The bounds of work with costs allow for no replica that yields.
+    const bool has_costs = drawn.configuration.finale == static_cast<std::uint64_t>(Finale::costs);
+    if (settings.steers && !has_costs) add_steering(random, drawn.schedule);
+    return drawn;
+}
+
+template <class S>
 Block run_block(const Settings& settings, std::uint64_t first, std::uint64_t end) {
     Block block;
     for (std::uint64_t index = first; index < end && !block.failed; ++index) {
-        Case drawn = draw_case(settings.seed, index, SubjectTraits<S>::members_change);
+        Case drawn = case_of<S>(settings, index);
         ++block.schedules;
         Simulator<S> simulator(drawn.configuration);
         bool passed = simulator.run(drawn.schedule);
@@ -684,7 +706,7 @@ Result run_blocks(const Settings& settings) {
         result.coverage.add(block.coverage);
         result.schedules += block.schedules;
         if (!block.failed) continue;
-        Case failed = draw_case(settings.seed, *block.failed, SubjectTraits<S>::members_change);
+        Case failed = case_of<S>(settings, *block.failed);
         Result told = explain<S>(failed, block.failure, settings, *block.failed);
         told.coverage = result.coverage;
         told.schedules = result.schedules;
