@@ -84,14 +84,14 @@ class NodeTestCluster {
     /// Destroys the Node: calls end in order, and a leader hands over.
     void stop(std::size_t index) {
         require_node(index);
-        note(index, "stopped");
+        log_fault(index, "stopped");
         destroy(index);
     }
 
     /// Ends the replica between two turns of its loop. It hands nothing over, and its calls fail.
     void kill(std::size_t index) {
         require_node(index);
-        note(index, "killed");
+        log_fault(index, "killed");
         nodes_[index]->engine_.halt();
         destroy(index);
     }
@@ -100,7 +100,7 @@ class NodeTestCluster {
     void restart(std::size_t index) {
         if (is_running(index)) throw misuse(index, "is running; stop or kill it first");
         destroy(index);
-        note(index, "restarted");
+        log_fault(index, "restarted");
         start(index);
     }
 
@@ -108,13 +108,13 @@ class NodeTestCluster {
     void isolate(std::size_t index) {
         site_.check_index(index);
         site_.relay.set_isolated(index, true);
-        note(index, "isolated");
+        log_fault(index, "isolated");
     }
 
     /// Ends the isolation of one replica, or of all.
     void heal(std::size_t index) {
         site_.check_index(index);
-        if (site_.relay.is_isolated(index)) note(index, "healed");
+        if (site_.relay.is_isolated(index)) log_fault(index, "healed");
         site_.relay.set_isolated(index, false);
     }
     void heal() {
@@ -127,7 +127,7 @@ class NodeTestCluster {
         node::require(one_way >= Duration{} && one_way <= std::chrono::hours(1),
                       "NodeTestCluster: a delay is between 0 and 1 hour");
         site_.relay.set_delay(index, one_way);
-        note(index, fmt::format("delayed by {} ms", one_way / std::chrono::milliseconds(1)));
+        log_fault(index, fmt::format("delayed by {} ms", one_way / std::chrono::milliseconds(1)));
     }
 
     /// Starts a new replica, and makes it a member. Returns its index.
@@ -259,11 +259,11 @@ class NodeTestCluster {
         const std::size_t asked = leader();
         const std::size_t index = start_joining();
         nodes_[asked]->add({options(index).id, options(index).address, is_learner}).get();
-        note(index, "added");
+        log_fault(index, "added");
         return index;
     }
 
-    void note(std::size_t index, const std::string& what) {
+    void log_fault(std::size_t index, const std::string& what) {
         site_.log.add(index, {node::Event::info, "is " + what + " by the test"});
     }
 

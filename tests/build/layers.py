@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that each folder of the node and of kv_server includes only itself and the folders before it."""
+"""Checks that each layer of the node, of its engine and of kv_server includes only itself and the layers before it."""
 import re
 import sys
 from collections.abc import Iterator
@@ -8,8 +8,11 @@ from pathlib import Path
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 NODE, KV = EXAMPLES / "node/little_raft/node", EXAMPLES / "kv"
 PARTS = [NODE / name for name in "util codec storage transport cluster operations".split()]
+# The last layer has the remaining files of the folder.
+ENGINE = [NODE / "engine" / name for name in
+          "state snapshots state_keeper.hpp peer_messages.hpp engine_context.hpp calls checks versions machine.hpp .".split()]
 STACKS = {
-    NODE: PARTS + [NODE / "api", NODE / "engine", NODE / "testing"],
+    NODE: PARTS + [NODE / "api", *ENGINE, NODE / "testing"],
     KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],
 }
 BELOW_ALL = {EXAMPLES.parent / "little_raft.hpp", EXAMPLES / "node/little_raft_node/sessions.hpp",
@@ -24,18 +27,24 @@ def includes_of(header: Path) -> Iterator[Path]:
 
 
 def layer_of(header: Path) -> Path:
-    """The groups of the engine are folders within its layer."""
-    return NODE / "engine" if header.is_relative_to(NODE / "engine") else header.parent
+    return header if header in ENGINE else header.parent
+
+
+def only_forwards(header: Path) -> bool:
+    """Such a header keeps the path of an earlier release."""
+    return bool(re.fullmatch(r"(//.*\n)*#include .* // IWYU pragma: export\n", header.read_text()))
 
 
 def mistakes_in(root: Path, layers: list[Path]) -> Iterator[str]:
     for header in sorted(root.rglob("*.hpp")):
+        if only_forwards(header):
+            continue
         if layer_of(header) not in layers:
             yield f"{header} is in no layer"
             continue
         allowed = layers[: layers.index(layer_of(header)) + 1]
         for included in includes_of(header):
-            if layer_of(included) not in allowed and included not in BELOW_ALL:
+            if included not in BELOW_ALL and (layer_of(included) not in allowed or only_forwards(included)):
                 yield f"{header} includes {included}, which is in no lower layer"
 
 

@@ -213,7 +213,7 @@ class Finales {
         } else if (s_.configuration != timed::prepared(s_.configuration)) {
             return;  // Its deadlines would not hold, so shrinking must not go there.
         } else if (scenario < timed::Scenario::returning_member) {
-            timed::Health<S>(world, leader, random).run(scenario);
+            timed::HealthScenarios<S>(world, leader, random).run(scenario);
         } else if constexpr (Traits::members_change) {
             timed::Changes<S>(world, leader, random).run(scenario);
         }

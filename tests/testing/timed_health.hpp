@@ -12,9 +12,9 @@
 namespace little_raft::testing::timed {
 
 template <class S>
-class Health {
+class HealthScenarios {
  public:
-    Health(World<S>& world, std::size_t leader, Random& random)
+    HealthScenarios(World<S>& world, std::size_t leader, Random& random)
         : world_(world), s_(world.simulator()), client_(world, leader), random_(random) {}
 
     void run(Scenario scenario) {
@@ -129,5 +129,9 @@ class Health {
     Client<S> client_;
     Random& random_;
 };
+
+/// The name of earlier versions.
+template <class S>
+using Health = HealthScenarios<S>;
 
 }  // namespace little_raft::testing::timed

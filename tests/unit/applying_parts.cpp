@@ -1,5 +1,5 @@
-// The parts between the committed log and the machine, each by itself: the ledger, the pace, the
-// applier, a follower's backlog, and the reads that wait.
+// The parts between the committed log and the machine, each by itself: the outstanding, the pace,
+// the applier, a follower's backlog, and the reads that wait.
 #include <doctest/doctest.h>
 
 #include <utility>
@@ -24,38 +24,42 @@ lr::Log<Entry> log_of_length(std::uint64_t length) {
     return log;
 }
 
-// ----- Ledger ------------------------------------------------------------------------------------
+// ----- Outstanding
+// ------------------------------------------------------------------------------------
 
-TEST_CASE("Ledger: it counts the bytes of exactly those transitions that have no final state") {
+TEST_CASE(
+    "Outstanding: it counts the bytes of exactly those transitions that have no final state") {
     const auto log = log_of_length(9);
     for (std::uint64_t step = 1; step <= 9; ++step) {
-        parts::Ledger<std::uint64_t> ledger;
-        for (std::uint64_t id = 1; id <= 9; ++id) ledger.add({{1}, {id}}, Command{id}, 10 * id);
+        parts::Outstanding<std::uint64_t> outstanding;
+        for (std::uint64_t id = 1; id <= 9; ++id)
+            outstanding.add({{1}, {id}}, Command{id}, 10 * id);
         std::uint64_t open = 450, told = 0;
         for (std::uint64_t end = step; end <= 9; end += step) {
             for (int repeat = 0; repeat < 2; ++repeat)
-                ledger.settle({{1}, {end}}, log, {}, [&](auto id, lr::TransitionState state) {
+                outstanding.settle({{1}, {end}}, log, {}, [&](auto id, lr::TransitionState state) {
                     CHECK((id == ++told && state == committed));
                     open -= 10 * told;
                 });
             CHECK(told == end);
-            CHECK(ledger.has_room(500 - open, 500));
-            CHECK(ledger.has_room(501 - open, 500) == (open == 0));
-            CHECK(ledger.taken.size() <= 2 * (9 - end));
+            CHECK(outstanding.has_room(500 - open, 500));
+            CHECK(outstanding.has_room(501 - open, 500) == (open == 0));
+            CHECK(outstanding.taken.size() <= 2 * (9 - end));
         }
     }
 }
 
-TEST_CASE("Ledger: a snapshot leaves unknown only what lies between last_applied and its end") {
-    parts::Ledger<std::uint64_t> ledger;
-    for (const std::uint64_t id : {3U, 4U, 6U, 7U}) ledger.add({{1}, {id}}, Command{id}, 1);
-    ledger.add({{2}, {7}}, Command{8}, 1);
+TEST_CASE(
+    "Outstanding: a snapshot leaves unknown only what lies between last_applied and its end") {
+    parts::Outstanding<std::uint64_t> outstanding;
+    for (const std::uint64_t id : {3U, 4U, 6U, 7U}) outstanding.add({{1}, {id}}, Command{id}, 1);
+    outstanding.add({{2}, {7}}, Command{8}, 1);
     std::vector<lr::TransitionState> states;
-    ledger.settle({{2}, {6}}, log_of_length(7), Index{3},
-                  [&](auto, lr::TransitionState state) { states.push_back(state); });
+    outstanding.settle({{2}, {6}}, log_of_length(7), Index{3},
+                       [&](auto, lr::TransitionState state) { states.push_back(state); });
     CHECK((states == std::vector{abandoned_conflict_with_leader, outcome_unknown, outcome_unknown,
                                  abandoned_conflict_with_leader}));
-    CHECK(ledger.bytes == 1);
+    CHECK(outstanding.bytes == 1);
 }
 
 // ----- Pace --------------------------------------------------------------------------------------
@@ -151,7 +155,8 @@ struct Applying {
         return last_applied.value;
     }
     void take_all() {
-        for (std::uint64_t id = 1; id <= 100; ++id) applier.ledger.add({{1}, {id}}, Command{id}, 1);
+        for (std::uint64_t id = 1; id <= 100; ++id)
+            applier.outstanding.add({{1}, {id}}, Command{id}, 1);
     }
     std::uint64_t reported_as(lr::TransitionState wanted) const {
         std::uint64_t count = 0;
@@ -176,7 +181,7 @@ TEST_CASE("Applier: with a clock, each batch is reported when the last one is ap
         CHECK(applying.applier.left_some() == (end < 70));
     }
     CHECK(applying.poll(Ticking{}) == 70);
-    CHECK(applying.applier.ledger.bytes == 30);
+    CHECK(applying.applier.outstanding.bytes == 30);
 }
 
 TEST_CASE("Applier: without a clock, it reports as committed only what this poll applies") {

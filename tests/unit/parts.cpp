@@ -258,9 +258,9 @@ TEST_CASE("Applier: a poll applies what the clock allows, or else what the pace 
 TEST_CASE("Applier: what was reported as committed is applied before the rest is given up") {
     using enum lr::TransitionState;
     Applying<Machine> applying;
-    applying.applier.ledger.add({{1}, {20}}, Command{7}, 1);
-    applying.applier.ledger.add({{1}, {90}}, Command{8}, 1);
-    applying.applier.ledger.add_change({{1}, {91}});
+    applying.applier.outstanding.add({{1}, {20}}, Command{7}, 1);
+    applying.applier.outstanding.add({{1}, {90}}, Command{8}, 1);
+    applying.applier.outstanding.add_change({{1}, {91}});
     CHECK(applying.poll(Ticking{}) == 5);
     CHECK((applying.machine.states_of(7) == std::vector{committed}));
     applying.applier.conclude({{2}, {200}}, applying.job());

@@ -22,6 +22,7 @@ using SnapshotJob = node::detail::SnapshotJob<Disk>;
 using Transport = node::Transport<Command, StreamedSnapshot, Membership, Address>;
 using ClusterView = Transport::View;
 using PeerConnections = Transport::Connections;
+using PeerInfo = Transport::PeerInfo;
 using TransportOptions = node::TransportOptions<Address>;
 
 inline void log_event(const node::Event& event) {

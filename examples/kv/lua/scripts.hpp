@@ -99,7 +99,7 @@ class Scripts {
             std::size_t first_argument = 3 + static_cast<std::size_t>(*keys);
             fill(lua, "KEYS", words, 3, first_argument);
             fill(lua, "ARGV", words, first_argument, words.size());
-            push_function<&Scripts::note_line>(lua);
+            push_function<&Scripts::record_line>(lua);
             lua_insert(lua, -2);
             line_ = 0;
             protocol_ = Protocol::resp2;
@@ -199,7 +199,7 @@ class Scripts {
     }
 
     /// The handler of errors: finds the script's line.
-    int note_line(lua_State* lua) {
+    int record_line(lua_State* lua) {
         lua_Debug frame{};
         for (int level = 1; level < 8 && line_ == 0 && lua_getstack(lua, level, &frame); ++level)
             if (lua_getinfo(lua, "Sl", &frame) && std::string_view(frame.source) == chunk_name)

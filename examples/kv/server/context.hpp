@@ -13,6 +13,7 @@ struct ServerContext {
     ReplicaId id;
     ClusterView& view;
     PeerConnections& peers;
+    const PeerInfo& peer_info;
     Machine& machine;
     Storage& storage;
     const little_raft::Status& status;

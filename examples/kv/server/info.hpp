@@ -67,7 +67,7 @@ class Info {
             {"cluster_identity", node::to_hex(server_.storage.identity())},
             {"cluster_version", to_text(server_.storage.cluster_version())},
             {"script_steps", to_text(server_.machine.batch_work().steps())},
-            {"disk", std::string(disks[server_.peers.introduction().disk])},
+            {"disk", std::string(disks[server_.peer_info.introduction().disk])},
             {"commits_contradicted", server_.storage.contradiction() ? "yes" : "no"},
             {"direct_appends", server_.storage.uses_direct_appends() ? "yes" : "no"},
             {"elections_started", to_text(status.counters.elections_started)},
@@ -87,10 +87,10 @@ class Info {
                                ",votes=" + (peer.votes ? "yes" : "no");
             if (peer.votes_outgoing) text += ",outgoing=yes";
             if (server_.is_leader()) text += ",match_index=" + to_text(peer.match_index.value);
-            if (const std::uint64_t priority = server_.peers.priority_of(peer.id); priority > 0)
+            if (const std::uint64_t priority = server_.peer_info.priority_of(peer.id); priority > 0)
                 text += ",priority=" + to_text(priority);
-            if (peer.lost || server_.peers.has_lost_disk(peer.id)) text += ",lost_disk=yes";
-            if (server_.peers.is_contradicted(peer.id)) text += ",contradicted=yes";
+            if (peer.lost || server_.peer_info.has_lost_disk(peer.id)) text += ",lost_disk=yes";
+            if (server_.peer_info.is_contradicted(peer.id)) text += ",contradicted=yes";
             fields.push_back({"member_" + to_text(peer.id.value), text});
         }
         return fields;

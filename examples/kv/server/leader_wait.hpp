@@ -32,7 +32,7 @@ class LeaderWait {
     bool is_over() const { return has_timed_out_ || is_out_of_cluster(); }
 
     bool is_out_of_cluster() const {
-        return server_.peers.introduction().disk == node::Introduction::lost ||
+        return server_.peer_info.introduction().disk == node::Introduction::lost ||
                (!server_.view.leader() && server_.view.was_removed());
     }
 

@@ -284,8 +284,15 @@ class Server {
     int exit_status_ = 0;
 
     bool kept_reads_due_ = false;  // Their client has read or left, or the leader has changed.
-    ServerContext context_{options_, id_,      driver_.view(),   peers_,
-                           machine_, storage_, driver_.status(), [this] { return driver_.now(); }};
+    ServerContext context_{options_,
+                           id_,
+                           driver_.view(),
+                           peers_,
+                           driver_.peer_info(),
+                           machine_,
+                           storage_,
+                           driver_.status(),
+                           [this] { return driver_.now(); }};
     Connections connections_{io_, options_, context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);

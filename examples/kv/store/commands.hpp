@@ -279,13 +279,13 @@ struct SetOptions {
 
     /// The same unit may come twice, and the last one counts; another may not.
     bool set_clock(std::string_view word) {
-        std::optional<Clock> said;
-        if (equals_nocase(word, "ex")) said = {1000, false};
-        if (equals_nocase(word, "px")) said = {1, false};
-        if (equals_nocase(word, "exat")) said = {1000, true};
-        if (equals_nocase(word, "pxat")) said = {1, true};
-        if (!said || (clock && *clock != *said)) return false;
-        clock = said;
+        std::optional<Clock> named;
+        if (equals_nocase(word, "ex")) named = {1000, false};
+        if (equals_nocase(word, "px")) named = {1, false};
+        if (equals_nocase(word, "exat")) named = {1000, true};
+        if (equals_nocase(word, "pxat")) named = {1, true};
+        if (!named || (clock && *clock != *named)) return false;
+        clock = named;
         return true;
     }
 };

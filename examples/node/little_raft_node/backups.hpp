@@ -1,3 +1,3 @@
-#include "../little_raft/node/engine/snapshots/backups.hpp"  // IWYU pragma: export
+#include "../little_raft/node/engine/backups.hpp"  // IWYU pragma: export
 #include "address.hpp"
 #include "handshake.hpp"

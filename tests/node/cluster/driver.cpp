@@ -122,31 +122,28 @@ TEST_CASE("driver_asks_for_one_turn_at_a_time") {
 }
 
 TEST_CASE("driver_wakes_when_its_program_wants_a_turn") {
-    for (const bool skips_time : {false, true}) {
-        DrivenCluster cluster(1);
-        cluster.setup(1).leads_at_once = skips_time;
-        cluster.options(1).heartbeat = 400ms;
-        cluster.found();
-        Program& program = cluster[1];
-        const auto set_alarm = [&](Duration delay) {
-            program.after_next_poll = [&program, delay] { program.alarm = program.now() + delay; };
-            program.wake();
-        };
-        const int turns = program.turns;
-        set_alarm(200ms);
-        cluster.run_for(1ms);
-        for (int alarms = 0; alarms < 3; ++alarms) {
-            set_alarm(30ms);
-            cluster.run_for(29ms);
-            CHECK(program.alarms == alarms);
-            cluster.run_for(2ms);
-            CHECK(program.alarms == alarms + 1);
-        }
-        set_alarm(1ns);
-        cluster.run_for(1ms);
-        CHECK(program.alarms == 4);
-        CHECK(program.turns <= turns + 10);
+    DrivenCluster cluster(1);
+    cluster.options(1).heartbeat = 400ms;
+    cluster.found();
+    Program& program = cluster[1];
+    const auto set_alarm = [&](Duration delay) {
+        program.after_next_poll = [&program, delay] { program.alarm = program.now() + delay; };
+        program.wake();
+    };
+    const int turns = program.turns;
+    set_alarm(200ms);
+    cluster.run_for(1ms);
+    for (int alarms = 0; alarms < 3; ++alarms) {
+        set_alarm(30ms);
+        cluster.run_for(29ms);
+        CHECK(program.alarms == alarms);
+        cluster.run_for(2ms);
+        CHECK(program.alarms == alarms + 1);
     }
+    set_alarm(1ns);
+    cluster.run_for(1ms);
+    CHECK(program.alarms == 4);
+    CHECK(program.turns <= turns + 10);
 }
 
 TEST_CASE("driver_lets_only_a_sole_voter_without_leases_lead_at_once") {
@@ -166,9 +163,6 @@ TEST_CASE("driver_lets_only_a_sole_voter_without_leases_lead_at_once") {
         CHECK(cluster.leads_within(400ms, 1) == each.leads);
         cluster.run_for(2s);
         CHECK(cluster.leader() != 0);
-        const Time own = cluster[1].now();
-        const Duration skipped = own - simulation::SimulatedClock::now();
-        CHECK((each.leads ? skipped > 400ms && skipped <= 1s : skipped <= 0s));
     }
 }
 

@@ -116,19 +116,25 @@ TEST_CASE("driver_announces_how_many_voters_it_reaches") {
 
 TEST_CASE("driver_lets_a_preferred_voter_campaign_first") {
     Prioritized cluster({3, 2, 1});
-    const auto yields = [&](std::uint64_t id) { return cluster[id].withholds_pre_votes(); };
-    CHECK(!yields(1));
-    CHECK(!yields(2));
-    CHECK(yields(3));
-    SUBCASE("unless that is gone") {
-        cluster.kill(2);
-        CHECK(cluster.within(300ms, [&] { return !yields(3); }));
+    // Whether the timeout that makes a replica forget its leader also begins a campaign.
+    const auto campaigns = [&](std::uint64_t id) {
+        REQUIRE(cluster.within(2s, [&] { return !cluster[id].status().leader; }));
+        return cluster[id].status().role == Role::pre_candidate;
+    };
+    SUBCASE("the preferred voter campaigns") {
+        for (const std::uint64_t id : {1u, 3u}) cluster.pause(id, 5s);
+        CHECK(campaigns(2));
     }
-    SUBCASE("only while it knows a leader") {
+    SUBCASE("another voter skips one round") {
+        for (const std::uint64_t id : {1u, 2u}) cluster.pause(id, 5s);
+        CHECK(!campaigns(3));
+        CHECK(cluster.within(1s, [&] { return cluster[3].status().role == Role::pre_candidate; }));
+    }
+    SUBCASE("unless the preferred voter is gone") {
+        cluster.kill(2);
+        cluster.run_for(300ms);
         cluster.pause(1, 5s);
-        cluster.pause(2, 5s);
-        REQUIRE(cluster.within(2s, [&] { return !cluster[3].status().leader; }));
-        CHECK(!yields(3));
+        CHECK(campaigns(3));
     }
 }
 
@@ -174,7 +180,7 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
         CHECK(cluster[1].leads());
         cluster[1].saves_fail = false;
     }
-    SUBCASE("its snapshot cannot be sent") { cluster[1].note_unreadable_snapshot(); }
+    SUBCASE("its snapshot cannot be sent") { cluster[1].mark_unreadable_snapshot(); }
     cluster[1].wake();
     CHECK(cluster.leads_within(10ms, 3));
     // Its priority does not count for a while, although it seems well again.
@@ -184,7 +190,7 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
 
 TEST_CASE("driver_of_a_sick_follower_does_not_give_way") {
     Prioritized cluster({2, 1, 0});
-    cluster[2].note_unreadable_snapshot();
+    cluster[2].mark_unreadable_snapshot();
     cluster.run_for(300ms);
     CHECK(cluster[1].leads());
     CHECK(cluster[2].log.count("handing over") == 0);
@@ -196,7 +202,6 @@ TEST_CASE("driver_counts_a_snapshot_that_hangs_for_a_minute_as_sickness") {
     cluster.options(1).priority = 1;
     cluster.options(1).snapshot_every = 5;
     cluster.options(1).heartbeat = 400ms;
-    cluster.setup(1).leads_at_once = true;  // The minute is not that of the replica's clock.
     cluster.found();
     Program& program = cluster[1];
     while (program.status().last_applied.value < 4) cluster.write("x");
@@ -237,7 +242,7 @@ TEST_CASE("driver_never_refuses_a_vote_for_a_priority") {
     // The transfer needs the vote of the preferred replica, or of one that yields to it.
     for (const std::uint64_t silent : {2u, 3u}) {
         FourVoters cluster;
-        REQUIRE(cluster[3].withholds_pre_votes());
+        REQUIRE(cluster[3].priority_of({2}) > cluster[3].priority_of({3}));
         cluster.pause(silent, 1min);
         Ending request;
         cluster[1].transfer({4}, request);

@@ -15,7 +15,7 @@ struct Watched {
     bool hands_over(Time at = {}) { return health.watch_snapshots(failures, at, log); }
 
     SnapshotFailures failures;
-    Health health;
+    StallWatch health;
     std::string fault;
     LoopSignals loop{{}, [this](const std::string& why) { fault = why; }};
     int warnings = 0;

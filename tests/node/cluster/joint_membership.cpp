@@ -113,7 +113,7 @@ TEST_CASE("joint_membership_keeps_ids_and_programs_of_both_halves") {
     SimulatedProcess process;
     DrivenMachine replica(process, "/data");
     replica.apply({.command = RecordPrograms{{{{3}, {}}}}});
-    const ProgramRegister& programs = replica.machine.state().cluster.programs;
+    const ProgramRegister& programs = replica.keeper.state().cluster.programs;
     replica.machine.note_members(joint);
     CHECK(programs.size() == 1);
     replica.machine.note_members({{voter(1)}});

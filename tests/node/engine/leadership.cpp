@@ -55,8 +55,8 @@ struct Leading {
     std::vector<std::optional<NodeLeadership>> told;
     std::string work;  ///< "<2" when leader work begins in term 2, and ">" when it ends.
     DrivenMachine replica{process, "/data", std::bind_front(&Leading::add_hooks, this)};
-    Leadership<SimulatedEnvironment> leadership{replica.machine, replica.status,
-                                                replica.log.logger()};
+    Leadership<SimulatedEnvironment> leadership{replica.keeper, replica.calls.proposals(),
+                                                replica.status, replica.log.logger()};
 };
 
 }  // namespace
@@ -117,7 +117,7 @@ TEST_CASE("leadership_of_a_machine_without_hooks_never_wakes") {
     leader.replica.apply_command("a");
     CHECK(leader.advance() == -1);
     leader.leadership.end();
-    CHECK(leader.replica.machine.error() == "");
+    CHECK(leader.replica.keeper.error() == "");
 }
 
 TEST_CASE("leadership_sleeps_until_its_timer_for_10_to_1000_milliseconds") {
@@ -165,7 +165,7 @@ TEST_CASE("leadership_warns_once_of_a_skipped_timer_and_fires_an_earlier_one") {
     Leading leader;
     leader.replica.begin_cluster();
     leader.set_timer(0s);
-    leader.replica.machine.state().cluster.skipped_timers = {*leader.due};
+    leader.replica.keeper.state().cluster.skipped_timers = {*leader.due};
     ++leader.replica.status.last_log_index;
     leader.advance();
     CHECK(leader.replica.log.count("skipped a timer") == 0);
@@ -227,7 +227,7 @@ TEST_CASE("leadership_holds_a_timer_back") {
         Leading leader;
         leader.replica.begin_cluster();
         leader.set_timer(0s);
-        ReplicatedState& state = leader.replica.machine.state();
+        ReplicatedState& state = leader.replica.keeper.state();
         if (reason == "an entry") leader.replica.stop_inside_entry();
         if (reason == "a member") state.runner().types.holds_timers = true;
         if (reason == "a recovery") state.cluster.skipped_timers.insert(*leader.due);

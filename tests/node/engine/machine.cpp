@@ -15,10 +15,10 @@ struct Applying {
         return machine.apply_transition(entry) == expected;
     }
     Proposal taken(const Proposal& proposal) {
-        machine.propose({}, proposal);
+        calls.proposals().add({}, proposal);
         return machine.get_pending_transitions().at(0);
     }
-    void serve() { machine.serve_at_rest(replica.status.last_applied); }
+    void serve() { replica.serve(); }
 
     SimulatedProcess process;
     Ending read;
@@ -31,6 +31,8 @@ struct Applying {
                               };
                           }};
     DrivenMachine::Machine& machine = replica.machine;
+    StateKeeper<SimulatedEnvironment>& keeper = replica.keeper;
+    Calls<SimulatedEnvironment>& calls = replica.calls;
 };
 
 struct Pair {
@@ -69,7 +71,7 @@ struct Pair {
     void load() {
         follower.machine.set_snapshot(
             {{{1}, leader.status.last_applied}, std::exchange(received, {})});
-        CHECK(!follower.machine.is_at_rest());
+        CHECK(!follower.keeper.is_at_rest());
         CHECK(work() == "loading");
         follower.run_for(5s);
         follower.storage.sync_and_wait();
@@ -78,7 +80,7 @@ struct Pair {
     std::string work() const {
         constexpr const char* kinds[] = {"saving", "receiving", "loading"};
         std::vector<NodeSnapshotWork> all;
-        follower.machine.list_snapshot_work(all);
+        follower.keeper.list_snapshot_work(all, follower.machine.bytes_received());
         std::string text;
         for (const NodeSnapshotWork& each : all) text += kinds[each.kind];
         return text;
@@ -86,7 +88,7 @@ struct Pair {
 
     void check_follower_is_healthy() {
         auto& machine = follower.machine;
-        CHECK(machine.is_at_rest());
+        CHECK(follower.keeper.is_at_rest());
         CHECK(work() == "");
         CHECK(!machine.snapshot_failures().hangs(process.now() + 1h));
         CHECK(machine.snapshot_failures().in_a_row() == 0);
@@ -119,7 +121,7 @@ TEST_CASE("machine_proposes_the_identity_once_for_each_leader_at_its_lowest_vers
             const Proposal first = replica.machine.get_pending_transitions().at(0);
             CHECK(first.holds<Batch>() == (version == 1));
             CHECK(first.beginning().value().version == version);
-            replica.machine.on_leader_change();
+            replica.calls.proposals().on_leader_change();
         }
     }
 }
@@ -131,7 +133,7 @@ TEST_CASE("machine_keeps_only_the_entries_of_timers_before_the_skipped_timers") 
     };
     const WallTime now = std::chrono::floor<std::chrono::seconds>(SimulatedDisk::wall_time());
     CHECK((time_of_tick() >= now));
-    std::set<WallTime>& skipped = site.machine.state().cluster.skipped_timers;
+    std::set<WallTime>& skipped = site.keeper.state().cluster.skipped_timers;
     skipped = {now + 1h};
     CHECK((time_of_tick() < now + 1s));
     skipped.insert(now - 1h);
@@ -143,7 +145,7 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
     Applying site;
     const auto& storage = site.replica.storage;
     int changes = 0;
-    site.machine.on_cluster_change = [&] { ++changes; };
+    site.keeper.on_cluster_change = [&] { ++changes; };
     site.replica.begin_cluster();
     CHECK(storage.identity() == std::string(identity_size, 'i'));
     CHECK(changes == 2);
@@ -153,13 +155,13 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
     const Proposal upgrade{.command = RaiseNodeVersion{2}};
     SUBCASE("a replica waits for its disk") {
         CHECK(site.step_is(RaftApplyStep::not_now, upgrade));
-        CHECK(site.machine.state().cluster.node_version == 1);
+        CHECK(site.keeper.state().cluster.node_version == 1);
         site.replica.run_for(1s);
         CHECK(site.step_is(RaftApplyStep::done, upgrade));
         CHECK(storage.durable_node_version() == 2);
     }
     SUBCASE("a recovery records nothing") {
-        site.machine.leave_node_version_unrecorded();
+        site.keeper.leave_node_version_unrecorded();
         CHECK(site.step_is(RaftApplyStep::done, upgrade));
         CHECK(storage.node_version() == 1);
     }
@@ -169,7 +171,7 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
         CHECK(storage.node_version() == 3);
         CHECK(site.machine.snapshot_facts().migrations == 0);
     }
-    CHECK(site.machine.state().cluster.node_version == 2);
+    CHECK(site.keeper.state().cluster.node_version == 2);
 }
 
 TEST_CASE("machine_tells_its_storage_of_a_snapshot_that_it_starts_from") {
@@ -180,7 +182,7 @@ TEST_CASE("machine_tells_its_storage_of_a_snapshot_that_it_starts_from") {
     site.machine.create_snapshot({1}, {1}, {three_voters});
     site.replica.run_for(5s);
     DrivenMachine other(site.process, "/other", [](Service& made) { made.version_max = 2; });
-    other.machine.load_backup(site.replica.storage.open_snapshot());
+    other.keeper.load(site.replica.storage.open_snapshot());
     CHECK(other.storage.identity().empty());
     CHECK(other.machine.next_id() == 8);
     other.machine.load_stored(site.replica.storage.open_snapshot());
@@ -194,21 +196,21 @@ TEST_CASE("machine_pauses_a_slow_batch_and_serves_no_read_meanwhile") {
     const Proposal entry{.command = Batch{batch_of({"a", "slow", "b"})}};
     CHECK(site.step_is(RaftApplyStep::partly, entry));
     CHECK(site.replica.text == "aslow");
-    site.machine.add_read(site.read.call(Call::read_local));
+    site.calls.reads().add(site.read.call(Call::read_local));
     site.serve();
     CHECK(site.read.is_open());
-    CHECK(site.machine.has_reads());
+    CHECK(!site.calls.is_idle());
     CHECK(site.step_is(RaftApplyStep::done, entry));
     site.serve();
     CHECK(site.read.kind == "done");
-    CHECK(!site.machine.has_reads());
+    CHECK(site.calls.is_idle());
 }
 
 TEST_CASE("machine_asks_again_for_reads_whose_round_was_abandoned") {
     Applying site;
-    site.machine.add_read(site.read.call(Call::read));
+    site.calls.reads().add(site.read.call(Call::read));
     for (const bool is_confirmed : {false, true}) {
-        CHECK(site.machine.ask_for_reads());
+        CHECK(site.calls.reads().maybe_begin_round());
         CHECK(site.machine.get_pending_reads().size() == 1);
         CHECK(site.machine.get_pending_reads().empty());
         is_confirmed ? site.machine.apply_read({}) : site.machine.abandon_read({});
@@ -222,45 +224,45 @@ TEST_CASE("machine_keeps_a_watch_until_its_condition_holds_or_its_time_is_over")
     Call watch = site.read.call(Call::read_local, deadline);
     watch.condition =
         std::make_unique<std::function<bool()>>([&] { return !site.replica.text.empty(); });
-    site.machine.add_read(std::move(watch));
+    site.calls.reads().add(std::move(watch));
     site.serve();
     CHECK(site.read.is_open());
-    CHECK(site.machine.first_watch_deadline() == deadline);
+    CHECK(site.calls.first_watch_deadline() == deadline);
     SUBCASE("it holds") {
         site.replica.apply_command("a");
         site.serve();
         CHECK(site.read.kind == "done");
     }
     SUBCASE("its time is over") {
-        site.machine.expire_watches(deadline, "late");
+        site.calls.expire_watches(deadline, "late");
         CHECK(site.read.is("not_done", "late"));
     }
 }
 
 TEST_CASE("machine_applies_nothing_once_it_has_stopped") {
     Applying site;
-    SUBCASE("it is frozen") { site.machine.freeze(); }
+    SUBCASE("it is frozen") { site.keeper.freeze(); }
     SUBCASE("it threw what is no std::exception") { site.replica.apply_command("fails"); }
     site.replica.apply_command("a");
     CHECK(site.step_is(RaftApplyStep::done, {.command = RaiseNodeVersion{2}}));
     CHECK(site.replica.text.empty());
     CHECK(site.replica.storage.node_version() == 1);
-    CHECK(!site.machine.error().empty());
-    CHECK(!site.machine.is_at_rest());
+    CHECK(!site.keeper.error().empty());
+    CHECK(!site.keeper.is_at_rest());
 }
 
 TEST_CASE("read_joins_no_earlier_round") {
     Applying site;
     Ending later;
-    site.machine.add_read(site.read.call(Call::read));
-    CHECK(site.machine.ask_for_reads());
+    site.calls.reads().add(site.read.call(Call::read));
+    CHECK(site.calls.reads().maybe_begin_round());
     CHECK(site.machine.get_pending_reads().size() == 1);
-    site.machine.add_read(later.call(Call::read));
-    CHECK(!site.machine.ask_for_reads());
+    site.calls.reads().add(later.call(Call::read));
+    CHECK(!site.calls.reads().maybe_begin_round());
     site.machine.apply_read({});
     CHECK(site.read.kind == "done");
     CHECK(later.is_open());
-    CHECK(site.machine.ask_for_reads());
+    CHECK(site.calls.reads().maybe_begin_round());
 }
 
 TEST_CASE("machine_forgets_its_own_saves_with_a_leaders_snapshot") {
@@ -315,10 +317,10 @@ TEST_CASE("machine_counts_a_save_as_hung_until_it_comes_further") {
     pair.begin_save(pair.follower);
     pair.follower.run_for(59s);
     CHECK(pair.work() == "saving");
-    CHECK((machine.save_phase() == SavePhase::finishes));
+    CHECK((pair.follower.save_phase() == SavePhase::finishes));
     pair.follower.run_for(2s);
     CHECK(machine.snapshot_failures().hangs(pair.process.now()));
-    CHECK((machine.save_phase() == SavePhase::none));
+    CHECK((pair.follower.save_phase() == SavePhase::none));
     pair.follower.run_for(15s);
     CHECK(!machine.snapshot_failures().hangs(pair.process.now()));
 }
@@ -354,14 +356,14 @@ TEST_CASE("machine_does_nothing_after_a_fault") {
         };
     });
     Ending read;
-    replica.machine.add_read(read.call(Call::read));
-    REQUIRE(replica.machine.ask_for_reads());
+    replica.calls.reads().add(read.call(Call::read));
+    REQUIRE(replica.calls.reads().maybe_begin_round());
     REQUIRE(replica.machine.get_pending_reads().size() == 1);
     for (int entries = 0; entries < 2; ++entries) replica.apply_command("a");
     CHECK(calls == 1);
     CHECK(contains(replica.storage.error(), "broken"));
     replica.machine.apply_read({});
-    replica.machine.serve_at_rest(replica.status.last_applied);
+    replica.serve();
     CHECK(read.is_open());
     Pair::begin_save(replica);
     CHECK(!Pair::end_save(replica));

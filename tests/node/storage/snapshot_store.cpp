@@ -222,7 +222,7 @@ TEST_CASE("snapshot_store_frees_a_file_only_once_its_successor_is_durable") {
 TEST_CASE("snapshot_store_reports_an_unreadable_snapshot_once") {
     Store store;
     CHECK(!store.snapshots.take_unreadable());
-    store.snapshots.note_unreadable();
+    store.snapshots.mark_unreadable();
     CHECK(store.snapshots.take_unreadable());
     CHECK(!store.snapshots.take_unreadable());
 }

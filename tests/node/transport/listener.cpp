@@ -88,7 +88,7 @@ TEST_CASE("listener_knows_a_dialer_from_its_proof_until_its_end") {
     dial.end.send("bad");
     CHECK(dial.end.is_closed);
     CHECK(one.calls == Texts{"2 admitted", "2 " + large, "2 bad", "2 gone"});
-    CHECK(one.listener.sessions().empty());
+    CHECK(one.listener.connections().empty());
     CHECK(one.take_refusals() == "");
     CHECK(one.log.lines.empty());
 }
@@ -126,7 +126,7 @@ TEST_CASE("listener_says_why_it_refuses_and_counts_that_once") {
         CHECK(one.log.count("\n") == 0);
         CHECK(!member.is_closed);
         CHECK(one.calls == Texts{"2 admitted"});
-        CHECK(one.listener.sessions().size() == 1);
+        CHECK(one.listener.connections().size() == 1);
     }
 }
 
@@ -191,7 +191,7 @@ TEST_CASE("listener_waits_for_a_hello_until_the_timeout") {
     CHECK(!just_in_time.end.is_closed);
 
     const IncomingDial gone(3);
-    const std::weak_ptr session = one.listener.sessions().back();
+    const std::weak_ptr session = one.listener.connections().back();
     gone.end.hang_up();
     CHECK(session.expired());
 }
@@ -283,7 +283,7 @@ TEST_CASE("listener_has_a_limit_of_connections") {
     std::size_t challenged = 0;
     while (!one.script.connect().take().empty()) REQUIRE(++challenged < 10'000);
     CHECK(challenged > members_max);
-    CHECK(one.listener.sessions().size() == challenged);
+    CHECK(one.listener.connections().size() == challenged);
     one.script.ends.front().hang_up();
     CHECK(IncomingDial(2).greet() == "welcome");
 }
@@ -292,7 +292,7 @@ TEST_CASE("listener_pauses_after_it_could_not_accept") {
     Listening one;
     one.script.complete(one.script.on_backlog);  // Nobody waits any more.
     one.script.run();
-    CHECK(one.listener.sessions().empty());
+    CHECK(one.listener.connections().empty());
     CHECK(one.log.lines.empty());
 
     one.script.accept_error = make_error_code(std::errc::too_many_files_open);
@@ -317,7 +317,7 @@ TEST_CASE("listener_closes_everything_when_it_stops") {
         one.script.run();
         CHECK(admitted.is_closed);
         CHECK(greeting.is_closed);
-        CHECK(one.listener.sessions().empty());
+        CHECK(one.listener.connections().empty());
         CHECK(one.script.listens_at.empty());
         CHECK(!one.script.expire_next_timer());
         CHECK(!one.script.on_backlog);

@@ -231,13 +231,6 @@ TEST_CASE("peers_send_nothing_to_a_lost_disk") {
     CHECK(peers.log.count("replica 1 takes no part") == 1);
 }
 
-TEST_CASE("peers_withhold_only_pre_votes") {
-    Peers peers;
-    peers[2].withholds_pre_votes = true;
-    CHECK(!peers.arrives(2, message_from(2, RequestVote{/*pre_vote=*/true, {}})));
-    CHECK(peers.arrives(2, message_from(2, RequestVote{})));
-}
-
 TEST_CASE("peers_drop_what_exceeds_the_queue") {
     Peers peers;
     std::size_t notes = 0;

@@ -13,7 +13,7 @@ TEST_CASE("snapshot_log_tells_of_each_transfer_once") {
     const auto note = [&](std::uint64_t to, std::uint64_t up_to, std::uint64_t offset, bool done,
                           Duration after) {
         const InstallSnapshot<std::string> chunk{{{1}, {up_to}}, offset * 1'000'000, data, done};
-        snapshots.note({to}, chunk, Time{} + 12h + after);
+        snapshots.on_chunk({to}, chunk, Time{} + 12h + after);
         REQUIRE(log.lines.size() <= 1);
         return log.lines.empty() ? "" : std::exchange(log.lines, {}).front();
     };

@@ -571,8 +571,7 @@ TEST_CASE("transport_counts_what_it_keeps_from_a_guest_and_stays_connected") {
     FirstReplica one;
     FarEnd& guest = one.incoming(9);
     one.transport.register_leader(ReplicaId{2});
-    // A message that is dropped or withheld also tells the term.
-    one.transport.withholds_pre_votes = true;
+    // A message that is dropped also tells the term.
     one.transport.send_message({2}, to_second(RequestVote{true, {}}, 7));
     guest.send(frame_of(from(9, last_chunk(), 8)));
     CHECK(one.received().empty());
@@ -583,25 +582,9 @@ TEST_CASE("transport_counts_what_it_keeps_from_a_guest_and_stays_connected") {
     CHECK(one.transport.counters().malformed == 0);
 }
 
-TEST_CASE("transport_ends_a_term_and_begins_an_election_by_messages_of_nobody") {
+TEST_CASE("transport_logs_the_events_of_its_replica") {
     FirstReplica one;
-    FarEnd& in = one.incoming(2);
-    one.transport.begin_first_election();
-    CHECK(one.received() ==
-          Texts{frame_of(from(0, PeerAppend{}, 1)), frame_of(from(0, TimeoutNow{}, 1))});
-
-    const std::string request = frame_of(from(2, RequestVote{}));
-    in.send(request);
-    one.transport.begin_first_election();
-    CHECK(one.received() == Texts{request});
-
-    in.send(request);
-    one.transport.end_term({5});
-    CHECK(one.received() == Texts{frame_of(from(0, TimeoutNow{}, 6))});
-
-    // The operator does not hear of that sender.
-    one.log.lines.clear();
-    for (const auto peer : {std::optional(ReplicaId{0}), {ReplicaId{2}}, {}})
+    for (const auto peer : {std::optional(ReplicaId{2}), {}})
         one.transport.register_raft_event({"an_event", "a reason", peer, {}});
     CHECK(one.log.lines == Texts{"an_event (replica 2): a reason", "an_event: a reason"});
 }
@@ -654,17 +637,4 @@ TEST_CASE("transport_lets_only_a_commit_notice_and_a_repeated_acknowledgement_wa
         CHECK(is_urgent(acknowledged(2)) == awaits);
         CHECK(!is_urgent(acknowledged(2)));
     }
-}
-
-TEST_CASE("transport_withholds_pre_votes_only_while_it_is_told_to") {
-    FirstReplica one;
-    FarEnd& second = one.outgoing(2);
-    for (const bool withholds : {true, false}) {
-        one.transport.withholds_pre_votes = withholds;
-        one.transport.send_message({2}, to_second(RequestVote{/*pre_vote=*/true, {}}));
-        CHECK(one.transport.has_urgent() == !withholds);
-        one.transport.send_message({2}, to_second(PeerAppend{}));
-        CHECK(one.sent_on(second).size() == (withholds ? 1 : 2));
-    }
-    CHECK(one.transport.counters().dropped == 0);
 }

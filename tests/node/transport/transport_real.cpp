@@ -310,6 +310,16 @@ TEST_CASE("parts_work_under_their_earlier_names") {
     CHECK(!handover.best_heir({}));
     node::MemberChanges changes(self.id, transport, machine, replica.status(), 1s);
     CHECK(!changes.advance({}));
+    CHECK(node::Backups(machine, replica.status(), scratch.path).is_idle());
+
+    bool is_read = false;
+    machine.add_read(
+        {node::Call::read, {}, {}, never, [&](auto* error, auto) { is_read = !error; }});
+    CHECK(machine.has_reads());
+    CHECK(machine.ask_for_reads());
+    CHECK(machine.get_pending_reads().size() == 1);
+    machine.apply_read({});
+    CHECK(is_read);
 }
 
 TEST_CASE("wishes_reach_the_leader_through_the_transport") {

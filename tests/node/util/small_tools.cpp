@@ -94,8 +94,8 @@ TEST_CASE("progress_is_logged_every_five_seconds") {
     node::detail::ProgressLog known("loads", 90'000'000, began), unknown("saves", 0, began);
     std::uint64_t bytes = 0;
     for (const Duration later : {4999ms, 5000ms, 9999ms, 20'000ms, 24'999ms})
-        known.note(bytes += 1'000'000, began + later, log);
-    unknown.note(bytes, began + 5s, log);
+        known.on_progress(bytes += 1'000'000, began + later, log);
+    unknown.on_progress(bytes, began + 5s, log);
     CHECK(lines == std::vector<std::string>{"loads: 2 MB of 90 MB", "loads: 4 MB of 90 MB",
                                             "saves: 5 MB so far"});
 }

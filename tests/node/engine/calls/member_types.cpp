@@ -65,8 +65,8 @@ struct Typed {
 
     SimulatedProcess process;
     DrivenMachine replica;
-    ClusterState& cluster = replica.machine.state().cluster;
-    TypeGuard& guard = replica.machine.state().runner().types;
+    ClusterState& cluster = replica.keeper.state().cluster;
+    TypeGuard& guard = replica.keeper.state().runner().types;
     NodeOptions options;
     ScriptedView view;
     TransportCounters counters;
@@ -75,10 +75,10 @@ struct Typed {
                                                 replica.status,
                                                 view,
                                                 counters,
-                                                replica.machine,
+                                                replica.keeper,
                                                 replica.log.logger(),
                                                 std::bind_front(&Typed::note_sent, this)};
-    CommandGate gate{replica.machine.state().runner().keys};
+    CommandGate gate{replica.keeper.state().runner().keys};
     MemberTypes<SimulatedEnvironment> types{context, gate};
 };
 

@@ -55,7 +55,7 @@ struct Verifying {
     std::string sent, told_of_missed;
     Divergences divergences{{1}, {}};
     Verifications<SimulatedEnvironment> verifications{
-        replica.machine,
+        replica.keeper,
         replica.status,
         divergences,
         2s,

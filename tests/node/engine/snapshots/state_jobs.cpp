@@ -78,7 +78,7 @@ TEST_CASE("state_job_saves_the_state_as_it_was_at_the_beginning") {
         two.leader.run_for(1500ms);
         CHECK(two.leader.jobs.is_busy() == holds_machine);
         if (!holds_machine) two.leader.apply_command(" and more");
-        two.leader.state.note_members({three_voters});
+        two.leader.state.add_member_ids({three_voters});
         two.process.run_for(1s);
         CHECK(two.leader.jobs.is_busy() == holds_machine);
         CHECK(two.leader.job->bytes_done() == two.leader.storage.open_snapshot()->size());

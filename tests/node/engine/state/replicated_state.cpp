@@ -66,7 +66,7 @@ struct Traced {
             if (const auto* entry = std::get_if<Proposal>(&log[place]))
                 state.apply(*entry, [=] { return pauses; });
             else
-                state.note_members(std::get<Membership>(log[place]));
+                state.add_member_ids(std::get<Membership>(log[place]));
         }
     }
 
@@ -207,9 +207,9 @@ TEST_CASE("cluster_state_forgets_the_program_of_a_removed_member_but_not_its_id"
     const ClusterState& cluster = replica.state.cluster;
     replica.apply(record_of(1, 1, "stays"));
     replica.apply(record_of(2, 1, "leaves"));
-    replica.state.note_members({{voter(1), learner(3)}, {voter(1), voter(2)}});
+    replica.state.add_member_ids({{voter(1), learner(3)}, {voter(1), voter(2)}});
     CHECK(cluster.programs.size() == 2);
-    replica.state.note_members({{voter(1), learner(3)}});
+    replica.state.add_member_ids({{voter(1), learner(3)}});
     CHECK(cluster.programs.size() == 1);
     CHECK(cluster.programs.contains({1}));
     CHECK(cluster.shape_in_force == "stays");

@@ -306,7 +306,7 @@ TEST_CASE("type_guard_follows_the_register_of_a_replicated_state") {
     loaded.state.load_own(replica.state.save_own());
     for (ScriptedState* each : {&replica, &loaded})
         CHECK(contains(exception_text([&] { each->submit({{large_value}}); }), "was not applied"));
-    shrunk.state.note_members({{voter(1)}});
+    shrunk.state.add_member_ids({{voter(1)}});
     CHECK(shrunk.submit({{large_value}}) != "");
 }
 

@@ -38,7 +38,7 @@ struct Rising {
     }
     /// Applies each upgrade that it proposes. Returns the version in force.
     std::uint64_t rise() {
-        const std::uint64_t& in_force = replica.machine.state().cluster.node_version;
+        const std::uint64_t& in_force = replica.keeper.state().cluster.node_version;
         for (std::uint64_t round = 0; round < version_max; ++round)
             if (raises(1s)) replica.apply({.command = RaiseNodeVersion{in_force + 1}});
         return in_force;
@@ -91,11 +91,12 @@ struct Rising {
                                                 replica.status,
                                                 view,
                                                 counters,
-                                                replica.machine,
+                                                replica.keeper,
                                                 {},
                                                 std::bind_front(&Rising::note_sent, this)};
     Upgrades<SimulatedEnvironment, Introductions> upgrades{
-        context, members, replica.storage, [this](std::uint64_t version, const auto& all) {
+        context, replica.calls.proposals(), members, replica.storage,
+        [this](std::uint64_t version, const auto& all) {
             published_version = version;
             published = all;
         }};

@@ -182,11 +182,14 @@ class Bootstrap {
         });
     }
 
-    /// Of all initial members. Precondition: they are all among the peers.
+    /// Of all initial members.
     std::map<ReplicaId, Mark> marks_of(const std::vector<Peer>& peers) const {
         std::map<ReplicaId, Mark> marks;
-        for (const Member& member : bootstrap_)
-            marks[member.id] = member.id == id_ ? own_mark() : find(member.id, peers)->mark;
+        for (const Member& member : bootstrap_) {
+            const Introduction* theirs = find(member.id, peers);
+            LITTLE_RAFT_ASSERT(member.id == id_ || theirs, "all initial members are connected");
+            marks[member.id] = member.id == id_ ? own_mark() : theirs->mark;
+        }
         return marks;
     }
     static bool all_have_numbers(const std::map<ReplicaId, Mark>& marks) {
@@ -235,17 +238,18 @@ class Bootstrap {
     /// or, where `empty` will do, the mark.
     bool all_are(Disk disk, const std::vector<Peer>& peers) const {
         return std::all_of(bootstrap_.begin(), bootstrap_.end(), [&](const auto& member) {
-            const Introduction* said = find(member.id, peers);
-            return member.id == id_ || (may_begin(said) && said->answer == question_ &&
-                                        (said->disk == disk || said->disk == Introduction::marked));
+            const Introduction* theirs = find(member.id, peers);
+            return member.id == id_ ||
+                   (may_begin(theirs) && theirs->answer == question_ &&
+                    (theirs->disk == disk || theirs->disk == Introduction::marked));
         });
     }
-    bool may_begin(const Introduction* said) const {
-        return said && said->disk != Introduction::lost && !disagrees(*said);
+    bool may_begin(const Introduction* theirs) const {
+        return theirs && theirs->disk != Introduction::lost && !disagrees(*theirs);
     }
     /// Safety: majorities of two different lists need not meet.
-    bool disagrees(const Introduction& said) const {
-        return said.founders != 0 && said.founders != founders_;
+    bool disagrees(const Introduction& theirs) const {
+        return theirs.founders != 0 && theirs.founders != founders_;
     }
     /// The same in any order, and 0 of nobody.
     static std::uint64_t digest_of(const std::vector<Member>& members) {
@@ -281,9 +285,9 @@ class Bootstrap {
         // Safety: a new log keeps other clusters away even before its identity is committed.
         const bool is_founding = has_log_ && storage_.identity().empty() && !bootstrap_.empty();
         const std::string& identity = is_founding ? own_mark().identity : storage_.identity();
-        const Introduction& said = transport_.introduction();
-        bool same = said.disk == disk && said.next_id == next_id && said.question == question_ &&
-                    said.identity == identity && said.mark == own_mark();
+        const Introduction& last = transport_.introduction();
+        bool same = last.disk == disk && last.next_id == next_id && last.question == question_ &&
+                    last.identity == identity && last.mark == own_mark();
         if (!same)
             transport_.introduce(
                 {disk, identity, false, next_id, question_, 0, true, 0, founders_, own_mark()});
@@ -306,10 +310,10 @@ class Bootstrap {
     void log_missing(const std::vector<Peer>& peers) {
         std::string missing;
         for (const auto& member : bootstrap_) {
-            const Introduction* said = find(member.id, peers);
-            if (member.id == id_ || may_begin(said)) continue;
+            const Introduction* theirs = find(member.id, peers);
+            if (member.id == id_ || may_begin(theirs)) continue;
             missing += (missing.empty() ? "" : ", ") + std::to_string(member.id.value);
-            if (said && disagrees(*said)) missing += " (it was started with other members)";
+            if (theirs && disagrees(*theirs)) missing += " (it was started with other members)";
         }
         if (std::exchange(logged_, missing) == missing || missing.empty()) return;
         log_.warn(

@@ -62,6 +62,7 @@ class Driver {
         node::Transport<Transition, typename Machine::SnapshotData, Membership, Address, Network>;
     using View = typename Transport::View;
     using Connections = typename Transport::Connections;
+    using PeerInfo = typename Transport::PeerInfo;
 
     /// Opens the directory, or throws what prevents that. The executor belongs to `io`, and runs
     /// one handler at a time.
@@ -78,7 +79,7 @@ class Driver {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         join_requester_.check_own_address(storage_.has_log());
         machine_.started();
-        connections().require_cluster_version(storage_.cluster_version());
+        peer_info().require_cluster_version(storage_.cluster_version());
         view().set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         // Followers have the longer way, so they get new entries before this disk does.
         storage_.before_sync = [this] {
@@ -100,13 +101,13 @@ class Driver {
     View& view() { return transport_; }
     const View& view() const { return transport_; }
     Connections& connections() { return transport_; }
+    PeerInfo& peer_info() { return transport_; }
     Machine& machine() { return machine_; }
     Administration<View, Machine>& administration() { return administration_; }
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     const Status& status() const { return replica_.status(); }
 
-    /// The replica's clock. It is ahead of the system's by the timeouts that it has skipped.
-    Time now() const { return Env::now() + skipped_; }
+    static Time now() { return Env::now(); }
     bool takes_part() const { return bootstrap_.takes_part() && !rollback_.keeps_replica_out(); }
     bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
@@ -136,9 +137,9 @@ class Driver {
         rollback_.advance();
         const bool polls = !rollback_.keeps_replica_out() && bootstrap_.advance(began);
         program_.before_poll(began);
-        health_.watch_sync(storage_.waited(), log_);
-        if (health_.watch_snapshots(machine_.snapshot_failures(), Env::now(), log_)) give_way();
-        if (health_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
+        stalls_.watch_sync(storage_.waited(), log_);
+        if (stalls_.watch_snapshots(machine_.snapshot_failures(), began, log_)) give_way();
+        if (stalls_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
         Time due = began + recheck_after;
         if (!polls)
@@ -222,16 +223,16 @@ class Driver {
     Time poll() {
         constexpr std::chrono::microseconds repeat_within{200};
         const Time began = now();
-        if (polled_at_ == Time{} && options_.test_hooks.campaigns_at_once)
-            connections().begin_first_election();
+        if (std::exchange(options_.test_hooks.campaigns_at_once, false)) replica_.campaign();
         for (Time at = began;; at = now()) {
+            const bool campaigns = may_lead_at_once();
+            if (campaigns) replica_.campaign();
             const Time due = replica_.poll(at);
-            polled_at_ = at;
             rollback_.after_poll();
             if (rollback_.keeps_replica_out()) return at;
             // The snapshot begins before further messages arrive, and so at the entry that is due.
             if (maybe_request_snapshot(at)) continue;
-            if (due > at && due != never && may_lead_at_once()) skipped_ += due - at;
+            if (!campaigns && may_lead_at_once()) continue;
             if (due > at || now() - began >= repeat_within) return due;
         }
     }
@@ -255,17 +256,10 @@ class Driver {
     /// While this replica takes no part, it promises nothing.
     void stand_aside() {
         connections().receive_messages();
-        // A founder that waits for the others again must keep term 0, which shows that it has no
-        // log.
-        if (rollback_.keeps_replica_out() && (status().leader || status().role != Role::follower))
-            leave_role();
-    }
-
-    /// For a replica that has taken part until now. Its clock stands, so that it starts no
-    /// election.
-    void leave_role() {
-        connections().end_term(status().term);
-        replica_.poll(polled_at_);
+        const bool has_role = status().leader || status().role != Role::follower;
+        if (!rollback_.keeps_replica_out() || !has_role) return;
+        replica_.forget_leader();  // Its poll sends nothing.
+        replica_.poll(now());
     }
 
     typename RollbackGuard<Transport, Storage>::TellCommands replacement_commands() {
@@ -276,15 +270,13 @@ class Driver {
     }
 
     /// A leader that removes itself is left to hand over, or it would never learn the outcome.
-    /// Safety: with leases, the last process may have promised another leader to wait.
     bool may_lead_at_once() const {
         return options_.leads_at_once && status().role == Role::follower && !status().leader &&
-               view().votes_alone() && options_.raft.lease_reads == Duration::max();
+               view().votes_alone();
     }
 
     void wake_at(Time due) {
-        const Time present = Env::now();
-        due -= skipped_;
+        const Time present = now();
         if (due <= present) return wake();
         // A timer that fires early does no harm, so it is set anew only if it would be late.
         if (timer_.expiry() > present && timer_.expiry() <= due) return;
@@ -310,30 +302,30 @@ class Driver {
     }
 
     void advance_cluster_version() {
-        connections().require_cluster_version(storage_.cluster_version());
+        peer_info().require_cluster_version(storage_.cluster_version());
         if constexpr (requires { machine_.cluster_version(); }) {
             if (!leads()) return;
             if (auto version =
-                    cluster_version_to_propose(machine_.cluster_version(), view(), connections()))
+                    cluster_version_to_propose(machine_.cluster_version(), view(), peer_info()))
                 machine_.propose_cluster_version(*version);
         }
     }
 
     void connect_placement() {
-        if (options_.priority > 0) connections().announce(placement_.notice());
-        connections().on_placement_notice = [this](ReplicaId from, const auto& notice) {
+        if (options_.priority > 0) peer_info().announce(placement_.notice());
+        peer_info().on_placement_notice = [this](ReplicaId from, const auto& notice) {
             placement_.hear(from, notice, now());
         };
         administration_.transfer.on_transfer = [this](ReplicaId to, Time at) {
             placement_.on_manual_transfer(to, at);
-            if (to != options_.id) connections().announce(placement_.notice());
+            if (to != options_.id) peer_info().announce(placement_.notice());
         };
     }
 
     /// True: a transfer begins, so the replica needs another poll.
     bool place_leader() {
         const SnapshotFailures& saves = machine_.snapshot_failures();
-        const bool saves_work = saves.in_a_row() == 0 && !saves.hangs(Env::now());
+        const bool saves_work = saves.in_a_row() == 0 && !saves.hangs(now());
         const std::optional<ReplicaId> target = placement_.check(
             {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority(),
              .is_state_busy = machine_.is_raft_state_busy(),
@@ -342,9 +334,9 @@ class Driver {
              .forbids_transfer = is_stopping() || !view().membership().outgoing.empty(),
              .connected_voters = count_connected_voters()},
             now());
-        connections().announce(placement_.notice());
-        connections().withholds_pre_votes = placement_.yields_first_campaign(
-            [this](ReplicaId id) { return view().is_connected(id); });
+        peer_info().announce(placement_.notice());
+        replica_.yield_first_campaign(placement_.yields_first_campaign(
+            [this](ReplicaId id) { return view().is_connected(id); }));
         if (target) view().transfer_to(*target);
         return target.has_value();
     }
@@ -403,7 +395,7 @@ class Driver {
     }
 
     void log_recovery() const {
-        const std::chrono::duration<double> took = Env::now() - storage_.opened();
+        const std::chrono::duration<double> took = now() - storage_.opened();
         log_.info("recovered in {:.1f} s: term {}, snapshot up to entry {}, log up to entry {}",
                   took.count(), status().term.value, status().snapshot.index.value,
                   status().last_log_index.value);
@@ -415,8 +407,6 @@ class Driver {
     std::shared_ptr<bool> alive_ = std::make_shared<bool>();
     std::atomic<bool> woken_ = true;  // No turn comes before start().
     typename Network::Timer timer_;
-    Duration skipped_ = {};
-    Time polled_at_ = {};
     std::string fault_;  // Of the machine.
 
     Storage storage_;
@@ -453,7 +443,7 @@ class Driver {
 
     bool holds_back_ = false;  // The last turn has not flushed.
     SnapshotSchedule snapshot_schedule_{options_.raft};
-    Health health_;
+    StallWatch stalls_;
     LeaderPlacement placement_{status(), options_.priority, options_.raft.election_timeout_range,
                                log_};
     Monitor* monitor_ = nullptr;

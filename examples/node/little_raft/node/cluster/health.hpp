@@ -36,7 +36,8 @@ class SnapshotFailures {
     std::uint64_t in_a_row_ = 0;
 };
 
-class Health {
+/// Warns of syncs and snapshots that do not end, and says when a leader should hand over.
+class StallWatch {
  public:
     /// The Replica gives up its leadership by itself, but an operator has to know why.
     void watch_sync(Duration waited, const Logger& log) {

@@ -55,7 +55,7 @@ class Inspection {
             found_damage() ? damage_ : "damage: none\n");
     }
 
-    /// Reads one more file, and notes its DiskError as damage. False: there was one.
+    /// Reads one more file, and records its DiskError as damage. False: there was one.
     bool attempt(const std::function<void()>& read) {
         try {
             read();
@@ -75,11 +75,12 @@ class Inspection {
     }
 
     void read_log(const std::string& directory) {
-        const Logger notes{[this](const Event& event) {
+        const Logger findings{[this](const Event& event) {
             if (event.level >= Event::warning)
                 notes_ += fmt::format("at the next start: {}\n", event.text);
         }};
-        Wal<T, Membership, Disk> log(directory, notes, segment_bytes_default, LogAccess::read_only);
+        Wal<T, Membership, Disk> log(directory, findings, segment_bytes_default,
+                                     LogAccess::read_only);
         if (has_origin_ && origin_.log_marker != log.marker())
             throw DiskError::of_damage("the log in " + directory + " is that of another replica");
         if (!has_read_snapshot_) return;

@@ -132,8 +132,7 @@ class LeaderPlacement {
     }
 
     /// Whether this follower should let a preferred voter campaign first if the leader fails. That
-    /// saves a transfer. Liveness: this replica may have the only complete log, so it skips only
-    /// one round. That round makes it forget the leader.
+    /// saves a transfer. See Replica::yield_first_campaign().
     bool yields_first_campaign(const std::function<bool(ReplicaId)>& is_connected) const {
         if (!status_.leader || leads()) return false;
         return std::any_of(peers_.begin(), peers_.end(), [&](const auto& entry) {

@@ -38,7 +38,7 @@ class RollbackGuard {
           tell_commands_(std::move(tell_commands)) {
         transport_.acknowledged_by = [this](ReplicaId id) { return acknowledged_by(id); };
         transport_.on_contradiction = [this](ReplicaId leader) { on_contradiction(leader); };
-        transport_.on_reminder = [this](const Introduction& said) { check_reminder(said); };
+        transport_.on_reminder = [this](const Introduction& theirs) { check_reminder(theirs); };
         advance();
     }
     RollbackGuard(const RollbackGuard&) = delete;
@@ -89,21 +89,21 @@ class RollbackGuard {
     }
 
     /// Terms and indexes of another cluster prove nothing.
-    bool belongs_to_cluster_of(const Introduction& said) const {
-        if (!storage_.identity().empty()) return storage_.identity() == said.identity;
+    bool belongs_to_cluster_of(const Introduction& theirs) const {
+        if (!storage_.identity().empty()) return storage_.identity() == theirs.identity;
         // Safety: the disk may have gone back to a time before the replica knew the identity.
         const std::string& founded = transport_.introduction().mark.identity;
-        if (!founded.empty()) return founded == said.identity;
+        if (!founded.empty()) return founded == theirs.identity;
         // A replica without a term may be new, and Bootstrap decides for it. A replica with a
         // later term and no log may be receiving its first snapshot, in a recovered cluster.
         return status_.last_log_index > Index{} ||
-               (status_.term > Term{} && status_.term <= said.you_acknowledged->term);
+               (status_.term > Term{} && status_.term <= theirs.you_acknowledged->term);
     }
 
-    void check_reminder(const Introduction& said) {
-        if (keeps_replica_out() || !belongs_to_cluster_of(said)) return;
-        if (said.you_acknowledged->proves_loss(status_.term, status_.last_log_index))
-            storage_.save_forgotten(*said.you_acknowledged);
+    void check_reminder(const Introduction& theirs) {
+        if (keeps_replica_out() || !belongs_to_cluster_of(theirs)) return;
+        if (theirs.you_acknowledged->proves_loss(status_.term, status_.last_log_index))
+            storage_.save_forgotten(*theirs.you_acknowledged);
     }
 
     void announce_loss() {

@@ -34,6 +34,8 @@ class SnapshotAdapter {
 
     const SnapshotFailures& snapshot_failures() const { return failures_; }
     const SnapshotFacts& snapshot_facts() const { return facts_; }
+    /// Of the leader's snapshot, while it arrives.
+    std::optional<std::uint64_t> bytes_received() const { return receiver_.bytes_written(); }
 
     // ----- What the library calls ----------------------------------------------------------------
 
@@ -104,8 +106,6 @@ class SnapshotAdapter {
     /// See SnapshotFacts.
     void add_replay_steps(std::uint64_t steps) { facts_.replay_steps += steps; }
     void add_migration() { ++facts_.migrations; }
-    /// Of the leader's snapshot, while it arrives.
-    std::optional<std::uint64_t> bytes_received() const { return receiver_.bytes_written(); }
     /// See TransferWorker::stop.
     void stop_transfers() {
         sender_.stop();

@@ -33,8 +33,8 @@ class SnapshotJob {
     /// It ends after its next block.
     void cancel() { shared_->progress.is_cancelled = true; }
     bool has_ended() const { return shared_->has_ended; }
-    /// Precondition: it has ended.
     void rethrow_failure() const {
+        LITTLE_RAFT_ASSERT(has_ended(), "a job has a result only at its end");
         if (shared_->failure) std::rethrow_exception(shared_->failure);
     }
 
@@ -42,7 +42,7 @@ class SnapshotJob {
     /// Call it on the loop, now and then. True: the job has come further since the last call.
     bool report(Time now, const Logger& log) {
         const std::uint64_t bytes = bytes_done();
-        progress_log_.note(bytes, now, log);
+        progress_log_.on_progress(bytes, now, log);
         return std::exchange(reported_, bytes) != bytes;
     }
 

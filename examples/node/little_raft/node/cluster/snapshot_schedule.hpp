@@ -8,7 +8,7 @@
 
 namespace little_raft::node::detail {
 
-/// Turns --snapshot-every into a Replica's options. Precondition: incremental_snapshots is set.
+/// Turns --snapshot-every into a Replica's options. It reads incremental_snapshots.
 template <class Machine>
 void set_snapshot_every(Options<Machine>& raft, std::uint64_t entries, bool is_default) {
     raft.snapshot_delta = entries;
@@ -33,14 +33,15 @@ struct SnapshotFacts {
 
 class SnapshotSchedule {
  public:
-    /// Precondition: log_bytes_max is not 0.
     template <class Machine>
     explicit SnapshotSchedule(const Options<Machine>& raft)
         : entries_max_(raft.snapshot_delta),
           growth_percent_(raft.snapshot_growth_percent),
           log_bytes_max_(raft.log_bytes_max),
           is_incremental_(raft.incremental_snapshots),
-          turns_(raft.heartbeat_timeout, raft.election_timeout_range.min) {}
+          turns_(raft.heartbeat_timeout, raft.election_timeout_range.min) {
+        LITTLE_RAFT_ASSERT(log_bytes_max_ > 0, "the options were checked");
+    }
 
     /// The options for the Replica, which then begins no snapshot unless it is asked to.
     template <class Machine>

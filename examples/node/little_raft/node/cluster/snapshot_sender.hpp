@@ -23,7 +23,7 @@ class SnapshotSender {
     /// Safety: a damaged one is never sent again, because a follower may have its wrong bytes.
     std::optional<Snapshot<StreamedSnapshot, Membership>> get_snapshot() {
         const auto open = storage_.open_snapshot();
-        if (open && open->is_damaged()) storage_.snapshots().note_unreadable();
+        if (open && open->is_damaged()) storage_.snapshots().mark_unreadable();
         if (!open || open->is_damaged() || Disk::now() < retry_at_) return std::nullopt;
         const StreamedSnapshot data{
             open->size(), {}, worker_.handle_for(std::make_shared<Outgoing>(open))};
@@ -44,7 +44,7 @@ class SnapshotSender {
         } catch (const std::exception& failure) {
             if (std::exchange(logged_, failure.what()) != failure.what())
                 log_.error("the snapshot cannot be sent: {}", logged_);
-            if (!may_pass(failure)) storage_.snapshots().note_unreadable();
+            if (!may_pass(failure)) storage_.snapshots().mark_unreadable();
             retry_at_ = Disk::now() + std::chrono::seconds(1);
             return StreamedSnapshot{};
         }

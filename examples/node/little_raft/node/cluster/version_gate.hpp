@@ -18,11 +18,11 @@ namespace little_raft::node::detail {
 
 /// Ask on the leader. Nothing: none is due.
 std::optional<std::uint64_t> cluster_version_to_propose(std::uint64_t in_force, const auto& view,
-                                                        const auto& connections) {
-    std::uint64_t agreed = connections.introduction().version_max;
+                                                        const auto& peers) {
+    std::uint64_t agreed = peers.introduction().version_max;
     for (const auto& [id, address] : view.members()) {
         if (agreed <= in_force) break;
-        agreed = std::min(agreed, connections.cluster_version_of(id));
+        agreed = std::min(agreed, peers.cluster_version_of(id));
     }
     return agreed > in_force ? std::optional(agreed) : std::nullopt;
 }

@@ -352,7 +352,7 @@ constexpr bool always_decodes() {
         return decltype(node::with_fields(std::declval<T&>(), AreIntegersOrStrings()))::value;
 }
 
-/// Precondition: the bytes were written for a T.
+/// For bytes that were written for a T.
 template <class T>
 bool decodes(std::string_view bytes) {
     if (detail::always_decodes<T>()) return true;

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "default_check.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::node::detail {
 
@@ -74,7 +75,8 @@ class LossCheck {
 
     LossCheck(DescribedType written, DescribedType reading)
         : written_(std::move(written)), reading_(std::move(reading)) {
-        for_each_meeting(written_.shape, reading_.shape, std::bind_front(&LossCheck::note, this));
+        for_each_meeting(written_.shape, reading_.shape,
+                         std::bind_front(&LossCheck::compare, this));
     }
 
     /// False: the reader reads every value whole, as far as the descriptions show.
@@ -84,9 +86,10 @@ class LossCheck {
     /// The members of structs that the reader lacks.
     const std::set<std::string>& lacking_members() const { return lacking_members_; }
 
-    /// Reads one value. In is a Reader or a StreamReader. Precondition: can_lose().
+    /// Reads one value. In is a Reader or a StreamReader.
     template <class In>
     Result check(In& in) const {
+        LITTLE_RAFT_ASSERT(can_lose(), "only a pair of types that can lose is walked");
         Result result;
         walk(in, {0, 0, 0}, result);
         result.fits_writer &= result.loss || in.complete();
@@ -113,7 +116,7 @@ class LossCheck {
         int depth;
     };
 
-    bool note(std::uint32_t written, std::uint32_t reading) {
+    bool compare(std::uint32_t written, std::uint32_t reading) {
         const ShapePart &was = written_.shape.at(written), &is = reading_.shape.at(reading);
         if (was.kind == ShapePart::saved_by_user || is.kind == ShapePart::saved_by_user)
             return false;

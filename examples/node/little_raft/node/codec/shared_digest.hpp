@@ -28,7 +28,7 @@ class SharedDigest {
         return agree;
     }
 
-    /// `bytes` are a value of the type `own`. Precondition: exists(own, other).
+    /// `bytes` are a value of the type `own`. Only for types for which exists() holds.
     static std::uint64_t of(std::string_view bytes, const DescribedType& own,
                             const DescribedType& other) {
         Digest digest;

@@ -10,6 +10,7 @@
 #include "../cluster/snapshot_turns.hpp"
 #include "../transport/transport.hpp"
 #include "engine_context.hpp"
+#include "machine.hpp"
 
 namespace little_raft::node {
 

@@ -36,7 +36,7 @@ class Engine {
     /// the loop's thread, so that must wait.
     LITTLE_RAFT_NODE_INLINE bool shut_down();
     /// As shut_down(), but the replica ends after the present turn, without a handover.
-    /// Precondition: the loop has a thread of its own, and that is not the caller.
+    /// For a loop with a thread of its own. Throws if that thread is the caller.
     LITTLE_RAFT_NODE_INLINE void halt();
 
     LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,

@@ -5,8 +5,8 @@
 #include "../api/options.hpp"
 #include "../transport/cluster_view.hpp"
 #include "../transport/endpoint.hpp"
-#include "machine.hpp"
 #include "peer_messages.hpp"
+#include "state_keeper.hpp"
 
 namespace little_raft::node::detail {
 
@@ -16,7 +16,7 @@ struct EngineContext {
     const Status& status;
     ClusterView<Address>& view;
     const TransportCounters& counters;
-    BasicMachine<Env>& machine;
+    StateKeeper<Env>& keeper;
     Logger log;
     SendToPeer send;
 };

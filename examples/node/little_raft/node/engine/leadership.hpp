@@ -2,16 +2,17 @@
 #ifndef LITTLE_RAFT_NODE_LEADERSHIP_HPP
 #define LITTLE_RAFT_NODE_LEADERSHIP_HPP
 
-#include "machine.hpp"
+#include "calls/proposal_queue.hpp"
+#include "state_keeper.hpp"
 
 namespace little_raft::node::detail {
 
 template <Environment Env>
 class Leadership {
  public:
-    /// Machine and status outlive this.
-    Leadership(BasicMachine<Env>& machine, const Status& status, Logger log)
-        : machine_(machine), status_(status), log_(std::move(log)) {}
+    /// Keeper, proposals and status outlive this.
+    Leadership(StateKeeper<Env>& keeper, ProposalQueue& proposals, const Status& status, Logger log)
+        : keeper_(keeper), proposals_(proposals), status_(status), log_(std::move(log)) {}
 
     /// Called after each poll. Returns when it needs the next poll.
     Time advance(Time now, bool is_stopping) {
@@ -35,7 +36,7 @@ class Leadership {
 
     /// Safety: after an entry of its own term, the state has all that earlier leaders committed.
     void maybe_begin() {
-        const std::string& cluster = machine_.state().runner().cluster();
+        const std::string& cluster = keeper_.state().runner().cluster();
         is_ready_ = status_.last_applied >= own_entry_ && !cluster.empty();
         if (is_ready_ && service_.on_leadership)
             service_.on_leadership(NodeLeadership{term_, cluster});
@@ -46,32 +47,33 @@ class Leadership {
     }
 
     const std::set<WallTime>& skipped_timers() const {
-        return machine_.state().cluster.skipped_timers;
+        return keeper_.state().cluster.skipped_timers;
     }
 
     /// ProposalQueue drops the proposal while the last one is in the log and not yet applied.
     Time advance_timer(Time now) {
-        if (!machine_.is_at_rest() || machine_.cluster_version() < version_of_services)
+        if (!keeper_.is_at_rest() || keeper_.state().cluster.version < version_of_services)
             return never;
         // Safety: a program without timers would stop at the entry.
-        if (machine_.state().runner().types.holds_timers) return never;
+        if (keeper_.state().runner().types.holds_timers) return never;
         if (now < next_look_) return looked_at_ == status_.last_applied ? wake_at_ : next_look_;
         next_look_ = now + timer_interval;
         if (std::exchange(looked_at_, status_.last_applied) != status_.last_applied)
-            due_ = machine_.next_timer();
+            due_ = keeper_.next_timer();
         if (!due_ || skipped_timers().contains(*due_)) return wake_at_ = never;
         const WallTime wall_time = std::chrono::floor<std::chrono::microseconds>(Env::wall_time());
         if (*due_ > wall_time) {
             const auto wait = std::min(*due_, wall_time + wait_max) - wall_time;
             return wake_at_ = std::max<Time>(next_look_, now + wait);
         }
-        machine_.propose({}, {.command = TimerTick{}});
+        proposals_.add({}, {.command = TimerTick{}});
         wake_at_ = next_look_;
         return now;
     }
 
-    BasicMachine<Env>& machine_;
-    const Service& service_ = machine_.state().service();
+    StateKeeper<Env>& keeper_;
+    ProposalQueue& proposals_;
+    const Service& service_ = keeper_.state().service();
     const Status& status_;
     Logger log_;
     Term term_;        // In which it led last,

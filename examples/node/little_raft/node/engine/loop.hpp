@@ -4,13 +4,13 @@
 
 #include "../cluster/driver.hpp"
 #include "admin_requests.hpp"
-#include "calls/calls.hpp"
+#include "backups.hpp"
+#include "calls/call_router.hpp"
 #include "calls/inbox.hpp"
 #include "checks/checks.hpp"
 #include "leadership.hpp"
 #include "overload_log.hpp"
 #include "setup.hpp"
-#include "snapshots/backups.hpp"
 #include "versions/directory_check.hpp"
 #include "versions/upgrades.hpp"
 
@@ -36,11 +36,11 @@ class BasicLoop {
           service_(std::move(service)) {
         // Version 0.2.0 has not recorded the cluster version of a backup when it restored it.
         storage_.require_version(storage_.cluster_version(), options_.cluster_version_max);
-        proposer_.close_first({storage_.session()});
+        calls_.proposer().close_first({storage_.session()});
         connections_.on_note = [this](ReplicaId from, std::string_view note) {
             on_peer_message(from, note);
         };
-        machine_.on_cluster_change = [this] { expire_at_ = {}; };
+        keeper_.on_cluster_change = [this] { expire_at_ = {}; };
         upgrades_.advance(Env::now());
         driver_.start();
         types_->record();
@@ -79,10 +79,10 @@ class BasicLoop {
     }
     const Logger& logger() const { return log_; }
     /// For the simulation, like the next.
-    const ReplicatedState& replicated_state() const { return machine_.state(); }
+    const ReplicatedState& replicated_state() const { return keeper_.state(); }
     /// What this leader has appended in its term, and not yet applied.
     const std::vector<Proposal::Id>& proposals_in_log() const {
-        return machine_.proposals().in_log();
+        return calls_.proposals().in_log();
     }
 
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
@@ -90,7 +90,7 @@ class BasicLoop {
 
     /// For a destructor that cannot wait for the loop.
     void hand_over_and_end() {
-        machine_.freeze();  // This may be another thread than the loop's.
+        keeper_.freeze();  // This may be another thread than the loop's.
         driver_.hand_over_and_end();
     }
 
@@ -99,6 +99,7 @@ class BasicLoop {
     using Driver = detail::Driver<BasicLoop, Machine, Address, Env>;
     using Storage = typename Driver::Storage;
     using Connections = typename Driver::Connections;
+    using PeerInfo = typename Driver::PeerInfo;
     friend Driver;
 
     /// While work is under way, its deadlines and repetitions are checked this often.
@@ -124,9 +125,9 @@ class BasicLoop {
         // A new replica with this program may lack the rules with which the log begins.
         if (service_.version_min > first_node_version) storage.drop_first_entry_if_in_snapshot();
         types_.emplace(storage, options_, service_.shape);
-        return {types_->with_history(std::move(service_)), storage, proposer_, log_, signals};
+        return {types_->with_history(std::move(service_)), storage, calls_, log_, signals};
     }
-    static std::string command_at(const typename Connections::Peer& peer) {
+    static std::string command_at(const typename PeerInfo::Peer& peer) {
         return fmt::format("on replica {}:", peer.id.value);
     }
 
@@ -148,23 +149,23 @@ class BasicLoop {
 
     Time after_poll(Time now) {
         backups_.advance(now);
-        if (driver_.is_stopping()) machine_.expire_watches(never, "this replica stops");
-        const Time for_watches = machine_.serve_at_rest(status_.last_applied);
-        if (now >= expire_at_) calls_.follow_members();  // The members decide whether timers fire.
+        if (driver_.is_stopping()) calls_.expire_watches(never, "this replica stops");
+        const Time for_watches = keeper_.is_at_rest() ? calls_.serve(status_.last_applied) : never;
+        if (now >= expire_at_) router_.follow_members();  // The members decide whether timers fire.
         const Time for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
-        storage_.save_session(proposer_.session_to_close().value);
+        storage_.save_session(calls_.proposer().session_to_close().value);
         bool for_upgrades = false;
         if (now >= expire_at_) {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
-            machine_.jobs().maybe_remove_checkpoints();
+            keeper_.jobs().maybe_remove_checkpoints();
             refuse_gated(now);
             expire(now, why_late());
             publish_each_tick(now);
             expire_at_ = now + tick;
         }
-        calls_.look_up_answers(now);
+        router_.look_up_answers(now);
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
         if (for_admin || for_clients || for_upgrades) return now;
@@ -172,17 +173,17 @@ class BasicLoop {
     }
 
     Time next_tick(Time now) {
-        const bool has_work = !is_idle() || driver_.is_stopping() || machine_.jobs().is_busy() ||
+        const bool has_work = !is_idle() || driver_.is_stopping() || keeper_.jobs().is_busy() ||
                               !published_.snapshot_work.empty() ||
                               !checks_.verifications().is_idle() ||
                               !driver_.administration().is_idle();
         if (has_work) return now + tick;
-        return std::clamp(calls_.next_deadline(), expire_at_, now + sleep_max);
+        return std::clamp(router_.next_deadline(), expire_at_, now + sleep_max);
     }
 
     void on_leader() {
-        machine_.on_leader_change();
-        leader_known_at_ = driver_.now();
+        calls_.proposals().on_leader_change();
+        leader_known_at_ = Env::now();
     }
 
     bool is_idle() const {
@@ -218,7 +219,7 @@ class BasicLoop {
         if (call.is_shed) return calls_.refuse(call, "too many calls wait");
         switch (call.kind) {
             case Call::submit:
-                return proposer_.add(std::move(call));
+                return calls_.proposer().add(std::move(call));
             case Call::read:
             case Call::read_local:
                 return calls_.add_read(std::move(call), now);
@@ -245,16 +246,16 @@ class BasicLoop {
         if (driver_.is_stopping()) return;
         const Duration for_commands =
             std::max<Duration>(4 * options_.election_timeout, std::chrono::seconds(1));
-        const Duration for_reads = 2 * machine_.reads().expected_wait();
+        const Duration for_reads = 2 * calls_.reads().expected_wait();
         const Time deadline = Env::now() + for_commands + for_reads;
-        machine_.add_read({Call::read, {}, {}, deadline, [&monitor](const NodeError* error, auto) {
-                               if (!error) monitor.on_read();
-                           }});
+        calls_.reads().add({Call::read, {}, {}, deadline, [&monitor](const NodeError* error, auto) {
+                                if (!error) monitor.on_read();
+                            }});
     }
 
     /// True: there is news for this replica.
     bool ask_leader(Time now) {
-        return !storage_.identity().empty() && upgrades_.admits_calls() && calls_.ask_leader(now);
+        return !storage_.identity().empty() && upgrades_.admits_calls() && router_.ask_leader(now);
     }
 
     void send(ReplicaId to, const PeerMessage& message) {
@@ -262,9 +263,10 @@ class BasicLoop {
     }
 
     void announce_save(Time now) {
-        const SavePhase phase = machine_.save_phase();
+        const SavePhase phase = keeper_.save_phase(machine_.snapshot_failures());
         const auto notice = turns_.maybe_announce(phase, now);
-        proposer_.set_held_by_save(turns_.has_announced() && phase == SavePhase::holds_state);
+        calls_.proposer().set_held_by_save(turns_.has_announced() &&
+                                           phase == SavePhase::holds_state);
         if (!notice) return;
         for (const auto& [id, address] : view_.members())
             if (id != options_.id) send(id, *notice);
@@ -277,14 +279,15 @@ class BasicLoop {
         // A new replica does not know the members yet.
         if (const auto* missed = std::get_if<MissedEntries>(&*message))
             checks_.verifications().on(*missed);
-        if (auto* notice = std::get_if<ShapeNotice>(&*message)) calls_.on(from, std::move(*notice));
+        if (auto* notice = std::get_if<ShapeNotice>(&*message))
+            router_.on(from, std::move(*notice));
         if (!view_.members().contains(from)) return;
         if (const auto* request = std::get_if<AdminRequest>(&*message))
             admin_requests_.on(from, *request, Env::now());
         if (const auto* notice = std::get_if<SaveNotice>(&*message))
-            turns_.on(from, *notice, status_, driver_.now());
+            turns_.on(from, *notice, status_, Env::now());
         checks_.on_member_message(from, *message);
-        calls_.on_member_message(from, *message);
+        router_.on_member_message(from, *message);
         if (upgrades_.on_member_message(from, *message)) expire_at_ = {};
     }
 
@@ -302,7 +305,7 @@ class BasicLoop {
             "this needs cluster version {}, which comes once all members are up and run a program "
             "that knows it",
             version_of_services);
-        proposer_.refuse_gated("not done: " + why);
+        calls_.proposer().refuse_gated("not done: " + why);
         checks_.verifications().expire(never, why);
     }
 
@@ -313,7 +316,7 @@ class BasicLoop {
         checks_.verifications().expire(now, why);
     }
 
-    bool has_lost_disk() const { return connections_.introduction().disk == Introduction::lost; }
+    bool has_lost_disk() const { return peer_info_.introduction().disk == Introduction::lost; }
 
     const char* why_late() const {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
@@ -335,7 +338,7 @@ class BasicLoop {
         published_.is_contradicted = storage_.contradiction().has_value();
         published_.divergences = checks_.divergences();
         published_.snapshot_work.clear();
-        machine_.list_snapshot_work(published_.snapshot_work);
+        keeper_.list_snapshot_work(published_.snapshot_work, machine_.bytes_received());
         backups_.list_snapshot_work(published_.snapshot_work);
     }
 
@@ -393,43 +396,45 @@ class BasicLoop {
     std::function<void()> on_end_;
     // Handlers watch it, because a user's loop may call them when this is gone.
     const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
-    Inbox inbox_{call_bytes_max(options_), [this] { driver_.wake(); }};
+    Inbox inbox_{call_bytes_max(options_.waiting_bytes_max), [this] { driver_.wake(); }};
     std::atomic<std::uint64_t> inbox_refusals_ = 0;  // They happen in the callers' threads.
 
     Service service_;  // Until the machine takes it.
     std::optional<StoredTypes<Disk>> types_;
-    Proposer proposer_{options_.waiting_bytes_max, options_.election_timeout, Env::random_number,
-                       Env::tuning()};
+    Calls<Env> calls_{options_.waiting_bytes_max, options_.election_timeout};
     Driver driver_{
         *this,
         io_,
         executor_,
-        {options_.id, raft_options<Env>(options_, service_.database.has_value()),
+        {options_.id, raft_options<Env, Machine>(options_, service_.database.has_value()),
          AdminRequests<Env>::attempt_time, options_.program, "--members",
          /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority}};
     Storage& storage_ = driver_.storage();
     ClusterView<Address>& view_ = driver_.view();
     Connections& connections_ = driver_.connections();
+    PeerInfo& peer_info_ = driver_.peer_info();
     Machine& machine_ = driver_.machine();
+    StateKeeper<Env>& keeper_ = machine_.keeper();
     const Status& status_ = driver_.status();
     SnapshotTurns& turns_ = driver_.snapshot_turns();
     EngineContext<Env> context_{options_,
                                 status_,
                                 view_,
                                 connections_.counters(),
-                                machine_,
+                                keeper_,
                                 log_,
                                 std::bind_front(&BasicLoop::send, this)};
-    Calls<Env> calls_{context_, proposer_};
+    CallRouter<Env> router_{context_, calls_};
     AdminRequests<Env> admin_requests_{
         view_,        machine_, status_, options_.election_timeout, driver_.administration(),
         context_.send};
-    BasicBackups<Env> backups_{machine_, status_, storage_.directory(), types_->shape(), log_};
-    Leadership<Env> leadership_{machine_, status_, log_};
+    BasicBackups<Env> backups_{
+        keeper_, calls_.reads(), status_, storage_.directory(), types_->shape(), log_};
+    Leadership<Env> leadership_{keeper_, calls_.proposals(), status_, log_};
     Checks<Env> checks_{context_, storage_.directory(),
-                        [this](Proposal proposal) { calls_.propose(std::move(proposal)); }};
-    Upgrades<Env, Connections> upgrades_{context_, connections_, storage_,
-                                         std::bind_front(&BasicLoop::publish_versions, this)};
+                        [this](Proposal proposal) { router_.propose(std::move(proposal)); }};
+    Upgrades<Env, PeerInfo> upgrades_{context_, calls_.proposals(), peer_info_, storage_,
+                                      std::bind_front(&BasicLoop::publish_versions, this)};
     OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};

@@ -24,8 +24,8 @@ class LoopExecutor {
 
     bool is_in_handler() const { return strand_.running_in_this_thread(); }
 
-    /// Precondition: is_in_handler().
     void destroy_after_handler(std::shared_ptr<void> object) const {
+        LITTLE_RAFT_ASSERT(is_in_handler(), "a handler will end");
         shared_->to_destroy = std::move(object);
     }
 

@@ -29,21 +29,21 @@ class OfflineReplica {
     OfflineReplica(const NodeOptions& options, const Service& service)
         : options_(options),
           types_(checked_storage(service), options, service.shape),
-          machine_(types_.with_history(service), storage_, no_commands_, {options.on_event}) {
-        machine_.files().use_scratch_database();
-        machine_.leave_node_version_unrecorded();
+          machine_(types_.with_history(service), storage_, no_calls_, {options.on_event}) {
+        keeper_.files().use_scratch_database();
+        keeper_.leave_node_version_unrecorded();
     }
 
     History load(const typename Machine::Storage::OpenSnapshot& backup) {
-        machine_.load_backup(backup);
-        if (!machine_.error().empty()) throw DiskError(machine_.error());
+        keeper_.load(backup);
+        if (!keeper_.error().empty()) throw DiskError(keeper_.error());
         return {backup->head().last_included, {}};
     }
 
     History apply_log() {
         std::set<CommandId> to_skip;
         for (const std::string& name : options_.skip) to_skip.insert(*CommandId::parse(name));
-        machine_.state().runner().before_command = [&](const CommandId& command) {
+        keeper_.state().runner().before_command = [&](const CommandId& command) {
             const bool applies = to_skip.erase(command) == 0;
             if (options_.replay || !applies)
                 Logger{options_.on_event}.info("{} {}", applies ? "applying" : "skipping",
@@ -51,7 +51,7 @@ class OfflineReplica {
             return applies;
         };
         History history = replay(storage_, machine_);
-        machine_.state().runner().before_command = nullptr;
+        keeper_.state().runner().before_command = nullptr;
         // The machine reports its faults to the storage, which also knows of a foreign snapshot.
         if (const std::string error = storage_.error(); !error.empty()) throw DiskError(error);
         if (!to_skip.empty())
@@ -67,12 +67,12 @@ class OfflineReplica {
         take_cluster_version();
         storage_.save_session(0);
         force_new_cluster(storage_, id, last, [&](const std::string& identity, auto& draft) {
-            machine_.state().force_new_cluster(identity, id);
-            auto save = machine_.files().begin_save(Machine::Files::Target::snapshot);
+            keeper_.state().force_new_cluster(identity, id);
+            auto save = keeper_.files().begin_save(StateKeeper<Env>::Files::Target::snapshot);
             save.write(draft, log_progress<Env>("saves the state", 0, {options_.on_event}), [] {});
             draft.finish();
             types_.record();
-            storage_.save_node_version(machine_.state().cluster.node_version);
+            storage_.save_node_version(keeper_.state().cluster.node_version);
         });
         return fmt::format(
             "Replica {} is a new cluster, with the state up to entry {}.\n"
@@ -92,9 +92,9 @@ class OfflineReplica {
     /// A copy of a backup is a new file, so the file's time counts only if the backup has none.
     std::chrono::system_clock::duration age_of_data() {
         namespace fs = std::filesystem;
-        const std::optional<WallTime> saved_at = machine_.state().cluster.saved_at;
+        const std::optional<WallTime> saved_at = keeper_.state().cluster.saved_at;
         const WallTime latest =
-            std::max(saved_at.value_or(WallTime{}), machine_.state().runner().time());
+            std::max(saved_at.value_or(WallTime{}), keeper_.state().runner().time());
         if (latest != WallTime{}) return Env::wall_time() - latest;
         std::error_code unknown;
         const fs::file_time_type written = fs::last_write_time(options_.restore, unknown);
@@ -104,7 +104,7 @@ class OfflineReplica {
     }
 
     void take_cluster_version() {
-        const std::uint64_t needed = machine_.state().version_after_recovery();
+        const std::uint64_t needed = keeper_.state().version_after_recovery();
         if (needed > options_.cluster_version_max)
             throw DiskError(
                 fmt::format("the data has {}, which need cluster version {}: repeat this without "
@@ -118,8 +118,9 @@ class OfflineReplica {
     const NodeOptions& options_;
     typename Machine::Storage storage_ = open_offline<Disk>(options_);
     StoredTypes<Disk> types_;
-    Proposer no_commands_{0, {}, Env::random_number};
+    Calls<Env> no_calls_{0, {}};
     Machine machine_;
+    StateKeeper<Env>& keeper_ = machine_.keeper();
 };
 
 template <class Disk>

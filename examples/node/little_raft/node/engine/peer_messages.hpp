@@ -2,10 +2,11 @@
 #ifndef LITTLE_RAFT_NODE_PEER_MESSAGES_HPP
 #define LITTLE_RAFT_NODE_PEER_MESSAGES_HPP
 
+#include "../api/request.hpp"
+#include "../api/service.hpp"
 #include "../cluster/outcome.hpp"
 #include "../cluster/snapshot_turns.hpp"
-#include "calls/answer_exchange.hpp"
-#include "checks/peer_reports.hpp"
+#include "state/key_table.hpp"
 #include "state/proposal.hpp"
 
 namespace little_raft::node::detail {
@@ -18,6 +19,46 @@ struct AdminRequest {
 struct AdminReply {
     std::uint64_t number;
     Outcome outcome;
+};
+
+struct AnswerReport {
+    std::uint64_t program = 0;  ///< See Service::program.
+    Index after = {}, last = {};
+    std::uint64_t digest = 0;
+    std::uint64_t answer_type = 0;  ///< See Service::answer_type.
+};
+
+/// The sender's state at an entry of verify().
+struct StateReport {
+    std::uint64_t program = 0;
+    Index index = {};
+    std::optional<StateDigest> digest = {};
+    std::string why_not = {};
+    bool wants_reply = false;
+    std::uint64_t state_type = 0;  ///< See Service::state_type.
+};
+
+/// Whether two replicas compute their digests from the same type. Version 0.2.0 names only its
+/// whole program.
+inline bool are_comparable(std::uint64_t type, std::uint64_t other_type, bool is_same_program) {
+    return type != 0 && other_type != 0 ? type == other_type : is_same_program;
+}
+
+/// The receiver was not connected to the sender when these entries were committed. So nobody waits
+/// for its digests at the entries of verify() among them.
+struct MissedEntries {
+    Index last = {};
+};
+
+/// See AnswerExchange.
+struct AnswerRequest {
+    std::uint64_t number = 0;
+    std::vector<KeyUse> uses = {};
+};
+struct AnswerReply {
+    std::uint64_t number = 0;
+    std::vector<KeptAnswer> answers = {};
+    bool has_more = false;  ///< Further answers did not fit.
 };
 
 /// An operator has asked the sender to raise the version in force, in spite of holds.

@@ -98,9 +98,9 @@ inline TransportOptions<> transport_options(const NodeOptions& o, const Start& s
     return options;
 }
 
-template <class Env = detail::SystemEnvironment>
-Options<detail::BasicMachine<Env>> raft_options(const NodeOptions& o, bool has_database = false) {
-    Options<detail::BasicMachine<Env>> raft;
+template <class Env = detail::SystemEnvironment, class M = Machine>
+Options<M> raft_options(const NodeOptions& o, bool has_database = false) {
+    Options<M> raft;
     raft.heartbeat_timeout = o.heartbeat;
     raft.election_timeout_range = {o.election_timeout, 2 * o.election_timeout};
     raft.seed = Env::random_number();

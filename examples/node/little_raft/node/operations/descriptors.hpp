@@ -54,7 +54,7 @@ class AdminSocketFile {
         short_path.copy(address_.sun_path, sizeof(address_.sun_path) - 1);
     }
 
-    /// Precondition, as for remove(): this process has locked the directory.
+    /// Safety: only for the process that has locked the directory, like remove().
     Descriptor listen() const {
         Descriptor socket = open(SOCK_NONBLOCK);
         remove();

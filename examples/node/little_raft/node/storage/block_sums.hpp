@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "little_raft.hpp"
+
 namespace little_raft::node::detail {
 
 /// As in Fletcher's checksum, one sum is of the words, and one weighs them by their positions.
@@ -73,8 +75,9 @@ class BlockSums {
     void remove(std::uint64_t offset, std::string_view bytes) {
         for_each_part(offset, bytes, [](WordSum& sum, const WordSum& part) { sum -= part; });
     }
-    /// Precondition: these are all bytes of one block.
     bool matches(std::uint64_t offset, std::string_view block) const {
+        LITTLE_RAFT_ASSERT(offset % block_bytes_ == 0 && block.size() <= block_bytes_,
+                           "the bytes are those of one block");
         const std::size_t index = offset / block_bytes_;
         return WordSum(offset, block) == (index < sums_.size() ? sums_[index] : WordSum());
     }

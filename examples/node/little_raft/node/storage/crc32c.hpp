@@ -103,7 +103,7 @@ inline std::uint64_t skip_lane(std::uint64_t state) {
            tables[3][state >> 24 & 255];
 }
 
-/// Precondition: has_instructions().
+/// Only for a processor on which has_instructions() holds.
 inline std::uint32_t update_by_instructions(std::uint32_t start, std::string_view bytes) {
     std::uint64_t state = start;
     for (; bytes.size() >= 3 * lane_bytes; bytes.remove_prefix(3 * lane_bytes)) {

@@ -69,7 +69,7 @@ class AioWriter {
     int event_descriptor() const { return event_; }
 
     /// False: nothing was written. Otherwise the bytes must stay until the write has ended.
-    /// Precondition: the file bypasses the cache, and the range is aligned.
+    /// For a file that bypasses the cache. The system refuses a range that is not aligned.
     bool submit(const auto& file, std::uint64_t offset, std::string_view bytes) {
         if (context_ == 0 && !set_up(file.descriptor())) return false;
         size_ = bytes.size();

@@ -8,12 +8,14 @@
 #include <algorithm>
 #include <string_view>
 
+#include "little_raft.hpp"
+
 namespace little_raft::node::detail {
 
 /// A change outlasts the process, like a write that is not synced. No member throws.
 class MappedPage {
  public:
-    /// Precondition: the file is open for reading and writing.
+    /// The page is usable only if the file is open for reading and writing.
     explicit MappedPage(const auto& file)
         : page_(::mmap(nullptr, 1, PROT_READ | PROT_WRITE, MAP_SHARED, file.descriptor(), 0)),
           is_usable_(page_ != MAP_FAILED && prepare()) {}
@@ -25,8 +27,9 @@ class MappedPage {
     /// False once the system has refused to map the page, or to change it.
     bool is_usable() const { return is_usable_; }
 
-    /// Precondition: the file and its first page are at least as long as the bytes.
+    /// The file must be at least as long as the bytes.
     void overwrite(std::string_view bytes) {
+        LITTLE_RAFT_ASSERT(bytes.size() <= 4096, "the bytes fit into the smallest page");
         is_usable_ = is_usable_ && prepare();
         if (is_usable_) std::ranges::copy(bytes, static_cast<char*>(page_));
     }

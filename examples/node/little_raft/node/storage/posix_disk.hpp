@@ -65,8 +65,7 @@ class File {
         bytes.resize(read(0, bytes));
         return bytes;
     }
-    /// What the disk has, and not what the page cache shows. Precondition: the file was just
-    /// synced.
+    /// What the disk has, and not what the page cache shows. Sync the file first.
     std::string read_past_cache(std::uint64_t offset, std::size_t size) const {
         drop_whole_cache();
         std::string bytes(size, '\0');
@@ -123,8 +122,8 @@ class File {
             throw DiskError::of_errno("cannot cut " + path_);
     }
     /// The system need not keep this range in memory, as far as it is synced. Only a hint.
-    /// Precondition: size > 0.
     void drop_from_cache(std::uint64_t offset, std::uint64_t size) const {
+        LITTLE_RAFT_ASSERT(size > 0, "the size 0 would mean the rest of the file");
         ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
                         POSIX_FADV_DONTNEED);
     }

@@ -15,8 +15,9 @@ struct SegmentIndex {
     /// By their numbers. No segment in the first format follows a segment in the second.
     std::vector<SegmentRecord> segments;
 
-    /// Whether a log can have written this index. Precondition: it has a segment.
+    /// Whether a log can have written this index.
     bool is_consistent() const {
+        LITTLE_RAFT_ASSERT(!segments.empty(), "an index without segments is a new log");
         constexpr std::uint64_t block_bytes_max = std::uint64_t{1} << 20;
         SegmentRecord previous;
         for (const SegmentRecord& segment : segments) {

@@ -117,8 +117,8 @@ class BasicSegments {
 
     // ----- The log as a whole --------------------------------------------------------------------
 
-    /// Precondition: segment <= last().
     void remove_before(std::uint64_t segment) {
+        LITTLE_RAFT_ASSERT(segment <= last(), "the last segment stays");
         if (index_.segments.front().number >= segment) return;
         const auto kept =
             std::find_if(index_.segments.begin(), index_.segments.end(),

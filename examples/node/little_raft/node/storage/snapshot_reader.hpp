@@ -39,8 +39,9 @@ class SnapshotReader {
         check(bytes.substr(std::min<std::uint64_t>(checked_ - offset, bytes.size())));
     }
 
-    /// Precondition: the range lies within the data.
     void read(std::uint64_t offset, std::span<char> into) {
+        LITTLE_RAFT_ASSERT(into.empty() || offset + into.size() <= ends_.back(),
+                           "the range lies within the data");
         while (!into.empty()) {
             const auto end = std::upper_bound(ends_.begin(), ends_.end(), offset);
             const std::size_t count = std::min<std::uint64_t>(into.size(), *end - offset);

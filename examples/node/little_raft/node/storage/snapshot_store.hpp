@@ -88,7 +88,7 @@ class SnapshotStore {
     }
 
     /// A follower needs the snapshot, and a fault of its files keeps it from being sent.
-    void note_unreadable() { is_unreadable_ = true; }
+    void mark_unreadable() { is_unreadable_ = true; }
     /// True once after that.
     bool take_unreadable() { return is_unreadable_ && is_unreadable_.exchange(false); }
 

@@ -20,7 +20,7 @@ class SpareSegments {
         : directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
 
     /// Removes the file if there are enough spare files. A nearly full disk needs its room for
-    /// other files, so it keeps no spare files. Precondition: no durable index names the file.
+    /// other files, so it keeps no spare files. Safety: no durable index may name the file.
     void keep(const std::string& path, std::uint64_t number) {
         if (!Disk::exists(path)) return;
         const std::uint64_t bytes = std::max(Disk::size_of(path), segment_bytes_);

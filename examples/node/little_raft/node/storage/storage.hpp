@@ -3,7 +3,7 @@
 //
 //     raft.index, raft.N   term, vote and log; see Segments
 //     snapshot             the last one; see SnapshotStore
-//     replica              whose directory this is, and how it began; see Origin
+//     replica              whose directory this is, and how it began; see ReplicaFile
 //     lock                 held by the process that has the directory
 #ifndef LITTLE_RAFT_NODE_STORAGE_HPP
 #define LITTLE_RAFT_NODE_STORAGE_HPP
@@ -12,9 +12,8 @@
 #include <functional>
 #include <mutex>
 
-#include "../util/printable.hpp"
 #include "history.hpp"
-#include "origin_writer.hpp"
+#include "replica_file.hpp"
 #include "snapshot_file.hpp"
 #include "snapshot_store.hpp"
 #include "wal.hpp"
@@ -34,20 +33,6 @@ inline void require_snapshot_before_log(const std::string& directory, Index cove
 
 }  // namespace detail
 
-struct StorageOptions {
-    std::string directory;
-    ReplicaId id = {};  ///< With `cluster`: the directory of any other replica is refused.
-    std::string cluster = "node";
-    Start start = {};
-    EventHook on_event = print_event;  ///< Called in the constructor only.
-    std::uint64_t segment_bytes = segment_bytes_default;
-    bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
-    /// A directory that needs a later cluster version is refused.
-    std::uint64_t cluster_version_max = detail::first_cluster_version;
-    /// Once the directory needs this cluster version, the log is written in its second format.
-    std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
-};
-
 /// Satisfies Storage. What it is told is collected, and sync() gives it to a thread that writes it
 /// as one batch, hence with one sync, and then calls `ended`.
 ///
@@ -55,7 +40,9 @@ struct StorageOptions {
 /// before the log that it replaces is cut on disk, and before an answer leaves that depends on it:
 /// this is what the library wants of a snapshot, and the replica does not wait for it.
 template <class T, class Config = Membership, detail::Disk Disk = detail::PosixDisk>
-class DiskStorage {
+class DiskStorage : public detail::ReplicaFile<Disk> {
+    using ReplicaFile = detail::ReplicaFile<Disk>;
+
  public:
     using Entries = std::vector<Entry<T, Config>>;
     using Snapshot = little_raft::Snapshot<SharedBytes, Config>;
@@ -67,26 +54,19 @@ class DiskStorage {
     /// that fails, or if it is damaged or another replica's. `ended` is called in the storage's
     /// thread: let it wake the replica's loop.
     DiskStorage(const StorageOptions& options, std::function<void()> ended)
-        : ended_(std::move(ended)),
-          directory_(Disk::absolute(options.directory)),
-          cluster_version_of_log_blocks_(options.cluster_version_of_log_blocks),
-          lock_(directory_) {
-        auto found = Origin::read_from<Disk>(directory_);
-        if (found) require_version(found->cluster_version, options.cluster_version_max);
-        if (found) log_size({options.on_event});
-        if (found && !Disk::exists(directory_ + "/raft.index"))
+        : ReplicaFile(options, {[this] { write_replica_file_soon(); },
+                                [this](const std::string& why) { fail(why); }}),
+          ended_(std::move(ended)),
+          cluster_version_of_log_blocks_(options.cluster_version_of_log_blocks) {
+        if (this->was_found()) log_size({options.on_event});
+        if (this->was_found() && !Disk::exists(directory_ + "/raft.index"))
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
         log_.emplace(directory_, Logger{options.on_event}, options.segment_bytes);
         stored_ = log_->load();
         log_allows_direct_appends_ = log_->segments().allows_direct_appends();
         snapshots_.open({options.on_event});
         has_log_ = snapshots_.latest() || stored_.term.value > 0 || !stored_.entries.empty();
-        if (!found && has_log_) throw DiskError::of_damage(origin_path_ + " is missing");
-        if (found) take_origin(*found, options);
-        take_start(options);
-        if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
-        if (!found || to_bytes(*found) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
-        origin_writer_.on_durable(origin_);
+        this->claim(options, {log_->marker(), has_log_, find_stored_address(options.id)});
         snapshots_.remove_leftovers();
         Disk::sync_parents(directory_);
     }
@@ -125,7 +105,7 @@ class DiskStorage {
         if constexpr (requires(const T& transition) { transition.get_cluster_version(); })
             for (const auto& entry : entries)
                 if (const T* transition = std::get_if<T>(&entry.command))
-                    raise_cluster_version(transition->get_cluster_version());
+                    this->raise_cluster_version(transition->get_cluster_version());
     }
     void compact(LogPosition last_included) { next_.compacted = last_included; }
 
@@ -145,6 +125,12 @@ class DiskStorage {
             worker_.drain();
         }
         if (!*written) throw DiskError(error());
+    }
+
+    /// Any thread may call this. On return, the file `replica` is durable. Throws DiskError.
+    void flush_origin() {
+        if (has_failed_) throw DiskError(error());
+        this->write_changes();
     }
 
     // ----- What the machine calls ----------------------------------------------------------------
@@ -186,19 +172,8 @@ class DiskStorage {
         return received && !Snapshots::is_older(*received, latest) ? received->finished() : latest;
     }
 
-    // ----- How it began --------------------------------------------------------------------------
-    // Little, and seldom written; it does not wait for the library's next sync.
+    // ----- What was found ------------------------------------------------------------------------
 
-    /// Any thread may call this. On return, all that was saved below is durable. Throws DiskError.
-    void flush_origin() {
-        if (has_failed_) throw DiskError(error());
-        origin_writer_.flush();
-    }
-
-    /// Whole: nothing is left out.
-    const Start& start() const { return start_; }
-    /// An absolute path.
-    const std::string& directory() const { return directory_; }
     /// When it began to open the directory.
     Time opened() const { return opened_; }
 
@@ -228,103 +203,11 @@ class DiskStorage {
         stored_.entries.erase(stored_.entries.begin());
     }
 
-    /// Whether this replica takes part in its cluster's first start; see Bootstrap. Once it is
-    /// durable.
-    bool is_marked() const { return bootstrap_mark().has_value(); }
-    void save_mark(bool marked, detail::BootstrapMark mark = {}) {
-        origin_.marked = marked;
-        origin_.mark = std::move(mark);
-        save_origin();
-    }
-    /// The durable one, if there is one.
-    std::optional<detail::BootstrapMark> bootstrap_mark() const {
-        return origin_writer_.durable_mark();
-    }
-
-    /// What this replica had acknowledged, if its disk went back in time; see RollbackGuard. It
-    /// stays until a recovery makes a new cluster of this directory.
-    const std::optional<detail::Acknowledgement>& forgotten() const { return origin_.forgotten; }
-    bool is_forgotten_durable() const { return origin_writer_.is_forgotten_durable(); }
-    void save_forgotten(const detail::Acknowledgement& acknowledgement) {
-        origin_.forgotten = acknowledgement;
-        save_origin();
-    }
-    /// The same for committed entries that the cluster has lost.
-    const std::optional<detail::Contradiction>& contradiction() const {
-        return origin_.contradiction;
-    }
-    void save_contradiction(const detail::Contradiction& contradiction) {
-        origin_.contradiction = contradiction;
-        save_origin();
-    }
-
-    /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
-    /// later.
-    const std::string& identity() const { return origin_.identity; }
-    /// Safety: the identity of another cluster is an error(), and nothing is written any more.
-    void save_identity(const std::string& identity) {
-        if (identity == origin_.identity) return;
-        if (!origin_.identity.empty() && identity != origin_.next_identity)
-            return fail(
-                DiskError::of_damage(snapshots_.path() + " belongs to another cluster").what());
-        if (identity == origin_.next_identity) {
-            origin_.forgotten.reset();
-            origin_.contradiction.reset();
-        }
-        origin_.identity = identity;
-        save_origin();
-    }
-    /// A recovery is about to save a snapshot with this one.
-    void expect_identity(const std::string& identity) {
-        origin_.next_identity = identity;
-        origin_.mark = {};
-        save_origin();
-    }
-    /// A recovery may be about to give this replica another address.
-    void expect_move() {
-        if (!stored_address_.empty()) origin_.former_addresses.insert(stored_address_);
-        save_origin();
-    }
     /// Call this before the replica serves, or it would serve an empty state.
     void refuse_unfinished_restore() const {
-        if (!has_log_ && !origin_.next_identity.empty())
+        if (!has_log_ && this->expects_identity())
             throw DiskError("a --restore to " + directory_ +
                             " did not finish: repeat it, or empty the directory");
-    }
-
-    /// See Origin::session.
-    std::uint64_t session() const { return origin_.session; }
-    void save_session(std::uint64_t session) {
-        if (std::exchange(origin_.session, session) != session) save_origin(/*is_hint=*/true);
-    }
-
-    /// What a program must understand to open the directory. It is durable before the entries and
-    /// snapshots that are saved later.
-    std::uint64_t cluster_version() const { return origin_.cluster_version; }
-    void raise_cluster_version(std::uint64_t version) {
-        if (version <= origin_.cluster_version) return;
-        origin_.cluster_version = version;
-        save_origin();
-    }
-    void require_version(std::uint64_t needed, std::uint64_t version_max) const {
-        if (needed > version_max)
-            throw DiskError(
-                fmt::format("{} needs cluster version {}, and this program goes up to {}: start a "
-                            "later one, or raise --cluster-version-max",
-                            directory_, needed, version_max));
-    }
-
-    /// See Origin::node_version. It is durable before the snapshots that are saved later.
-    std::uint64_t node_version() const { return origin_.node_version; }
-    std::uint64_t durable_node_version() const { return origin_writer_.durable_node_version(); }
-    void save_node_version(std::uint64_t version) {
-        if (std::exchange(origin_.node_version, version) != version) save_origin();
-    }
-
-    /// See Origin::empty_database_version.
-    std::uint64_t empty_database_version() const { return origin_.empty_database_version; }
-    void save_empty_database_version(std::uint64_t version) {
-        if (std::exchange(origin_.empty_database_version, version) != version) save_origin();
     }
 
     // ----- Direct appends ------------------------------------------------------------------------
@@ -391,55 +274,20 @@ class DiskStorage {
                  of_log / 1e6, of_snapshot / 1e6);
     }
 
-    /// Another replica may take a directory whose owner has promised nothing, if it says where it
-    /// is.
-    void take_origin(const Origin& found, const StorageOptions& options) {
-        if (found.log_marker != log_->marker())
-            throw DiskError::of_damage("the log in " + directory_ + " is that of another replica");
-        bool own = found.cluster == options.cluster && found.id == options.id;
-        bool loses_start = !found.address.empty() && options.start.address.empty();
-        if (!own && (has_log_ || found.marked || loses_start))
-            throw DiskError(fmt::format("{} belongs to replica {} of cluster '{}'", directory_,
-                                        found.id.value, printable(found.cluster)));
-        if (own) origin_ = found;
-    }
-
     /// This replica's, in the membership that is in force. Empty: it is no member there.
-    std::string find_stored_address() const {
+    std::string find_stored_address(ReplicaId id) const {
         if constexpr (std::is_same_v<Config, Membership>) {
             const History history = follow_found_log([](const T&) {});
             for (const Member& member : history.membership.members)
-                if (member.id == origin_.id) return member.address;
+                if (member.id == id) return member.address;
         }
         return {};
     }
 
-    /// What is not told stays as it was, but the log knows best where the others reach this
-    /// replica.
-    void take_start(const StorageOptions& options) {
-        const Start& told = options.start;
-        origin_.cluster = options.cluster;
-        origin_.id = options.id;
-        origin_.log_marker = log_->marker();
-        stored_address_ = find_stored_address();
-        if (!stored_address_.empty()) origin_.address = stored_address_;
-        // A supervisor repeats the first command line, also after a move.
-        const bool is_outdated = told.members && origin_.former_addresses.contains(told.address);
-        if (!told.address.empty() && !is_outdated) origin_.address = told.address;
-        if (!stored_address_.empty() && origin_.address != stored_address_)
-            Logger{options.on_event}.warn(
-                "this replica was started at {}, but the others look for it at {}. Start it with "
-                "that address, or see --move if all replicas have new addresses",
-                origin_.address, stored_address_);
-        if (told.members) origin_.members = *told.members;
-        start_ = {origin_.address, origin_.members};
-    }
-
-    void save_origin(bool is_hint = false) {
-        origin_writer_.save(origin_, is_hint);
+    void write_replica_file_soon() {
         ++origin_jobs_;
         worker_.post([this] {
-            attempt([this] { await_descriptors([this] { origin_writer_.flush(); }); });
+            attempt([this] { await_descriptors([this] { this->write_changes(); }); });
             --origin_jobs_;
             ended_();
         });
@@ -449,7 +297,7 @@ class DiskStorage {
         before_sync();
         job_ = std::exchange(next_, {});
         // Safety: the job that records the version precedes this job.
-        job_.uses_log_blocks = cluster_version() >= cluster_version_of_log_blocks_;
+        job_.uses_log_blocks = this->cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;
         sync_began_ = Disk::now();
         if (may_append_directly()) return begin_direct_append();
@@ -556,29 +404,23 @@ class DiskStorage {
 
     /// Each sync checks the segment that it wrote to. The other files are checked once a second.
     void require_files() {
-        lock_.require_in_place();
+        this->lock().require_in_place();
         log_->require_files();
-        detail::require_present<Disk>(origin_path_);
+        detail::require_present<Disk>(this->path());
         if (snapshots_.latest()) detail::require_present<Disk>(snapshots_.path());
         next_file_check_ = Disk::now() + std::chrono::seconds(1);
     }
 
     Time opened_ = Disk::now();
     std::function<void()> ended_;
-    std::string directory_;
+    const std::string& directory_ = this->directory();
     std::uint64_t cluster_version_of_log_blocks_;
-    detail::BasicDirectoryLock<Disk> lock_;
-    Snapshots snapshots_{directory_, lock_};
-    std::mutex draft_mutex_;  // Of write_snapshot.
-    std::string origin_path_ = Origin::file_in<Disk>(directory_).path;
-    detail::OriginWriter<Disk> origin_writer_{directory_, lock_};
+    Snapshots snapshots_{directory_, this->lock()};
+    std::mutex draft_mutex_;                           // Of write_snapshot.
     std::optional<detail::Wal<T, Config, Disk>> log_;  // For whoever runs the sync.
     StoredState<T, Config> stored_;                    // Until load() takes it.
     Time next_file_check_ = {};
     bool has_log_ = false;
-    Start start_;
-    std::string stored_address_;
-    Origin origin_;
 
     Job next_;           // What was told since the last sync began.
     Job job_;            // What the worker writes; it is left alone while works_ is set.

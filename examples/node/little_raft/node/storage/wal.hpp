@@ -46,7 +46,7 @@ class Wal {
               access) {
         if (base_.index + loaded_.size() != last_)
             throw DiskError::of_damage("the log in " + directory + " lacks entries");
-        note_terms(base_.index + 1, loaded_);
+        record_terms(base_.index + 1, loaded_);
     }
 
     const std::string& marker() const { return segments_.marker(); }
@@ -87,7 +87,7 @@ class Wal {
             wire::put(out, base_);
             put_entries(out.number(first.value), changes.entries);
         });
-        note_terms(first, changes.entries);
+        record_terms(first, changes.entries);
         ends_[segments_.last()] = last_ = first + changes.entries.size() - 1;
     }
 
@@ -117,7 +117,7 @@ class Wal {
         return true;
     }
 
-    void note_terms(Index first, const auto& entries) {
+    void record_terms(Index first, const auto& entries) {
         while (!terms_.empty() && terms_.back().index >= first) terms_.pop_back();
         for (const auto& entry : entries) {
             if (terms_.empty() || terms_.back().term != entry.term)

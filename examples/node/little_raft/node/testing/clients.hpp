@@ -173,7 +173,7 @@ class Clients {
              });
     }
 
-    /// Precondition: no replica runs.
+    /// Called while no replica runs.
     void on_new_cluster() {
         last_backup.reset();
         additions_.clear();

@@ -93,8 +93,9 @@ class Computer {
         const Counters counters = status().raft.counters;
         return std::accumulate(std::begin(counters.sent), std::end(counters.sent), std::uint64_t{});
     }
-    /// Precondition: a replica runs. Neither that process nor a later one may send any more.
+    /// Neither this process nor a later one may send any more.
     void on_told() {
+        LITTLE_RAFT_ASSERT(run_, "a replica runs");
         was_told = true;
         run_->sent_until_told = messages_sent();
     }
@@ -134,8 +135,9 @@ class Computer {
         return options;
     }
 
-    /// What `Node::recover` says or throws. Precondition: no replica runs.
+    /// What `Node::recover` says or throws.
     std::pair<bool, std::string> run_offline(const NodeOptions& options) {
+        LITTLE_RAFT_ASSERT(!run(), "no replica runs");
         offline_ = make_process();
         const InProcess in_process(offline_.get());
         std::pair<bool, std::string> result;
@@ -191,8 +193,9 @@ class Computer {
         if (loses_power) volume.lose_power(world_.random);
         stay_down_for(down);
     }
-    /// Precondition: a replica runs. It is started again after `down`.
+    /// The replica is started again after `down`.
     void stop(Duration down) {
+        LITTLE_RAFT_ASSERT(run_, "a replica runs");
         const InProcess in_process(run_->process.get());
         stay_down_for(down);
         run_->loop->ask({Call::stop});

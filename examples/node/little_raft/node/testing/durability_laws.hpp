@@ -20,7 +20,7 @@ class DurabilityLaws {
     }
     DurabilityLaws(const DurabilityLaws&) = delete;
 
-    /// Precondition: a replica runs, and its disk has not failed since its start.
+    /// For a replica that runs, and whose disk has not failed since its start.
     void check_between_jobs() const {
         constexpr const char* law = "a file is replaced durably";
         require(volume_.has_durable_name(directory_), law, directory_);
@@ -38,8 +38,8 @@ class DurabilityLaws {
         });
     }
 
-    /// Precondition: the path exists.
     bool is_durable(const std::string& path) const {
+        LITTLE_RAFT_ASSERT(volume_.find(path), "the path exists");
         return volume_.has_durable_name(path) && volume_.find(path)->is_durable();
     }
 

@@ -19,7 +19,7 @@ class Fiber {
         : thread_([this, job = std::move(job), process = Process::current] { run(job, process); }) {
     }
     Fiber(const Fiber&) = delete;
-    /// Precondition: the job has ended.
+    /// Waits for ever unless the job has ended.
     ~Fiber() { thread_.join(); }
 
     /// Runs the job until it waits or ends. Returns how long it waits, or nothing at its end.
@@ -30,7 +30,7 @@ class Fiber {
         return std::exchange(wait_, std::nullopt);
     }
 
-    /// Does nothing outside a fiber. Precondition: the job holds no lock.
+    /// Does nothing outside a fiber. The job must hold no lock.
     static void wait(Duration time) {
         if (!current) return;
         current->wait_ = time;

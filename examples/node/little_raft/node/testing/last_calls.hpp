@@ -8,7 +8,7 @@ namespace little_raft::node::detail::simulation {
 
 class LastCalls {
  public:
-    /// Precondition: these are the healthy members, and the cluster version is the latest.
+    /// For the healthy members of a cluster at the latest cluster version.
     LastCalls(SimulatedCluster& cluster, std::vector<Computer*> members)
         : cluster_(cluster), members_(std::move(members)) {}
 

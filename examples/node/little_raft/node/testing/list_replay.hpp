@@ -30,7 +30,7 @@ struct ReplaySetup {
 template <class Copy>
 class ListReplay {
  public:
-    /// Precondition: the program has the rules of the record's highest version.
+    /// For a program that has the rules of the record's highest version.
     ListReplay(const ReplaySetup& setup, const RecordedList& list)
         : setup_(setup),
           inputs_(list.inputs),

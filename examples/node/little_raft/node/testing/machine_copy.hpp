@@ -126,8 +126,8 @@ inline std::optional<std::string> find_state_difference(const MachineCopy& a,
     return std::nullopt;
 }
 
-/// Precondition: they have answered as many commands.
 inline std::optional<std::string> find_difference(const MachineCopy& a, const MachineCopy& b) {
+    LITTLE_RAFT_ASSERT(a.answers.size() == b.answers.size(), "both have had the same commands");
     for (std::size_t i = 0; i < a.answers.size(); ++i)
         if (a.answers[i] != b.answers[i])
             return fmt::format("command {} gets the answers {}", i + 1,

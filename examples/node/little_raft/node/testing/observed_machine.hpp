@@ -70,7 +70,7 @@ class ObservedMachine final : public WatchedMachine {
 
     Answer take(const ObservedInput& input) {
         const std::size_t position = read();
-        note_kept_answer(position);
+        record_kept_answer(position);
         const Answer users = state_.apply(input);
         if (is_watched())
             world_.ledger.on_apply(position, input.number_in_ledger(), input.context(),

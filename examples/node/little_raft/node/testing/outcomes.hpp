@@ -31,9 +31,9 @@ inline CallOutcome await_outcome(SimulatedCluster& cluster,
     return *outcome;
 }
 
-/// Preconditions of these three: the setup has a rollout, and the replica has the new types.
 inline CallOutcome await_novelty(SimulatedCluster& cluster, Computer& at,
                                  const std::set<NodeError::Kind>& passing) {
+    LITTLE_RAFT_ASSERT(cluster.world.setup.rollout, "only a rollout has new types");
     auto attempt = [&](const Clients::OnError& on_end) {
         cluster.clients.submit_novelty(at, draw_novelty(cluster.world.random), 10s, on_end);
     };
@@ -52,7 +52,7 @@ inline void require_novelty_done(SimulatedCluster& cluster, Computer& at) {
                                   [&] { return outcome.text; });
 }
 
-/// Each attempt goes to one of these members. Precondition: all members are up.
+/// Each attempt goes to one of these members. All members must be up.
 inline void require_release(SimulatedCluster& cluster, const std::vector<Computer*>& members) {
     World& world = cluster.world;
     world.tell("    release the version");

@@ -12,7 +12,7 @@ class PlacementLaws {
  public:
     explicit PlacementLaws(SimulatedCluster& cluster) : cluster_(cluster) {}
 
-    /// Precondition: the faults have ended, and a majority is healthy.
+    /// Called when the faults have ended, and a majority is healthy.
     void check() {
         if (world_.setup.priorities.empty() || !find_voters()) return;
         transfers_before_ = transfers_.size();

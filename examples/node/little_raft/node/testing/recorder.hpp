@@ -1,4 +1,4 @@
-// Runs lists of commands on a machine, and notes its reactions and snapshots.
+// Runs lists of commands on a machine, and records its reactions and snapshots.
 #ifndef LITTLE_RAFT_NODE_TESTING_RECORDER_HPP
 #define LITTLE_RAFT_NODE_TESTING_RECORDER_HPP
 

@@ -34,8 +34,8 @@ class RefusalLaws {
         return says("this needs cluster version") ? Reason::cluster_version : Reason::other;
     }
 
-    /// Precondition: a replica runs, and the ledger has the command.
     Submission on_submit(const Computer& at, const ObservedCommand& command) const {
+        LITTLE_RAFT_ASSERT(at.run(), "a replica runs");
         const Conditions& conditions = ledger_.conditions_of(command.number);
         Submission submission{command.number, at.run(),
                               world_.upgrade_laws && novelty_of(command) != Novelty::none,

@@ -102,7 +102,7 @@ class ReleaseMachine final : public WatchedMachine {
 
     Answer take(const NodeApplyContext& context, const std::function<Answer()>& change) {
         const std::size_t position = read();
-        note_kept_answer(position);
+        record_kept_answer(position);
         if (Process::current->is_alive)
             laws_.check_context(release_, instance_.view().version(), context.version);
         Answer answer = change();

@@ -44,7 +44,7 @@ struct Release {
     std::uint64_t version_min, version;
     bool has_new_types;
     Instance (*make_machine)(bool is_on_disk);
-    /// Precondition: its types have the novelty.
+    /// Only for a novelty that its types have.
     std::string (*encode)(const Payment&);
     bool has_timers = true;
 

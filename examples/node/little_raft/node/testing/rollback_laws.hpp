@@ -12,8 +12,8 @@ class RollbackLaws {
  public:
     explicit RollbackLaws(Verdict& verdict) : verdict_(verdict) {}
 
-    /// Precondition: a replica runs there, with this status.
     void check(const Computer& computer, const NodeStatus& status) {
+        LITTLE_RAFT_ASSERT(computer.run(), "the status is of a replica that runs");
         auto detail = [&] { return fmt::format("not so for replica {}", computer.id.value); };
         if (computer.was_told)
             verdict_.require(status.lost_disk && !status.takes_part && !status.raft.leader &&
@@ -26,7 +26,7 @@ class RollbackLaws {
         verdict_.require(!could_be_accused(status), "no acknowledgement accuses a healthy replica",
                          detail);
         if (status.raft.role == Role::leader && !status.identity.empty())
-            note_acknowledgements(status);
+            record_acknowledgements(status);
     }
 
  private:
@@ -42,7 +42,7 @@ class RollbackLaws {
         return false;
     }
 
-    void note_acknowledgements(const NodeStatus& leader) {
+    void record_acknowledgements(const NodeStatus& leader) {
         const Status& raft = leader.raft;
         for (const Progress& peer : raft.progress)
             if (peer.id != raft.id && peer.match_index > Index{})

@@ -25,7 +25,7 @@ class Rollbacks {
         }
     }
 
-    /// Does nothing unless all voters follow a leader. Precondition: no fault is still to end.
+    /// Does nothing unless all voters follow a leader. Called when all faults have ended.
     void roll_back(const Step& step) {
         for (Computer* computer : cluster_.active()) cluster_.end_faults(*computer);
         take_images();

@@ -10,8 +10,8 @@
 
 namespace little_raft::node::detail::simulation {
 
-/// Precondition: the times are sorted.
 inline Duration percentile_of(const std::vector<Duration>& times, std::size_t percent) {
+    LITTLE_RAFT_ASSERT(std::is_sorted(times.begin(), times.end()), "the times are sorted");
     return times.empty() ? Duration{} : times[(times.size() - 1) * percent / 100];
 }
 

@@ -32,8 +32,8 @@ inline Duration share_of(Duration time, double share) {
     return Duration(static_cast<Duration::rep>(static_cast<double>(time.count()) * share));
 }
 
-/// Precondition: the bandwidth is above 0.
 inline Duration transfer_time(std::uint64_t bytes, std::uint64_t bytes_per_second) {
+    LITTLE_RAFT_ASSERT(bytes_per_second > 0, "a link has a bandwidth");
     return std::chrono::nanoseconds(bytes * 1'000'000'000 / bytes_per_second);
 }
 
@@ -137,7 +137,7 @@ class Scheduler {
         const InProcess in_process(process.get());
         const Action action = std::move(next.mapped().action);
         if (process) --process->events;
-        note(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
+        add_to_trace(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
         if (!process || process->is_alive) run(action, next.mapped());
         if (thrown_inside_) std::rethrow_exception(std::exchange(thrown_inside_, nullptr));
         return true;
@@ -153,15 +153,17 @@ class Scheduler {
         }
     }
 
-    /// Precondition: no process is alive.
+    /// Called when no process is alive.
     void clear() {
         while (!events_.empty()) events_.extract(events_.begin());
     }
 
     /// A digest of all events and of all bytes that were written.
     std::uint64_t trace() const { return trace_; }
-    void note(std::uint64_t number) { trace_ = mix(trace_, number); }
-    void note(std::string_view bytes) { note(std::hash<std::string_view>()(bytes)); }
+    void add_to_trace(std::uint64_t number) { trace_ = mix(trace_, number); }
+    void add_to_trace(std::string_view bytes) {
+        add_to_trace(std::hash<std::string_view>()(bytes));
+    }
 
  private:
     struct Event {

@@ -153,11 +153,11 @@ class SimulatedCluster {
             computer->check_durability();
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
-                note_version(*computer, status);
+                record_version(*computer, status);
         }
     }
 
-    void note_version(const Computer& computer, const NodeStatus& status) {
+    void record_version(const Computer& computer, const NodeStatus& status) {
         world.upgrade_laws->on_version(status.node_version);
         if (computer.is_initial_member()) return;
         if (computer.run()->deployment.release == Rollout::old_release)

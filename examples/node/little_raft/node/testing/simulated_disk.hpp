@@ -167,7 +167,7 @@ class SimulatedFile {
             inode_->visible.size() - std::min(inode_->visible.size(), offset_);
         const std::string_view fitting =
             bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
-        Process::current->scheduler.note(fitting);
+        Process::current->scheduler.add_to_trace(fitting);
         inode_->change({offset_, std::string(fitting), bypasses_cache_});
         volume_.use_bandwidth(fitting, Process::current->scheduler.now());
         offset_ += fitting.size();

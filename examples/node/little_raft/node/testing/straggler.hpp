@@ -57,7 +57,7 @@ struct Straggler {
 
 class StragglerRun {
  public:
-    /// Preconditions: no step came before. All founders have the old release, if there is a
+    /// The first step of a schedule. All founders have the old release, if there is a
     /// rollout, and otherwise the earlier library.
     StragglerRun(SimulatedCluster& cluster, const Step& step)
         : cluster_(cluster), step_(step), random_(step.seed) {}

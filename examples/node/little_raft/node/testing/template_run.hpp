@@ -124,7 +124,7 @@ class TemplateRun {
                                 });
     }
 
-    /// As after a typing error. Precondition: all members run, and reach the leader.
+    /// As after a typing error. All members must run, and reach the leader.
     void claim_address_of_live_member() {
         const Computer& member = cluster_.find(1 + world_.random.index(Computer::seed_count));
         const ReplicaId id = member.status().raft.id;

@@ -9,8 +9,10 @@ namespace little_raft::node::detail::simulation {
 
 class UpgradeRun {
  public:
-    /// Steps takes the calls and faults. Precondition: the setup has a rollout.
-    UpgradeRun(SimulatedCluster& cluster, Steps& steps) : cluster_(cluster), steps_(steps) {}
+    /// Steps takes the calls and faults.
+    UpgradeRun(SimulatedCluster& cluster, Steps& steps) : cluster_(cluster), steps_(steps) {
+        LITTLE_RAFT_ASSERT(cluster.world.setup.rollout, "the setup has a rollout");
+    }
 
     void take(const Step& step) {
         if (step.kind < Step::upgrade) return steps_.take(step);

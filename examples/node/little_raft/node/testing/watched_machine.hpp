@@ -33,7 +33,7 @@ class WatchedMachine {
     /// The bytes that its program submits.
     virtual std::string encode(const ObservedCommand& command) const = 0;
     virtual std::optional<WallTime> own_timer() const = 0;
-    /// Precondition: both are of the same class.
+    /// For a machine of the same class.
     virtual bool has_state_of(const WatchedMachine& other) const = 0;
 
     /// A database that a start has opened may be replaced within that start.
@@ -95,7 +95,7 @@ class WatchedMachine {
     }
 
     /// The node has finished with the command before this position.
-    void note_kept_answer(std::size_t position) {
+    void record_kept_answer(std::size_t position) {
         const Volume& volume = Process::current->volume;
         const auto finished = std::exchange(last_taken_, position);
         if (finished && is_watched() && volume.errors_injected + volume.shortages == 0)

@@ -72,7 +72,7 @@ class Wires {
     /// Returns how long it takes until the socket's buffer has taken all the bytes.
     Duration send(const std::shared_ptr<Port>& from, std::string bytes) {
         if (from->is_silent) return {};
-        scheduler_.note(bytes);
+        scheduler_.add_to_trace(bytes);
         const Time now = scheduler_.now();
         if (bytes_per_second == 0 || bytes.empty()) {
             put_in_transit(from, now, std::move(bytes));

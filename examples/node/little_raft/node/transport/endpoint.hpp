@@ -93,38 +93,40 @@ struct Endpoint {
 
     /// Both sides have proved that they know this secret.
     void authenticate(Channel& channel, const Handshake& handshake, const std::string& secret,
-                      const std::optional<Introduction>& said) const {
+                      const std::optional<Introduction>& theirs) const {
         channel.authenticated(handshake.proof(secret, "key"), options.frame_max,
-                              introduction.starts_tls && said && said->starts_tls);
+                              introduction.starts_tls && theirs && theirs->starts_tls);
     }
 
     /// Whether the other side would misread what this replica stores and sends.
-    bool is_too_old(const std::optional<Introduction>& said) const {
-        return said ? said->version_max < introduction.version_min : !introduction.identity.empty();
+    bool is_too_old(const std::optional<Introduction>& theirs) const {
+        return theirs ? theirs->version_max < introduction.version_min
+                      : !introduction.identity.empty();
     }
 
     /// Empty: it belongs to this cluster, or does not know yet, and the two programs fit.
-    std::string refusal_of(const std::optional<Introduction>& said) const {
-        if (is_too_old(said))
+    std::string refusal_of(const std::optional<Introduction>& theirs) const {
+        if (is_too_old(theirs))
             return "your version is too old for this cluster: upgrade that replica";
-        if (std::string why = refusal_of_identity(said); !why.empty() || !said) return why;
-        const auto own = introduction.program_or_default(), other = said->program_or_default();
+        if (std::string why = refusal_of_identity(theirs); !why.empty() || !theirs) return why;
+        const auto own = introduction.program_or_default(), other = theirs->program_or_default();
         if (std::string why = detail::explain_misfit(other, own, "your program"); !why.empty())
             return why;
         return detail::explain_misfit(own, other,
                                       fmt::format("the program of replica {}", options.id.value));
     }
 
-    /// Precondition: the other side is not too old.
-    std::string refusal_of_identity(const std::optional<Introduction>& said) const {
+    std::string refusal_of_identity(const std::optional<Introduction>& theirs) const {
+        LITTLE_RAFT_ASSERT(!is_too_old(theirs), "the other side knows of identities");
         const std::string& own = introduction.identity;
         if (own.empty()) return {};
-        if (said->identity.empty() || said->identity == own) return {};
+        if (theirs->identity.empty() || theirs->identity == own) return {};
         // They began together, and the program has chosen another identity than that of the marks.
         const std::string& marked = introduction.mark.identity;
-        if (said->mark.identity == marked && (own == marked || said->identity == marked)) return {};
+        if (theirs->mark.identity == marked && (own == marked || theirs->identity == marked))
+            return {};
         return "this is another cluster of the same name: its identity is " + to_hex(own) +
-               ", yours is " + to_hex(said->identity);
+               ", yours is " + to_hex(theirs->identity);
     }
 
     /// OpenSSL's words for a wrong pre-shared key help nobody.

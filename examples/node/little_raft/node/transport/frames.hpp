@@ -8,6 +8,7 @@
 #define LITTLE_RAFT_NODE_FRAMES_HPP
 
 #include "../util/crypto.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::node::detail::frames {
 
@@ -20,8 +21,8 @@ inline void write_length(char* at, std::size_t length) {
     for (std::size_t i = 0; i < length_size; ++i) at[i] = static_cast<char>(length >> (24 - 8 * i));
 }
 
-/// Precondition: there are so many bytes.
 inline std::size_t read_length(std::string_view bytes) {
+    LITTLE_RAFT_ASSERT(bytes.size() >= length_size, "the whole length has arrived");
     std::size_t length = 0;
     for (char byte : bytes.substr(0, length_size))
         length = length << 8 | static_cast<unsigned char>(byte);

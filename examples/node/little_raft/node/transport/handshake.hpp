@@ -35,8 +35,8 @@ struct Introduction {
     std::uint64_t next_id = 0;  ///< No replica ever had this id or a higher one. 0: it cannot say.
     std::uint64_t question = 0, answer = 0;  ///< See Bootstrap.
     bool takes_parts = false;                ///< See Channel. Set when it is read.
-    std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: not said.
-    std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: not said.
+    std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: unknown.
+    std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: unknown.
     /// On its disk; while that is `empty`, the one it would write.
     detail::BootstrapMark mark = {};
     bool answers_pings = false;  ///< See Channel. Set when it is read.
@@ -95,33 +95,33 @@ struct Introduction {
     static std::optional<Introduction> parse(std::string_view text) {
         if (!text.starts_with(magic)) return std::nullopt;
         Reader reader(text.substr(magic.size()));
-        Introduction said;
-        said.disk = static_cast<Disk>(reader.number_below(lost + 1));
-        said.identity = reader.bytes(identity_size);
-        said.you_vote = reader.number_below(2) == 1;
-        said.next_id = reader.number();
-        said.question = reader.number();
-        said.answer = reader.number();
-        said.takes_parts = reader.remaining() > 0 && reader.number() == 1;
-        said.process = reader.remaining() > 0 ? reader.number() : 0;
-        said.founders = reader.remaining() > 0 ? reader.number() : 0;
+        Introduction parsed;
+        parsed.disk = static_cast<Disk>(reader.number_below(lost + 1));
+        parsed.identity = reader.bytes(identity_size);
+        parsed.you_vote = reader.number_below(2) == 1;
+        parsed.next_id = reader.number();
+        parsed.question = reader.number();
+        parsed.answer = reader.number();
+        parsed.takes_parts = reader.remaining() > 0 && reader.number() == 1;
+        parsed.process = reader.remaining() > 0 ? reader.number() : 0;
+        parsed.founders = reader.remaining() > 0 ? reader.number() : 0;
         if (reader.remaining() > 0)
-            said.mark = {reader.number(), std::string(reader.bytes(identity_size))};
-        said.answers_pings = reader.remaining() > 0 && reader.number() == 1;
+            parsed.mark = {reader.number(), std::string(reader.bytes(identity_size))};
+        parsed.answers_pings = reader.remaining() > 0 && reader.number() == 1;
         if (reader.remaining() > 0) {
-            said.version_min = reader.number();
-            said.version_max = reader.number();
+            parsed.version_min = reader.number();
+            parsed.version_max = reader.number();
         }
-        said.starts_tls = reader.remaining() > 0 && reader.number() == 1;
+        parsed.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         const std::uint64_t bits = reader.remaining() > 0 ? reader.number() : 0;
-        said.abilities = bits & ~contradicted_bit;
-        said.is_contradicted = (bits & contradicted_bit) != 0;
-        if (reader.remaining() > 0) said.you_acknowledged = read_acknowledgement(reader);
-        said.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;
-        if (reader.remaining() > 0) said.placement = read_placement(reader);
-        if (reader.remaining() > 0) said.read_program(reader);
-        bool sound = said.identity.empty() || said.identity.size() == identity_size;
-        return sound && !reader.failed() ? std::optional(said) : std::nullopt;
+        parsed.abilities = bits & ~contradicted_bit;
+        parsed.is_contradicted = (bits & contradicted_bit) != 0;
+        if (reader.remaining() > 0) parsed.you_acknowledged = read_acknowledgement(reader);
+        parsed.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;
+        if (reader.remaining() > 0) parsed.placement = read_placement(reader);
+        if (reader.remaining() > 0) parsed.read_program(reader);
+        bool sound = parsed.identity.empty() || parsed.identity.size() == identity_size;
+        return sound && !reader.failed() ? std::optional(parsed) : std::nullopt;
     }
 
     template <class Host = detail::SystemHost>
@@ -201,8 +201,8 @@ struct Handshake {
     std::string acceptor_nonce, dialer_nonce;
 
     std::string proof(const std::string& secret, std::string_view of_whom) const {
-        std::string said;
-        Writer(said)
+        std::string signed_text;
+        Writer(signed_text)
             .bytes(of_whom)
             .bytes(cluster)
             .number(from)
@@ -210,7 +210,7 @@ struct Handshake {
             .bytes(address)
             .bytes(acceptor_nonce)
             .bytes(dialer_nonce);
-        return hmac(secret, said);
+        return hmac(secret, signed_text);
     }
 };
 

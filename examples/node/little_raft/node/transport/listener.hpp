@@ -14,8 +14,9 @@ class Listener {
     using Timer = typename Network::Timer;
 
  public:
-    struct Session {
-        explicit Session(const typename Network::Executor& executor) : timer(executor) {}
+    /// A connection that another replica has dialled.
+    struct Inbound {
+        explicit Inbound(const typename Network::Executor& executor) : timer(executor) {}
         std::shared_ptr<detail::Connection<Network>> channel;
         Timer timer;
         std::string remote;  // The machine that it comes from.
@@ -23,13 +24,13 @@ class Listener {
         // Once it has proved that:
         std::optional<ReplicaId> from;
         Address address;
-        std::optional<Introduction> said;
+        std::optional<Introduction> said;  // Its latest introduction.
     };
 
     /// They are called only for dialers that were let in.
     struct Hooks {
-        std::function<void(Session&)> on_admitted;
-        std::function<bool(Session&, std::string_view)> on_frame;  ///< False: hang up.
+        std::function<void(Inbound&)> on_admitted;
+        std::function<bool(Inbound&, std::string_view)> on_frame;  ///< False: hang up.
         std::function<void(ReplicaId)> on_gone;
     };
 
@@ -52,37 +53,42 @@ class Listener {
         acceptor_.close();
         *stopped_ = true;
         accept_timer_.cancel();
-        for (const auto& session : std::exchange(sessions_, {})) session->channel->close();
+        for (const auto& inbound : std::exchange(connections_, {})) inbound->channel->close();
     }
 
-    const std::vector<std::shared_ptr<Session>>& sessions() const { return sessions_; }
-    const Session* find(ReplicaId id) const {
-        for (const auto& session : sessions_)
-            if (session->from == id) return session.get();
+    const std::vector<std::shared_ptr<Inbound>>& connections() const { return connections_; }
+    const Inbound* find(ReplicaId id) const {
+        for (const auto& inbound : connections_)
+            if (inbound->from == id) return inbound.get();
         return nullptr;
     }
 
+    // The names of earlier versions.
+    using Session = Inbound;
+    const std::vector<std::shared_ptr<Inbound>>& sessions() const { return connections_; }
+
     void hang_up_on(ReplicaId id) {
-        for (const auto& session : std::vector(sessions_))
-            if (session->from == id) session->channel->close();
+        for (const auto& inbound : std::vector(connections_))
+            if (inbound->from == id) inbound->channel->close();
     }
 
     /// Some may have been let in when this replica did not know yet where it belongs.
     void hang_up_on_other_clusters() {
-        for (const auto& session : std::vector(sessions_))
-            if (session->from && !endpoint_.refusal_of(session->said).empty())
-                session->channel->close();
+        for (const auto& inbound : std::vector(connections_))
+            if (inbound->from && !endpoint_.refusal_of(inbound->said).empty())
+                inbound->channel->close();
     }
 
  private:
-    static constexpr std::size_t sessions_max = 256;
+    static constexpr std::size_t connections_max = 256;
 
     void accept() {
         acceptor_.wait([this, stopped = stopped_](std::error_code error) {
             if (*stopped) return;
             Socket socket(endpoint_.executor);
             if (!error) error = acceptor_.accept(socket);
-            if (socket.is_open() && sessions_.size() < sessions_max) welcome(std::move(socket));
+            if (socket.is_open() && connections_.size() < connections_max)
+                welcome(std::move(socket));
             if (error) warn("cannot accept a replica's connection: " + error.message());
             // Out of file descriptors, most likely: to try at once would only burn the
             // processor.
@@ -95,101 +101,102 @@ class Listener {
     }
 
     void welcome(Socket socket) {
-        auto session = std::make_shared<Session>(endpoint_.executor);
-        session->channel = endpoint_.make_channel(std::move(socket));
-        session->remote = session->channel->stream().remote_host();
-        session->handshake.acceptor_nonce = endpoint_.introduction.template nonce<Network>();
-        sessions_.push_back(session);
-        // The channel holds these handlers, and through them the session, until it closes.
-        session->channel->start(
+        auto inbound = std::make_shared<Inbound>(endpoint_.executor);
+        inbound->channel = endpoint_.make_channel(std::move(socket));
+        inbound->remote = inbound->channel->stream().remote_host();
+        inbound->handshake.acceptor_nonce = endpoint_.introduction.template nonce<Network>();
+        connections_.push_back(inbound);
+        // The channel holds these handlers, and through them the inbound, until it closes.
+        inbound->channel->start(
             false, handshake_frame_max,
-            [this, session](std::string_view frame) {
-                return session->from ? hooks_.on_frame(*session, frame) : admit(*session, frame);
+            [this, inbound](std::string_view frame) {
+                return inbound->from ? hooks_.on_frame(*inbound, frame) : admit(*inbound, frame);
             },
-            [this, session](std::string_view complaint) { end(session, complaint); });
-        session->timer.expires_after(endpoint_.options.handshake_timeout);
-        session->timer.async_wait([session](std::error_code cancelled) {
-            if (!cancelled && !session->from) session->channel->close();
+            [this, inbound](std::string_view complaint) { end(inbound, complaint); });
+        inbound->timer.expires_after(endpoint_.options.handshake_timeout);
+        inbound->timer.async_wait([inbound](std::error_code cancelled) {
+            if (!cancelled && !inbound->from) inbound->channel->close();
         });
-        session->channel->send([&](std::string& out) {
-            Writer(out).bytes(endpoint_.options.protocol).bytes(session->handshake.acceptor_nonce);
+        inbound->channel->send([&](std::string& out) {
+            Writer(out).bytes(endpoint_.options.protocol).bytes(inbound->handshake.acceptor_nonce);
         });
-        session->channel->flush();
+        inbound->channel->flush();
     }
 
-    void end(const std::shared_ptr<Session>& session, std::string_view complaint) {
-        session->timer.cancel();
-        if (!session->from && session->handshake.cluster.empty())
+    void end(const std::shared_ptr<Inbound>& inbound, std::string_view complaint) {
+        inbound->timer.cancel();
+        if (!inbound->from && inbound->handshake.cluster.empty())
             ++(complaint.empty() ? endpoint_.counters.refused_garbage
                                  : endpoint_.counters.refused_tls);
         if (!complaint.empty())
-            warn("refused a connection from " + session->remote + ": " +
+            warn("refused a connection from " + inbound->remote + ": " +
                  endpoint_.explain(complaint));
-        std::erase(sessions_, session);
-        if (session->from) hooks_.on_gone(*session->from);
+        std::erase(connections_, inbound);
+        if (inbound->from) hooks_.on_gone(*inbound->from);
     }
 
-    bool admit(Session& session, std::string_view frame) {
+    bool admit(Inbound& inbound, std::string_view frame) {
         Reader reader(frame);
-        Handshake& said = session.handshake;
-        said.cluster = reader.bytes();
-        said.from = reader.number();
-        said.to = reader.number();
-        said.address = reader.bytes();
-        said.dialer_nonce = reader.bytes();
+        Handshake& hello = inbound.handshake;
+        hello.cluster = reader.bytes();
+        hello.from = reader.number();
+        hello.to = reader.number();
+        hello.address = reader.bytes();
+        hello.dialer_nonce = reader.bytes();
         std::string_view proof = reader.bytes();
-        auto address = Address::parse(said.address);
-        if (!reader.complete() || said.cluster.empty() || !address) {
-            said.cluster.clear();  // end() counts it.
+        auto address = Address::parse(hello.address);
+        if (!reader.complete() || hello.cluster.empty() || !address) {
+            hello.cluster.clear();  // end() counts it.
             return false;
         }
-        if (said.cluster != endpoint_.options.cluster)
-            return refuse(session, endpoint_.counters.refused_cluster, "this is another cluster");
-        const std::string* secret = find_secret(said, proof);
+        if (hello.cluster != endpoint_.options.cluster)
+            return refuse(inbound, endpoint_.counters.refused_cluster, "this is another cluster");
+        const std::string* secret = find_secret(hello, proof);
         if (!secret)
-            return refuse(session, endpoint_.counters.refused_secret, "the secret is wrong");
-        const bool asks_to_join = said.to == 0 && on_join_request;
-        if ((said.to != endpoint_.options.id.value && !asks_to_join) || said.from == said.to)
-            return refuse(session, endpoint_.counters.refused_unknown, "that is another replica");
-        auto introduction = Introduction::parse_nonce(said.dialer_nonce);
+            return refuse(inbound, endpoint_.counters.refused_secret, "the secret is wrong");
+        const bool asks_to_join = hello.to == 0 && on_join_request;
+        if ((hello.to != endpoint_.options.id.value && !asks_to_join) || hello.from == hello.to)
+            return refuse(inbound, endpoint_.counters.refused_unknown, "that is another replica");
+        auto introduction = Introduction::parse_nonce(hello.dialer_nonce);
         if (std::string why = endpoint_.refusal_of(introduction); !why.empty())
-            return refuse(session, endpoint_.counters.refused_cluster, why);
-        if (roster_.is_removed({said.from}))
-            return refuse(session, endpoint_.counters.refused_unknown,
-                          detail::refusal_of_removed(said.from));
-        if (asks_to_join) return turn_away(session, on_join_request({said.from}, *address));
-        let_in(session, *secret, *address, std::move(introduction));
+            return refuse(inbound, endpoint_.counters.refused_cluster, why);
+        if (roster_.is_removed({hello.from}))
+            return refuse(inbound, endpoint_.counters.refused_unknown,
+                          detail::refusal_of_removed(hello.from));
+        if (asks_to_join) return turn_away(inbound, on_join_request({hello.from}, *address));
+        let_in(inbound, *secret, *address, std::move(introduction));
         return true;
     }
 
-    void let_in(Session& session, const std::string& secret, const Address& address,
+    void let_in(Inbound& inbound, const std::string& secret, const Address& address,
                 std::optional<Introduction> introduction) {
-        const Handshake& said = session.handshake;
-        session.channel->send(
-            [&](std::string& out) { Writer(out).bytes(said.proof(secret, "acceptor")).bytes({}); });
-        session.channel->flush();
-        endpoint_.authenticate(*session.channel, said, secret, introduction);
-        notice_twin(session, introduction ? introduction->process : 0);
-        hang_up_on({said.from});  // It has no use for what it dialled before.
-        session.from = ReplicaId{said.from};
-        session.address = address;
-        session.timer.cancel();
-        session.said = std::move(introduction);
-        hooks_.on_admitted(session);
+        const Handshake& hello = inbound.handshake;
+        inbound.channel->send([&](std::string& out) {
+            Writer(out).bytes(hello.proof(secret, "acceptor")).bytes({});
+        });
+        inbound.channel->flush();
+        endpoint_.authenticate(*inbound.channel, hello, secret, introduction);
+        notice_twin(inbound, introduction ? introduction->process : 0);
+        hang_up_on({hello.from});  // It has no use for what it dialled before.
+        inbound.from = ReplicaId{hello.from};
+        inbound.address = address;
+        inbound.timer.cancel();
+        inbound.said = std::move(introduction);
+        hooks_.on_admitted(inbound);
     }
 
     /// Null: the proof is of neither.
-    const std::string* find_secret(const Handshake& said, std::string_view proof) const {
+    const std::string* find_secret(const Handshake& hello, std::string_view proof) const {
         const std::string &own = endpoint_.options.secret, &also = endpoint_.options.also_secret;
-        if (equals_secret(proof, said.proof(own, "dialer"))) return &own;
-        return !also.empty() && equals_secret(proof, said.proof(also, "dialer")) ? &also : nullptr;
+        if (equals_secret(proof, hello.proof(own, "dialer"))) return &own;
+        return !also.empty() && equals_secret(proof, hello.proof(also, "dialer")) ? &also : nullptr;
     }
 
     /// The one that is about to be hung up on is told why.
-    void notice_twin(const Session& session, std::uint64_t process) {
-        const std::uint64_t id = session.handshake.from;
-        std::string where = session.handshake.address + " (from " + session.remote + ")";
-        const Session* other = find({id});
+    void notice_twin(const Inbound& inbound, std::uint64_t process) {
+        const std::uint64_t id = inbound.handshake.from;
+        std::string where = inbound.handshake.address + " (from " + inbound.remote + ")";
+        const Inbound* other = find({id});
         if (!twins_.notice(id, process, where, endpoint_.log) || !other) return;
         other->channel->send([&](std::string& out) {
             out += fmt::format("{}another process runs as replica {}, too, at {}", twin_magic, id,
@@ -198,17 +205,17 @@ class Listener {
         other->channel->flush();
     }
 
-    bool refuse(Session& session, std::uint64_t& counter, std::string_view why) {
+    bool refuse(Inbound& inbound, std::uint64_t& counter, std::string_view why) {
         ++counter;
-        warn(fmt::format("refused replica {} of cluster '{}' from {}: {}", session.handshake.from,
-                         printable(session.handshake.cluster), session.remote, why));
-        return turn_away(session, why);
+        warn(fmt::format("refused replica {} of cluster '{}' from {}: {}", inbound.handshake.from,
+                         printable(inbound.handshake.cluster), inbound.remote, why));
+        return turn_away(inbound, why);
     }
 
     /// Says why, and closes once that has left.
-    static bool turn_away(Session& session, std::string_view why) {
-        session.channel->send([&](std::string& out) { Writer(out).bytes({}).bytes(why); });
-        session.channel->flush();
+    static bool turn_away(Inbound& inbound, std::string_view why) {
+        inbound.channel->send([&](std::string& out) { Writer(out).bytes({}).bytes(why); });
+        inbound.channel->flush();
         return false;
     }
 
@@ -226,7 +233,7 @@ class Listener {
     Hooks hooks_;
     typename Network::Acceptor acceptor_{endpoint_.executor};
     Timer accept_timer_{endpoint_.executor};
-    std::vector<std::shared_ptr<Session>> sessions_;
+    std::vector<std::shared_ptr<Inbound>> connections_;
     detail::DuplicateId twins_;
     std::set<std::string> warned_;
     Time forget_warnings_at_ = {};

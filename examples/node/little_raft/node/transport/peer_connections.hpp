@@ -37,19 +37,26 @@ class PeerConnections {
     using Link = Dialer<Address, Network>;
     using Channel = Connection<Network>;
     using Context = typename Network::Context;
-    using Session = typename Listener<Address, Network>::Session;
+    using Inbound = typename Listener<Address, Network>::Inbound;
 
  public:
     using Message = little_raft::Message<T, D, Config>;
 
+    /// The ways to the PeerInfo.
+    struct Introductions {
+        std::function<Introduction(ReplicaId to)> make_for;
+        std::function<void(const Inbound&)> take;
+    };
+
     /// The roster and the leader belong to a ClusterView, which outlives this.
     PeerConnections(Context& io, TransportOptions<Address> options,
                     typename Network::Executor executor, const Roster<Address>& roster,
-                    const std::optional<ReplicaId>& leader)
+                    const std::optional<ReplicaId>& leader, Introductions introductions)
         : tls_watcher_(Network::watch_tls(options)),
           endpoint_{io, std::move(options), std::move(executor)},
           known_roster_(roster),
-          known_leader_(leader) {}
+          known_leader_(leader),
+          introductions_(std::move(introductions)) {}
     PeerConnections(const PeerConnections&) = delete;
     ~PeerConnections() { stop(); }
 
@@ -80,104 +87,13 @@ class PeerConnections {
     /// When this replica's certificate expires. Nothing if it has none.
     std::optional<std::time_t> certificate_expiry() const { return tls_watcher_.valid_until(); }
 
-    /// What this replica says of itself; the transport adds what is for one of the others alone.
-    const Introduction& introduction() const { return endpoint_.introduction; }
-    void introduce(Introduction introduction) {
-        introduction.process = endpoint_.introduction.process;
-        introduction.version_min = endpoint_.introduction.version_min;
-        introduction.version_max = endpoint_.introduction.version_max;
-        introduction.starts_tls = endpoint_.introduction.starts_tls;
-        introduction.abilities = endpoint_.introduction.abilities;
-        introduction.placement = endpoint_.introduction.placement;
-        introduction.program = endpoint_.introduction.program;
-        endpoint_.introduction = std::move(introduction);
-        on_new_introduction();
-    }
-    /// Tells all other replicas, if it is news.
-    void announce(const PlacementNotice& notice) {
-        if (endpoint_.introduction.placement == notice) return;
-        endpoint_.introduction.placement = notice;
-        tell_all();
-    }
-    /// Also closes the connections of replicas whose programs no longer fit.
-    void announce_program(const ProgramNotice& notice) {
-        if (std::exchange(endpoint_.introduction.program, notice) != notice) on_new_introduction();
-    }
-    /// What this replica, or a connected replica, says of itself. Otherwise null.
-    const Introduction* introduction_of(ReplicaId id) const {
-        if (id == endpoint_.options.id) return &endpoint_.introduction;
-        const Session* session = listener_.find(id);
-        return session && session->said ? &*session->said : nullptr;
-    }
-    /// Called with each introduction.
-    std::function<void(ReplicaId, const std::optional<PlacementNotice>&)> on_placement_notice =
-        [](ReplicaId, const auto&) {};
-    /// This replica's --priority, or the priority that a connected replica has announced. Otherwise
-    /// 0.
-    std::uint64_t priority_of(ReplicaId id) const {
-        const Introduction* said = introduction_of(id);
-        return said && said->placement ? said->placement->priority : 0;
-    }
-    /// While this is set, this replica's requests for pre-votes are dropped.
-    bool withholds_pre_votes = false;
-    /// Replicas whose programs do not understand this cluster version are refused from now on.
-    void require_cluster_version(std::uint64_t version) {
-        if (std::exchange(endpoint_.introduction.version_min, version) != version)
-            on_new_introduction();
-    }
-    /// The highest one that this member has announced, on a connection that is still open.
-    std::uint64_t cluster_version_of(ReplicaId id) const {
-        if (id == endpoint_.options.id) return endpoint_.introduction.version_max;
-        const Session* session = listener_.find(id);
-        return session && session->said ? session->said->version_max : first_cluster_version;
-    }
-    /// Another replica that has dialled this one and is still connected.
-    struct Peer {
-        ReplicaId id;
-        Address address;
-        std::optional<Introduction> said;  ///< Nothing: it is of kv_server 0.1.0a.
-    };
-    std::vector<Peer> peers() const {
-        std::vector<Peer> found;
-        for (const auto& session : listener_.sessions())
-            if (session->from) found.push_back({*session->from, session->address, session->said});
-        return found;
-    }
-    bool is_dialled_by(ReplicaId id) const { return listener_.find(id) != nullptr; }
     /// The --address that this replica had when it last connected. It outlasts the connection.
     std::optional<Address> announced_address(ReplicaId id) const {
         const auto found = announced_addresses_.find(id);
         return found == announced_addresses_.end() ? std::nullopt : std::optional(found->second);
     }
-    bool has_lost_disk(ReplicaId id) const {
-        const Session* session = listener_.find(id);
-        return session && session->said && session->said->disk == Introduction::lost;
-    }
-    bool is_contradicted(ReplicaId id) const {
-        const Session* session = listener_.find(id);
-        return session && session->said && session->said->is_contradicted;
-    }
     /// Called in a poll, when a leader lacks entries that are committed here.
     std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
-    /// What a replica has acknowledged to this process. Each introduction reminds it of that.
-    std::function<std::optional<Acknowledgement>(ReplicaId)> acknowledged_by = [](ReplicaId) {
-        return std::nullopt;
-    };
-    /// Called with each introduction that has `you_acknowledged`, before any later message.
-    std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
-    /// Makes the next poll end the replica's role and forget its leader, without an answer to
-    /// anybody. That poll receives only a message of the next term, from a sender that nobody is.
-    void end_term(Term term) {
-        received_.clear();
-        received_.push_back({nobody, endpoint_.options.id, {term.value + 1}, TimeoutNow{}});
-    }
-    /// Makes the first poll of a new replica start an election, unless another replica has begun
-    /// already. That poll receives a handover from a leader of term 1 that does not exist.
-    void begin_first_election() {
-        if (!received_.empty()) return;
-        received_.push_back({nobody, endpoint_.options.id, {1}, Append{}});
-        received_.push_back({nobody, endpoint_.options.id, {1}, TimeoutNow{}});
-    }
     RaftEventLog& event_log() { return events_; }
     /// Whether each member is connected and of a version that knows of a cluster's identity.
     bool all_know_identities() const {
@@ -205,7 +121,7 @@ class PeerConnections {
             if (link) continue;
             link = std::make_shared<Link>(
                 endpoint_, ReplicaId{}, Address::parse(at).value(),
-                [this] { return introduction(); }, [] {});
+                [this] { return endpoint_.introduction; }, [] {});
             link->on_complaint = [this, at](const std::string& reply) { on_join_reply(at, reply); };
             link->dial();
         }
@@ -238,8 +154,8 @@ class PeerConnections {
         urgency_.on_flush();
         for (auto& [id, link] : links_)
             if (link->is_welcomed()) link->channel().flush();
-        for (const auto& channel : unflushed_sessions_) channel->flush();
-        unflushed_sessions_.clear();
+        for (const auto& channel : unflushed_inbound_) channel->flush();
+        unflushed_inbound_.clear();
     }
 
     /// Whether somebody waits for what was queued since then; see Urgency.
@@ -249,10 +165,9 @@ class PeerConnections {
 
     void send_message(ReplicaId to, const Message& message) {
         term_ = message.term;
-        if (withholds_pre_votes && asks_for_pre_vote(message)) return;
         urgency_.on_send(message);
         if (const auto* chunk = std::get_if<Install>(&message.body))
-            snapshots_sent_.note(to, *chunk, Network::now());
+            snapshots_sent_.on_chunk(to, *chunk, Network::now());
         Link* link = link_with_room(to);
         if (!link) return;
         Channel& channel = link->channel();
@@ -284,10 +199,23 @@ class PeerConnections {
     }
     void register_raft_event(const RaftEvent& event) {
         if (event.name == "commit_contradicted") on_contradiction(*event.peer);
-        if (event.peer != nobody) events_.add(event, Network::now());
+        events_.add(event, Network::now());
     }
 
  protected:
+    Endpoint<Address, Network>& endpoint() { return endpoint_; }
+    const Listener<Address, Network>& listener() const { return listener_; }
+
+    /// Sends this replica's introduction to each replica for which it has changed.
+    void tell_all() {
+        for (const auto& [id, link] : links_) link->tell();
+    }
+    void close_misfits() {
+        listener_.hang_up_on_other_clusters();
+        for (const auto& [id, link] : links_)
+            if (link->is_welcomed() && link->is_too_old()) link->channel().close();
+    }
+
     bool is_welcomed_by(ReplicaId id) const {
         auto link = links_.find(id);
         return link != links_.end() && link->second->is_welcomed();
@@ -311,8 +239,9 @@ class PeerConnections {
         removal_timer_.async_wait([this, stopped = stopped_](std::error_code cancelled) {
             if (cancelled || *stopped) return;
             bool removed = known_roster_.removed().contains(endpoint_.options.id);
-            for (const Peer& peer : peers())
-                if (known_roster_.is_removed(peer.id)) listener_.hang_up_on(peer.id);
+            for (const auto& inbound : std::vector(listener_.connections()))
+                if (inbound->from && known_roster_.is_removed(*inbound->from))
+                    listener_.hang_up_on(*inbound->from);
             for (const auto& [id, link] : std::map(links_))
                 if (removed || !is_of_interest(id)) forget(id);
         });
@@ -320,13 +249,7 @@ class PeerConnections {
 
  private:
     static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
-    static constexpr ReplicaId nobody{0};
     static constexpr std::string_view note_magic = "note ";
-
-    static bool asks_for_pre_vote(const Message& message) {
-        const auto* request = std::get_if<RequestVote>(&message.body);
-        return request && request->pre_vote;
-    }
 
     /// About the size of a message, if that is large and transitions have a get_size().
     static std::size_t bytes_of_entries(const Message& message) {
@@ -359,11 +282,11 @@ class PeerConnections {
     /// order does not matter, because the latest acknowledgement includes all earlier ones.
     /// False: the message must take the usual way.
     bool send_back(ReplicaId to, const Message& message) {
-        const Session* session = listener_.find(to);
-        if (!session || !session->said || !session->said->takes_acknowledgements) return false;
-        Channel& channel = *session->channel;
+        const Inbound* inbound = listener_.find(to);
+        if (!inbound || !inbound->said || !inbound->said->takes_acknowledgements) return false;
+        Channel& channel = *inbound->channel;
         if (channel.queued() >= Channel::part_max) return false;
-        if (channel.queued() == 0) unflushed_sessions_.push_back(session->channel);
+        if (channel.queued() == 0) unflushed_inbound_.push_back(inbound->channel);
         channel.send([&](std::string& out) { encode_message(message, out); });
         return true;
     }
@@ -373,8 +296,8 @@ class PeerConnections {
     bool take_acknowledgement(ReplicaId from, std::uint64_t process, std::string_view frame) {
         std::optional<Message> message = decode_from(from, frame);
         if (!message || !is_acknowledgement(*message)) return ++endpoint_.counters.malformed, false;
-        const Session* session = listener_.find(from);
-        if (!session || !session->said || session->said->process != process) return true;
+        const Inbound* inbound = listener_.find(from);
+        if (!inbound || !inbound->said || inbound->said->process != process) return true;
         receive(std::move(*message));
         on_news();
         return true;
@@ -387,7 +310,7 @@ class PeerConnections {
         if (link && link->address() == address) return;
         if (link) link->stop();
         link = std::make_shared<Link>(
-            endpoint_, id, address, [this, id] { return introduction_to(id); },
+            endpoint_, id, address, [this, id] { return introductions_.make_for(id); },
             [this] { on_news(); });
         link->on_frame = std::bind_front(&PeerConnections::take_acknowledgement, this, id);
         link->dial();
@@ -408,45 +331,24 @@ class PeerConnections {
 
     // ----- Introductions -------------------------------------------------------------------------
 
-    Introduction introduction_to(ReplicaId id) const {
-        Introduction said = endpoint_.introduction;
-        said.you_vote = known_roster_.votes(id);
-        said.takes_acknowledgements = true;
-        const Session* session = listener_.find(id);
-        if (session && session->said) said.answer = session->said->question;
-        said.you_acknowledged = acknowledged_by(id);
-        return said;
-    }
-
-    void tell_all() {
-        for (const auto& [id, link] : links_) link->tell();
-    }
-
-    void on_new_introduction() {
-        tell_all();
-        listener_.hang_up_on_other_clusters();
-        for (const auto& [id, link] : links_)
-            if (link->is_welcomed() && link->is_too_old()) link->channel().close();
-    }
-
     /// What a replica says when it connects, or later.
-    void hear(const Session& session) {
-        if (session.said && session.said->you_acknowledged) on_reminder(*session.said);
-        on_placement_notice(*session.from, session.said ? session.said->placement : std::nullopt);
-        auto link = links_.find(*session.from);
+    void hear(const Inbound& inbound) {
+        introductions_.take(inbound);
+        auto link = links_.find(*inbound.from);
         if (link == links_.end()) return;
-        bool knew = std::exchange(link->second->lost, has_lost_disk(*session.from));
+        const Introduction* theirs = inbound.said ? &*inbound.said : nullptr;
+        bool knew = std::exchange(link->second->lost, theirs && theirs->disk == Introduction::lost);
         if (!knew && link->second->lost)
             endpoint_.log.error(
                 "replica {} takes no part, since its disk is empty or went back in time. It no "
                 "longer has what it had acknowledged. Its log says how to replace it",
-                session.from->value);
-        knew = std::exchange(link->second->is_contradicted, is_contradicted(*session.from));
+                inbound.from->value);
+        knew = std::exchange(link->second->is_contradicted, theirs && theirs->is_contradicted);
         if (!knew && link->second->is_contradicted)
             endpoint_.log.error(
                 "replica {} takes no part, since it has commits that the cluster has lost. Keep "
                 "its directory, and read its log",
-                session.from->value);
+                inbound.from->value);
         link->second->tell();  // The answer, if it asked.
     }
 
@@ -454,25 +356,25 @@ class PeerConnections {
 
     /// A replica that has proved to be of this cluster may be a member of which this one has not
     /// heard: it adds this one, or it was added while this one was away. It must have its answers.
-    void on_admitted(const Session& session) {
-        const ReplicaId id = *session.from;
-        announced_addresses_.insert_or_assign(id, session.address);
+    void on_admitted(const Inbound& inbound) {
+        const ReplicaId id = *inbound.from;
+        announced_addresses_.insert_or_assign(id, inbound.address);
         if (known_roster_.is_stranger(id)) {
             ++endpoint_.counters.guests;
             endpoint_.log.warn(
                 "replica {} at {} is no member that this one knows of: let in as a guest", id.value,
-                session.address.text());
+                inbound.address.text());
         }
         auto link = links_.find(id);
-        link == links_.end() ? dial(id, session.address) : link->second->dial_at_once();
-        hear(session);
+        link == links_.end() ? dial(id, inbound.address) : link->second->dial_at_once();
+        hear(inbound);
         on_news();
     }
 
     typename Listener<Address, Network>::Hooks hooks() {
-        return {[this](Session& session) { on_admitted(session); },
-                [this](Session& session, std::string_view frame) {
-                    bool taken = take_message(session, frame);
+        return {[this](Inbound& inbound) { on_admitted(inbound); },
+                [this](Inbound& inbound, std::string_view frame) {
+                    bool taken = take_message(inbound, frame);
                     if (taken) on_news();
                     return taken;
                 },
@@ -495,23 +397,23 @@ class PeerConnections {
     }
 
     /// Safety: who a message is from is what its connection has proved.
-    bool take_message(Session& session, std::string_view frame) {
-        if (auto said = Introduction::parse(frame)) {
-            if (!endpoint_.refusal_of(said).empty())
+    bool take_message(Inbound& inbound, std::string_view frame) {
+        if (auto theirs = Introduction::parse(frame)) {
+            if (!endpoint_.refusal_of(theirs).empty())
                 return false;  // It dials again, and is told why.
-            session.said = std::move(said);
-            hear(session);
+            inbound.said = std::move(theirs);
+            hear(inbound);
             return true;
         }
         if (frame.starts_with(note_magic)) {
-            on_note(*session.from, frame.substr(note_magic.size()));
+            on_note(*inbound.from, frame.substr(note_magic.size()));
             return true;
         }
-        std::optional<Message> message = decode_from(*session.from, frame);
+        std::optional<Message> message = decode_from(*inbound.from, frame);
         if (!message) return ++endpoint_.counters.malformed, false;
         if (usurps(*message)) return ++endpoint_.counters.ignored, true;
         if (const auto* chunk = std::get_if<Install>(&message->body))
-            snapshots_received_.note(message->from, *chunk, Network::now());
+            snapshots_received_.on_chunk(message->from, *chunk, Network::now());
         receive(std::move(*message));
         return true;
     }
@@ -533,12 +435,13 @@ class PeerConnections {
     Endpoint<Address, Network> endpoint_;
     const Roster<Address>& known_roster_;
     const std::optional<ReplicaId>& known_leader_;
+    Introductions introductions_;
     Listener<Address, Network> listener_{endpoint_, known_roster_, hooks()};
     typename Network::Timer removal_timer_{endpoint_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::map<std::string, std::shared_ptr<Link>> join_links_;
     std::map<ReplicaId, Address> announced_addresses_;
-    std::vector<std::shared_ptr<Channel>> unflushed_sessions_;  // Filled by send_back().
+    std::vector<std::shared_ptr<Channel>> unflushed_inbound_;  // Filled by send_back().
     std::vector<Message> received_;
     Urgency<Append> urgency_;
     Term term_;  // Of what was sent last: this replica's, or one before.

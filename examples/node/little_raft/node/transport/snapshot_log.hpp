@@ -17,13 +17,18 @@ class SnapshotLog {
  public:
     SnapshotLog(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
 
+    /// The name of earlier versions.
     void note(ReplicaId other, const auto& chunk, Time now = Clock::now()) {
+        on_chunk(other, chunk, now);
+    }
+
+    void on_chunk(ReplicaId other, const auto& chunk, Time now = Clock::now()) {
         Transfer& last = last_[other];
         bool begins = chunk.offset == 0 && last.complete;
         if (begins || last.up_to != chunk.last_included.index)
             last = {chunk.last_included.index, now, false,
                     ProgressLog(fmt::format("snapshot {} replica {}", what_, other.value), 0, now)};
-        if (last.progress && !last.complete) last.progress->note(chunk.offset, now, log_);
+        if (last.progress && !last.complete) last.progress->on_progress(chunk.offset, now, log_);
         if (!chunk.done || std::exchange(last.complete, true)) return;
         std::chrono::duration<double> took = now - last.began;
         const std::uint64_t bytes = chunk.offset + little_raft::detail::size_in_chunks(chunk.data);

@@ -22,7 +22,8 @@ class TlsKeyUsage {
     void on_sent(std::size_t bytes) { sent_ += bytes + record_overhead; }
     void on_received(std::size_t bytes) { received_ += bytes + record_overhead; }
 
-    /// The update leaves with the next read or write. Precondition: no write waits to be repeated.
+    /// The update leaves with the next read or write. OpenSSL allows that only while no write waits
+    /// to be repeated.
     void update_if_due(SSL* ssl) {
         const bool asks_peer = received_ >= bytes_max_;
         if ((sent_ < bytes_max_ && !asks_peer) || SSL_version(ssl) < TLS1_3_VERSION) return;

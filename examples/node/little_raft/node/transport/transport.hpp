@@ -1,9 +1,11 @@
-// The Cluster of a Replica: the view of the cluster, and the connections that follow that view.
+// The Cluster of a Replica: the view of the cluster, the connections that follow that view, and
+// what replicas announce on them.
 #ifndef LITTLE_RAFT_NODE_TRANSPORT_HPP
 #define LITTLE_RAFT_NODE_TRANSPORT_HPP
 
 #include "cluster_view.hpp"
 #include "peer_connections.hpp"
+#include "peer_info.hpp"
 
 namespace little_raft::node {
 
@@ -12,12 +14,14 @@ namespace little_raft::node {
 template <class T, class D, class Config = Membership, class Address = node::Address,
           detail::Network Network = detail::AsioNetwork>
 class Transport : public detail::ClusterView<Address>,
-                  public detail::PeerConnections<T, D, Config, Address, Network> {
+                  public detail::PeerConnections<T, D, Config, Address, Network>,
+                  public detail::PeerInfo<Address, Network> {
     static constexpr bool members_change = std::is_same_v<Config, Membership>;
 
  public:
     using View = detail::ClusterView<Address>;
     using Connections = detail::PeerConnections<T, D, Config, Address, Network>;
+    using PeerInfo = detail::PeerInfo<Address, Network>;
 
     Transport(typename Network::Context& io, TransportOptions<Address> options)
         : Transport(io, std::move(options), io.get_executor()) {}
@@ -26,7 +30,13 @@ class Transport : public detail::ClusterView<Address>,
               typename Network::Executor executor)
         : View(options.id, {[this](ReplicaId id) { return this->is_welcomed_by(id); },
                             [this] { return this->is_refused_as_removed(); }}),
-          Connections(io, std::move(options), std::move(executor), this->roster_, this->leader_) {}
+          Connections(io, std::move(options), std::move(executor), this->roster_, this->leader_,
+                      {[this](ReplicaId to) { return this->introduction_to(to); },
+                       [this](const auto& inbound) { this->take_introduction(inbound); }}),
+          PeerInfo(this->endpoint(), this->listener(), this->roster_,
+                   {[this] { this->tell_all(); }, [this] { this->close_misfits(); }}) {}
+    /// The connections may call the PeerInfo, which is destroyed before them.
+    ~Transport() { this->stop(); }
 
     /// Says where the members are, if they never change. Otherwise the replica does that.
     void set_members(const std::vector<Member>& members) { enter({members}); }

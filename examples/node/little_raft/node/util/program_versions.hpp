@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <string>
 
+#include "little_raft.hpp"
+
 namespace little_raft::node::detail {
 
 /// The version of a machine that declares none, and of all data of little_raft 0.2.0.
@@ -39,9 +41,9 @@ struct ProgramNotice {
 };
 
 /// Why a program cannot use `data`, which is at `version`, and what the operator can do.
-/// Precondition: the program lacks that version.
 inline std::string explain_missing_version(const ProgramVersions& program, std::uint64_t version,
                                            std::string_view data) {
+    LITTLE_RAFT_ASSERT(!program.has(version), "the version is missing");
     const std::string problem =
         fmt::format("{} is at version {} of the state machine, and this program has {}", data,
                     version, program.text());

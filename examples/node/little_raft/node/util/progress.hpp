@@ -44,7 +44,7 @@ class ProgressLog {
     ProgressLog(std::string what, std::uint64_t total, Time now)
         : what_(std::move(what)), total_(total), next_line_(now + interval) {}
 
-    void note(std::uint64_t bytes, Time now, const Logger& log) {
+    void on_progress(std::uint64_t bytes, Time now, const Logger& log) {
         if (now < next_line_) return;
         next_line_ = now + interval;
         const std::string total =
@@ -65,7 +65,7 @@ template <class Host>
 OnBytes log_progress(std::string what, std::uint64_t total, Logger log) {
     return [progress = ProgressLog(std::move(what), total, Host::now()), log = std::move(log),
             bytes = std::uint64_t{0}](std::uint64_t count) mutable {
-        progress.note(bytes += count, Host::now(), log);
+        progress.on_progress(bytes += count, Host::now(), log);
     };
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "little_raft.hpp"
+
 namespace little_raft::node {
 
 namespace detail {
@@ -30,8 +32,9 @@ inline void append_utf8(std::string& text, char32_t code) {
     while (following-- > 0) text += static_cast<char>(0x80 | (code >> 6 * following & 0x3f));
 }
 
-/// The bytes of the first character; 0 if it is not valid UTF-8. Precondition: there is a byte.
+/// The bytes of the first character; 0 if it is not valid UTF-8.
 inline std::size_t first_utf8_size(std::string_view text) {
+    LITTLE_RAFT_ASSERT(!text.empty(), "there is a character");
     const auto first = static_cast<unsigned char>(text[0]);
     const auto size = static_cast<std::size_t>(std::countl_one(first));
     if (size == 0) return 1;

@@ -8,6 +8,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "little_raft.hpp"
+
 namespace little_raft::node::detail {
 
 template <class Signature>
@@ -40,8 +42,10 @@ class UniqueFunction<void(Arguments...)> {
     }
 
     explicit operator bool() const { return operations_ != nullptr; }
-    /// Precondition: it holds a function.
-    void operator()(Arguments... arguments) { operations_->call(room_, arguments...); }
+    void operator()(Arguments... arguments) {
+        LITTLE_RAFT_ASSERT(operations_, "it holds a function");
+        operations_->call(room_, arguments...);
+    }
 
  private:
     struct Operations {

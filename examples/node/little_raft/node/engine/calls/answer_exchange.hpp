@@ -8,20 +8,9 @@
 
 #include <set>
 
-#include "../state/key_table.hpp"
+#include "../peer_messages.hpp"
 
 namespace little_raft::node::detail {
-
-// These two are a format on the wire.
-struct AnswerRequest {
-    std::uint64_t number = 0;
-    std::vector<KeyUse> uses = {};
-};
-struct AnswerReply {
-    std::uint64_t number = 0;
-    std::vector<KeptAnswer> answers = {};
-    bool has_more = false;  ///< Further answers did not fit.
-};
 
 class AnswerExchange {
  public:

@@ -20,8 +20,8 @@ class ApplyCost {
     }
 
     bool is_known() const { return commands_ > 0; }
-    /// Precondition of these two: is_known().
     Duration time_for(std::uint64_t commands) const {
+        LITTLE_RAFT_ASSERT(is_known(), "a command was measured");
         return took_ * static_cast<Duration::rep>(commands) / static_cast<Duration::rep>(commands_);
     }
     std::uint64_t commands_within(Duration time) const {

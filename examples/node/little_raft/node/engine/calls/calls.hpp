@@ -1,36 +1,42 @@
-// The front of this folder: commands and reads, from the loop to the leader.
+// The front of this folder. It owns the queues in which commands, proposals, reads and watches
+// wait.
 #ifndef LITTLE_RAFT_NODE_CALLS_HPP
 #define LITTLE_RAFT_NODE_CALLS_HPP
 
-#include "../engine_context.hpp"
-#include "member_types.hpp"
+#include "../../cluster/environment.hpp"
+#include "proposal_queue.hpp"
+#include "proposer.hpp"
+#include "read_queue.hpp"
+#include "watches.hpp"
 
 namespace little_raft::node::detail {
 
 /// The bound of the inbox, and of the reads that wait. It leaves room for all that Proposer takes.
-inline std::size_t call_bytes_max(const NodeOptions& options) {
-    return std::min(options.waiting_bytes_max, SIZE_MAX - command_bytes_max) + command_bytes_max;
+inline std::size_t call_bytes_max(std::size_t waiting_bytes_max) {
+    return std::min(waiting_bytes_max, SIZE_MAX - command_bytes_max) + command_bytes_max;
 }
 
 template <Environment Env>
 class Calls {
  public:
-    /// Context and proposer outlive this.
-    Calls(const EngineContext<Env>& context, Proposer& proposer)
-        : context_(context), proposer_(proposer) {
-        proposer_.screen_commands(gate_);
-        if (has_database_) proposer_.look_up_gone_answers(answer_exchange_);
-    }
+    Calls(std::size_t waiting_bytes_max, Duration election_timeout)
+        : own_proposer_(std::in_place, waiting_bytes_max, election_timeout, Env::random_number,
+                        Env::tuning()),
+          proposer_(*own_proposer_),
+          read_bytes_max_(call_bytes_max(waiting_bytes_max)) {}
+    /// For node::Machine, whose user has the proposer.
+    explicit Calls(Proposer& proposer) : proposer_(proposer) {}
+    Calls(const Calls&) = delete;
 
-    bool is_idle() const {
-        return proposer_.is_idle() && !proposer_.has_kept_answers() && !machine_.has_reads();
-    }
-    /// While it is idle.
-    Time next_deadline() const {
-        return std::min(machine_.first_watch_deadline(), answer_exchange_.next_deadline());
-    }
-    /// Since the start.
-    std::uint64_t commands_taken() const { return commands_taken_; }
+    /// This replica's commands, until they have their answers.
+    Proposer& proposer() { return proposer_; }
+    /// On a leader: the proposals of all members, until the Replica takes them.
+    ProposalQueue& proposals() { return proposals_; }
+    const ProposalQueue& proposals() const { return proposals_; }
+    ReadQueue<Env>& reads() { return reads_; }
+    const ReadQueue<Env>& reads() const { return reads_; }
+
+    // ----- New calls -----------------------------------------------------------------------------
 
     void add_command(PendingCommand& command, std::string_view bytes, Time now) {
         ++commands_taken_;
@@ -38,10 +44,10 @@ class Calls {
     }
 
     void add_read(Call&& call, Time now) {
-        if (machine_.read_count() * call.size() > call_bytes_max(context_.options))
+        if (reads_.size() * call.size() > read_bytes_max_)
             return refuse(call, "too many reads wait");
-        if (!machine_.reads().admits(call.deadline, now)) return refuse(call, overloaded);
-        machine_.add_read(std::move(call));
+        if (!reads_.admits(call.deadline, now)) return refuse(call, overloaded);
+        reads_.add(std::move(call));
     }
 
     /// For a call that comes on top of too much work.
@@ -49,84 +55,59 @@ class Calls {
         ++refusals_;
         call.fail(NodeError::not_done, std::string("not done: ") + why);
     }
-    /// The calls that were refused for their load, since the start.
-    std::uint64_t refusals() const {
-        return refusals_ + proposer_.refusals() + machine_.refused_watches();
-    }
-    /// For how long a new command or read would wait behind others, whichever is longer.
-    Duration expected_wait() const {
-        return std::max(proposer_.expected_wait(), machine_.reads().expected_wait());
-    }
 
-    /// Sends what waits, if the leader can be reached. True: there is news for this replica.
-    bool ask_leader(Time now) {
-        if (!status_.leader) return false;
-        const ReplicaId leader = *status_.leader;
-        bool news = machine_.ask_for_reads();
-        if (leader != status_.id && !context_.view.is_connected(leader)) return news;
-        const std::pair way(status_.term, context_.counters.connects);
-        if (way.first != way_.first) proposer_.on_new_leader();
-        if (std::exchange(way_, way) != way) {
-            proposer_.propose_at_once();
-            member_types_.advance();
-        }
-        while (auto proposal = proposer_.next(now)) {
-            propose(std::move(*proposal));
-            news |= leader == status_.id;
-        }
-        return news;
+    // ----- Their ends ----------------------------------------------------------------------------
+
+    void on_apply_step(std::uint64_t commands, Duration took) {
+        proposer_.on_apply_step(commands, took);
+        reads_.on_apply_step(took);
     }
 
-    /// Precondition: a leader is known.
-    void propose(Proposal proposal) {
-        if (status_.leader == status_.id) return take_proposal(status_.id, std::move(proposal));
-        context_.send(*status_.leader, std::move(proposal));
+    /// Called while the state may be read, like the next.
+    void serve_reads() {
+        reads_.serve([this](Call watch) {
+            if (watches_.is_full()) return refuse(watch, "too many watches wait");
+            watches_.add(std::move(watch));
+        });
     }
-
-    void on_member_message(ReplicaId from, PeerMessage& message) {
-        if (auto* proposal = std::get_if<Proposal>(&message))
-            take_proposal(from, std::move(*proposal));
-        if (const auto* request = std::get_if<AnswerRequest>(&message))
-            context_.send(from, answer_exchange_.reply_to(*request));
-        if (auto* reply = std::get_if<AnswerReply>(&message))
-            answer_exchange_.on(from, std::move(*reply));
-    }
-    void on(ReplicaId from, ShapeNotice notice) { member_types_.on(from, std::move(notice)); }
-
-    /// Called now and then, and after each change of the ClusterState.
-    void follow_members() { member_types_.advance(); }
-
-    /// Called after each poll.
-    void look_up_answers(Time now) {
-        if (has_database_ &&
-            answer_exchange_.advance(now, context_.view, context_.counters.connects))
-            proposer_.on_answers_looked_up();
+    /// Serves reads and watches after a poll. Returns when it wants to be called again.
+    Time serve(Index applied) {
+        serve_reads();
+        const Time for_watches = watches_.advance(applied);
+        return reads_.has_ready() ? Time{} : for_watches;
     }
 
     /// Ends the calls whose deadline is `now` or earlier.
     void expire(Time now, const std::string& why) {
         proposer_.expire(now, why);
-        machine_.expire_reads(now, why);
-        machine_.expire_watches(now, now == never ? why : "the condition has not held in time");
+        reads_.expire(now, why);
+        expire_watches(now, now == never ? why : "the condition has not held in time");
+    }
+    void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
+
+    // ----- The load ------------------------------------------------------------------------------
+
+    /// Watches do not count.
+    bool is_idle() const {
+        return proposer_.is_idle() && !proposer_.has_kept_answers() && reads_.size() == 0;
+    }
+    Time first_watch_deadline() const { return watches_.first_deadline(); }
+    /// Since the start, like the next.
+    std::uint64_t commands_taken() const { return commands_taken_; }
+    /// The calls that were refused for their load.
+    std::uint64_t refusals() const { return refusals_ + proposer_.refusals(); }
+    /// For how long a new command or read would wait behind others, whichever is longer.
+    Duration expected_wait() const {
+        return std::max(proposer_.expected_wait(), reads_.expected_wait());
     }
 
  private:
-    /// The entry of a verify() must not take the place of its sender's batches.
-    void take_proposal(ReplicaId from, Proposal proposal) {
-        const bool verifies = proposal.holds<VerifyState>();
-        machine_.propose(verifies ? ReplicaId{} : from, std::move(proposal));
-    }
-
-    const EngineContext<Env>& context_;
-    const Status& status_ = context_.status;
-    BasicMachine<Env>& machine_ = context_.machine;
+    std::optional<Proposer> own_proposer_;
     Proposer& proposer_;
-    const bool has_database_ = machine_.state().service().database.has_value();
-    AnswerExchange answer_exchange_{machine_.state().runner().keys, status_.id,
-                                    context_.options.election_timeout, context_.send};
-    CommandGate gate_{machine_.state().runner().keys};
-    MemberTypes<Env> member_types_{context_, gate_};
-    std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
+    ProposalQueue proposals_;
+    ReadQueue<Env> reads_;
+    Watches<Env> watches_;
+    std::size_t read_bytes_max_ = SIZE_MAX;
     std::uint64_t commands_taken_ = 0, refusals_ = 0;
 };
 

@@ -10,6 +10,7 @@
 #define LITTLE_RAFT_NODE_MEMBER_TYPES_HPP
 
 #include "../engine_context.hpp"
+#include "command_gate.hpp"
 
 namespace little_raft::node::detail {
 
@@ -37,7 +38,7 @@ class MemberTypes {
         if (std::exchange(connects_, context_.counters.connects) != connects_) told_.clear();
         const auto has_left = [this](const auto& announcement) {
             const ReplicaId id = announcement.first;
-            return !context_.view.members().contains(id) && context_.machine.was_member(id);
+            return !context_.view.members().contains(id) && cluster_.ids.contains(id);
         };
         if (std::erase_if(announced_, has_left) > 0) tell_guard();
         Others others;
@@ -67,17 +68,18 @@ class MemberTypes {
         friend bool operator==(const Others&, const Others&) = default;
     };
 
-    /// Precondition: the member is connected.
     void ask(ReplicaId id) {
+        LITTLE_RAFT_ASSERT(context_.view.is_connected(id), "the question can arrive");
         const auto found = announced_.find(id);
-        Announcement* said = found == announced_.end() ? nullptr : &found->second;
-        const bool is_overdue = said && said->answer_due != never && Env::now() > said->answer_due;
-        if (is_overdue) said->is_in_doubt = true;
+        Announcement* known = found == announced_.end() ? nullptr : &found->second;
+        const bool is_overdue =
+            known && known->answer_due != never && Env::now() > known->answer_due;
+        if (is_overdue) known->is_in_doubt = true;
         if (!told_.insert(id).second && !is_overdue) return;
         context_.send(id, ShapeNotice{service_.shape, true});
         // A connect to any member repeats the question, and must not postpone the answer.
-        if (said && (said->answer_due == never || is_overdue))
-            said->answer_due = Env::now() + 2 * context_.options.election_timeout;
+        if (known && (known->answer_due == never || is_overdue))
+            known->answer_due = Env::now() + 2 * context_.options.election_timeout;
     }
 
     void tell_guard() {
@@ -88,18 +90,18 @@ class MemberTypes {
 
     /// Null if it is unknown.
     const std::string* shape_of(ReplicaId id) const {
-        const auto said = announced_.find(id);
+        const auto known = announced_.find(id);
         const auto record = cluster_.programs.find(id);
-        const bool has_said = said != announced_.end();
-        if (has_said && said->second.connects == connects_ && context_.view.is_connected(id))
-            return &said->second.shape;
+        const bool has_announced = known != announced_.end();
+        if (has_announced && known->second.connects == connects_ && context_.view.is_connected(id))
+            return &known->second.shape;
         if (record != cluster_.programs.end()) return &record->second.shape;
-        return has_said ? &said->second.shape : nullptr;
+        return has_announced ? &known->second.shape : nullptr;
     }
 
     bool has_answered(ReplicaId id) const {
-        const auto said = announced_.find(id);
-        return said != announced_.end() && !said->second.is_in_doubt;
+        const auto known = announced_.find(id);
+        return known != announced_.end() && !known->second.is_in_doubt;
     }
 
     void add_member(Others& others, ReplicaId id) const {
@@ -140,7 +142,7 @@ class MemberTypes {
             add(parse_shape(others_.in_force), {}, false);
         gate_.set_programs(std::move(programs));
         hold_timers(why_timers_wait(shapes));
-        context_.machine.state().runner().shared_answers.set_members(std::move(shapes));
+        context_.keeper.state().runner().shared_answers.set_members(std::move(shapes));
     }
 
     /// Empty: timers may fire.
@@ -172,9 +174,9 @@ class MemberTypes {
 
     const EngineContext<Env>& context_;
     CommandGate& gate_;
-    const ClusterState& cluster_ = context_.machine.state().cluster;
-    const Service& service_ = context_.machine.state().service();
-    TypeGuard& guard_ = context_.machine.state().runner().types;
+    const ClusterState& cluster_ = context_.keeper.state().cluster;
+    const Service& service_ = context_.keeper.state().service();
+    TypeGuard& guard_ = context_.keeper.state().runner().types;
     const std::string previous_shape_ = find_previous_shape();
 
     std::map<ReplicaId, Announcement> announced_;

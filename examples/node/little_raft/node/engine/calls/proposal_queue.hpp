@@ -19,6 +19,13 @@ class ProposalQueue {
         queue.push_back(std::move(proposal));
     }
 
+    /// For the entry with which a cluster begins. False: it was added for this leader already.
+    bool add_beginning(Proposal proposal) {
+        if (std::exchange(has_beginning_, true)) return false;
+        add({}, std::move(proposal));
+        return true;
+    }
+
     /// A slow commit needs no second copy in the log.
     std::vector<Proposal> take() {
         std::vector<Proposal> all;
@@ -41,7 +48,10 @@ class ProposalQueue {
     const std::vector<Proposal::Id>& in_log() const { return in_log_; }
 
     /// The log may have lost what it was given in an earlier term.
-    void on_leader_change() { in_log_.clear(); }
+    void on_leader_change() {
+        in_log_.clear();
+        has_beginning_ = false;
+    }
 
  private:
     static bool precedes(const Proposal& earlier, const Proposal& later) {
@@ -53,6 +63,7 @@ class ProposalQueue {
 
     std::map<ReplicaId, std::vector<Proposal>> waiting_;
     std::vector<Proposal::Id> in_log_;  // Taken, and not yet applied.
+    bool has_beginning_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -128,10 +128,13 @@ class WaitingCommands {
         groups_.back().add(std::move(command), small_command);
     }
 
-    /// Precondition of these two: !empty().
-    bool first_has_conditions() const { return groups_.front().has_conditions; }
+    bool first_has_conditions() const {
+        LITTLE_RAFT_ASSERT(!empty(), "a command waits");
+        return groups_.front().has_conditions;
+    }
     /// Takes at least one command, and otherwise no more than `work_max`.
     CommandGroup take_first(std::uint64_t work_max) {
+        LITTLE_RAFT_ASSERT(!empty(), "a command waits");
         CommandGroup& first = groups_.front();
         CommandGroup group =
             first.work() > work_max ? first.split(work_max) : std::exchange(first, {});

@@ -17,13 +17,13 @@ class Checks {
            std::function<void(Proposal)> propose)
         : view_(context.view),
           counters_(context.counters),
-          state_(context.machine.state()),
+          state_(context.keeper.state()),
           divergences_(context.status.id, context.log),
           file_(directory, divergences_, context.log),
           gaps_(context.status.id, state_.service(), state_.runner().shared_answers, context.log),
           answers_(state_.runner().history, state_.runner().shared_answers, state_.service(),
                    context.status, divergences_, context.send),
-          verifications_(context.machine, context.status, divergences_,
+          verifications_(context.keeper, context.status, divergences_,
                          2 * context.options.election_timeout,
                          {std::move(propose), context.send, context.send}) {}
 

@@ -4,8 +4,8 @@
 
 #include "../../util/comparison_gap.hpp"
 #include "../../util/logger.hpp"
+#include "../peer_messages.hpp"
 #include "../state/shared_answers.hpp"
-#include "peer_reports.hpp"
 
 namespace little_raft::node::detail {
 

@@ -9,8 +9,8 @@
 
 #include <map>
 
+#include "../peer_messages.hpp"
 #include "../state/command_runner.hpp"
-#include "peer_reports.hpp"
 
 namespace little_raft::node::detail {
 

@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_VERIFICATIONS_HPP
 #define LITTLE_RAFT_NODE_VERIFICATIONS_HPP
 
-#include "../machine.hpp"
+#include "../state_keeper.hpp"
 #include "divergence.hpp"
 
 namespace little_raft::node::detail {
@@ -18,16 +18,16 @@ class Verifications {
         std::function<void(ReplicaId, const MissedEntries&)> send_missed;
     };
 
-    /// Machine, status and divergences outlive this. A proposal is repeated after `timeout`.
-    Verifications(BasicMachine<Env>& machine, const Status& status, Divergences& divergences,
+    /// Keeper, status and divergences outlive this. A proposal is repeated after `timeout`.
+    Verifications(StateKeeper<Env>& keeper, const Status& status, Divergences& divergences,
                   Duration timeout, Ways ways)
-        : machine_(machine),
+        : keeper_(keeper),
           status_(status),
           divergences_(divergences),
           timeout_(timeout),
           ways_(std::move(ways)) {
-        machine_.digests().begin_after(status_.term, status_.last_log_index);
-        machine_.on_verify_entry = [this](std::uint64_t nonce, Index index) {
+        keeper_.digests().begin_after(status_.term, status_.last_log_index);
+        keeper_.on_verify_entry = [this](std::uint64_t nonce, Index index) {
             if (asked_ && asked_->nonce == nonce && asked_->result.index == Index{})
                 asked_->result.index = index;
         };
@@ -56,7 +56,7 @@ class Verifications {
                                                       : own.why_not;
         const bool is_compared = is_alike && theirs.digest && own.digest;
         const bool is_same = is_compared && theirs.digest->value == own.digest->value;
-        if (is_compared) note(from, own, is_same);
+        if (is_compared) record_result(from, own, is_same);
         if (!asked_ || asked_->result.index != theirs.index || !asked_->heard.insert(from).second)
             return;
         if (is_compared)
@@ -65,7 +65,7 @@ class Verifications {
             asked_->result.not_compared.push_back({from, obstacle});
     }
 
-    void on(const MissedEntries& missed) { machine_.digests().pass_over(missed.last); }
+    void on(const MissedEntries& missed) { keeper_.digests().pass_over(missed.last); }
 
     /// Called now and then.
     void advance(Time now, const auto& view) {
@@ -109,23 +109,23 @@ class Verifications {
     }
 
     StateReport own_report(Index index) const {
-        auto [digest, why_not] = machine_.digests().result_at(index);
+        auto [digest, why_not] = keeper_.digests().result_at(index);
         return {service_.program, index, digest, std::move(why_not), false, service_.state_type};
     }
 
     /// Each copy of the entry stops all replicas for a while, so a replica with a backlog sends
     /// none.
     void maybe_propose(Time now) {
-        const bool is_level = machine_.is_at_rest() && status_.last_applied == status_.commit_index;
+        const bool is_level = keeper_.is_at_rest() && status_.last_applied == status_.commit_index;
         const bool is_first = asked_->propose_at == Time{};
-        if (!status_.leader || machine_.cluster_version() < version_of_services ||
+        if (!status_.leader || keeper_.state().cluster.version < version_of_services ||
             now < asked_->propose_at || (!is_first && !is_level))
             return;
         asked_->propose_at = now + timeout_;
         ways_.propose({.sequence = asked_->nonce, .command = VerifyState{}});
     }
 
-    void note(ReplicaId other, const StateReport& own, bool is_same) {
+    void record_result(ReplicaId other, const StateReport& own, bool is_same) {
         Index& agreed = agreed_at_[other];
         if (own.index < agreed) return;
         if (!is_same) {
@@ -157,8 +157,8 @@ class Verifications {
         asked_.reset();
     }
 
-    BasicMachine<Env>& machine_;
-    const Service& service_ = machine_.state().service();
+    StateKeeper<Env>& keeper_;
+    const Service& service_ = keeper_.state().service();
     const Status& status_;
     Divergences& divergences_;
     Duration timeout_;

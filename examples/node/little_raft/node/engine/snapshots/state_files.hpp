@@ -72,8 +72,8 @@ class StateFiles {
     /// Whether the database that was found must not be read or saved yet.
     bool is_in_doubt() const { return database_ && (may_be_foreign() || has_unchecked_commands()); }
 
-    /// Precondition: no entry is applied in part.
     Save begin_save(Target target) {
+        LITTLE_RAFT_ASSERT(!state_.is_inside_entry(), "a state is saved between two entries");
         if (may_be_foreign()) throw std::runtime_error("the cluster's identity is not known yet");
         if (has_unchecked_commands())
             throw std::runtime_error("the database has commands that the log has yet to reach");
@@ -297,7 +297,7 @@ class StateFiles {
                entry <= snapshot->head().last_included.index;
     }
 
-    /// Precondition: the database holds no command.
+    /// For a database that holds no command.
     void discard_database() {
         log_.warn(
             "the database in {}/state is replaced by an empty database: it holds no command, and "

@@ -26,9 +26,10 @@ class StateJobs {
     std::uint64_t load_size() const { return load_size_; }
 
     /// `end(draft)` gets the finished draft, in the thread. `earlier` is a job that uses the same
-    /// file, if there is one. Precondition: it is not busy, and no entry is applied in part.
+    /// file, if there is one.
     std::unique_ptr<Job> save(typename Files::Target target, std::shared_ptr<Draft> draft,
                               std::function<void(Draft&)> end, std::unique_ptr<Job> earlier = {}) {
+        LITTLE_RAFT_ASSERT(!is_busy_, "one job has the machine at a time");
         typename Files::Save save = files_.begin_save(target);
         const auto is_released = std::make_shared<std::atomic<bool>>(!save.needs_machine);
         const auto release = [this, is_released] {
@@ -55,8 +56,9 @@ class StateJobs {
         return job;
     }
 
-    /// For other work that has the machine to its end. Preconditions as for save().
+    /// For other work that has the machine to its end.
     std::unique_ptr<Job> borrow_machine(std::function<void()> work) {
+        LITTLE_RAFT_ASSERT(!is_busy_, "one job has the machine at a time");
         const auto is_released = std::make_shared<std::atomic<bool>>(false);
         auto job = std::make_unique<Job>(
             "reads the state", 0, [work = std::move(work)](JobProgress&) { work(); },
@@ -67,9 +69,9 @@ class StateJobs {
     }
 
     /// Loads the node's own part, and calls `on_own_part` before the thread loads the rest.
-    /// Precondition: it is not busy.
     void load(const typename Files::OpenSnapshot& snapshot, std::string_view front,
               const auto& on_own_part) {
+        LITTLE_RAFT_ASSERT(!is_busy_, "one job has the machine at a time");
         load_ = files_.begin_load(snapshot, front);
         load_size_ = snapshot->size();
         is_busy_ = true;

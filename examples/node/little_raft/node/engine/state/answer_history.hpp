@@ -28,7 +28,7 @@ class AnswerHistory {
     Index begin() const { return marks_.empty() ? Index{} : marks_.front().index; }
     Index end() const { return marks_.empty() ? Index{} : marks_.back().index; }
 
-    /// Of the entries after `after`, up to `last`. Precondition: `last` was applied.
+    /// Of the entries after `after`, up to `last`. Only for entries that were applied.
     std::optional<std::uint64_t> digest_of(Index after, Index last) const {
         if (marks_.empty() || after < begin() || last <= after) return std::nullopt;
         return sum_at(last) - sum_at(after);

@@ -79,8 +79,8 @@ class CommandRunner {
         if (is_value && answer.signature == 0 && types.own().answer_id != 0)
             answer.signature = AnswerSignature::of(answer.bytes, types.own().answer);
     }
-    /// Precondition: the answer has a signature.
     bool can_read(const Answer& answer) const {
+        LITTLE_RAFT_ASSERT(answer.signature != 0, "an answer without a signature needs no check");
         return types.own().answer_id == 0 ||
                answer.signature == AnswerSignature::of(answer.bytes, types.own().answer);
     }
@@ -246,7 +246,7 @@ class CommandRunner {
         if (is_skipped) skipped_timers_.insert(*due);
         if (skipped_timers_.contains(*due)) return {};
         Answer answer = call_timer(context);
-        note(answer);
+        add_to_history(answer);
         return answer;
     }
 
@@ -270,7 +270,7 @@ class CommandRunner {
         Answer answer = service_.apply_in_context
                             ? service_.apply_in_context(bytes, context_of(offset))
                             : service_.apply(bytes);
-        note(answer);
+        add_to_history(answer);
         return answer;
     }
 
@@ -281,7 +281,7 @@ class CommandRunner {
     }
 
     /// The text of an exception may differ, so it counts only that there was one.
-    void note(const Answer& answer) {
+    void add_to_history(const Answer& answer) {
         digest_.add_number(answer.threw ? UINT64_MAX : answer.digest);
         if (!shared_answers.empty()) shared_answers.add(answer);
     }

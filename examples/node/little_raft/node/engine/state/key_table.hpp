@@ -70,8 +70,9 @@ class KeyTable {
         const auto place = place_of(use);
         return place && is_missing(*place);
     }
-    /// The first answer, or else a gone answer with its KeyUse. Precondition: the key is not new.
+    /// The first answer, or else a gone answer with its KeyUse.
     Answer answer_to_retry(std::string_view key) const {
+        LITTLE_RAFT_ASSERT(places_.contains(key), "a retry has a key that is in use");
         const Entry& entry = at(places_.at(key));
         if (!entry.answer.is_gone) return entry.answer;
         return {.bytes = to_bytes(KeyUse{entry.added, entry.key}), .is_gone = true};
@@ -103,8 +104,8 @@ class KeyTable {
         return true;
     }
 
-    /// Precondition: the key is new, and there is room.
     void add(std::string key, Answer answer) {
+        LITTLE_RAFT_ASSERT(!places_.contains(key), "a key is added once");
         KeyUse use{stored_.clock, std::move(key)};
         const auto early = early_answers_.extract(use);
         if (answer.is_gone && early) answer = std::move(early.mapped());

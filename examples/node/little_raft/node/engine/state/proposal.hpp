@@ -74,8 +74,8 @@ struct BatchItem {
         if (has_conditions) out.number(conditions_mark);
         out.bytes(bytes);
     }
-    /// Precondition: `commands` is not empty.
     static BatchItem take_first(std::string_view& commands) {
+        LITTLE_RAFT_ASSERT(!commands.empty(), "a command is left");
         const bool is_marked = commands.front() == conditions_mark;
         if (is_marked) commands.remove_prefix(1);
         Reader in(commands);

@@ -110,7 +110,7 @@ class ReplicatedState {
     }
 
     /// Called with each membership that is applied.
-    void note_members(const Membership& membership) {
+    void add_member_ids(const Membership& membership) {
         std::set<ReplicaId> ids;
         for (const auto* half : {&membership.members, &membership.outgoing})
             for (const Member& member : *half) ids.insert(member.id);
@@ -120,7 +120,7 @@ class ReplicatedState {
         cluster.ids.merge(ids);
     }
 
-    /// All but the user's state. Precondition of these two: no entry is applied in part.
+    /// All but the user's state.
     std::string save_own() const { return save_with(cluster); }
     /// A backup names the lowest cluster version that it needs, so that an earlier release can
     /// restore it.
@@ -166,6 +166,7 @@ class ReplicatedState {
     }
 
     std::string save_with(const ClusterState& saved) const {
+        LITTLE_RAFT_ASSERT(!is_inside_entry(), "a state is saved between two entries");
         std::string own = to_bytes(saved);
         runner_.keys.save(own);
         sessions_.save(own, [this](Answer& answer) { runner_.sign(answer); });

@@ -29,8 +29,8 @@ class StoredTypes {
         log_ = {options.on_event};
         has_database_ = Disk::exists(storage.directory() + "/state");
         bool has_commands = false;
-        auto note = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
-        last_index_ = storage.follow_found_log(note).last.index;
+        auto look_at = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
+        last_index_ = storage.follow_found_log(look_at).last.index;
         snapshot_index_ = storage.found_snapshot_index();
         if (options.accept_changed_types) {
             contents_.accepted_up_to = std::max(last_index_, snapshot_index_);

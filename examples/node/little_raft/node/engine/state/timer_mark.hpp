@@ -31,8 +31,9 @@ class TimerMark {
         file_->sync();
         File(directory_of<Disk>(path_), O_RDONLY | O_DIRECTORY).sync();
     }
-    /// It is durable on return. Precondition: set_covered() was called before.
+    /// It is durable on return.
     void set_in_doubt() {
+        LITTLE_RAFT_ASSERT(file_, "set_covered() has made the file");
         write("n");
         file_->sync();
     }

@@ -5,6 +5,7 @@
 #ifndef LITTLE_RAFT_NODE_REGISTRAR_HPP
 #define LITTLE_RAFT_NODE_REGISTRAR_HPP
 
+#include "../calls/proposal_queue.hpp"
 #include "../engine_context.hpp"
 
 namespace little_raft::node::detail {
@@ -12,9 +13,9 @@ namespace little_raft::node::detail {
 template <Environment Env>
 class Registrar {
  public:
-    /// The context outlives this.
-    Registrar(const EngineContext<Env>& context, MemberProgram own)
-        : context_(context), own_(std::move(own)) {}
+    /// Context and proposals outlive this.
+    Registrar(const EngineContext<Env>& context, ProposalQueue& proposals, MemberProgram own)
+        : context_(context), proposals_(proposals), own_(std::move(own)) {}
 
     void on(ReplicaId from, MemberProgram program) {
         if (leads()) unrecorded_[from] = std::move(program);
@@ -32,7 +33,7 @@ class Registrar {
         });
         if (unrecorded_.empty()) return false;
         // ProposalQueue drops the proposal while the last one is in the log and not yet applied.
-        context_.machine.propose({}, {.command = RecordPrograms{unrecorded_}});
+        proposals_.add({}, {.command = RecordPrograms{unrecorded_}});
         return true;
     }
 
@@ -53,8 +54,9 @@ class Registrar {
     }
 
     const EngineContext<Env>& context_;
+    ProposalQueue& proposals_;
     const Status& status_ = context_.status;
-    const ClusterState& cluster_ = context_.machine.state().cluster;
+    const ClusterState& cluster_ = context_.keeper.state().cluster;
     MemberProgram own_;
     ProgramRegister unrecorded_;  // On a leader.
     Term told_in_;

@@ -14,19 +14,20 @@
 
 namespace little_raft::node::detail {
 
-template <Environment Env, class Connections>
+template <Environment Env, class PeerInfo>
 class Upgrades {
     using Holds = VersionSurvey::Holds;
 
  public:
-    using Storage = typename BasicMachine<Env>::Storage;
+    using Storage = typename StateKeeper<Env>::Storage;
     using Publish = std::function<void(std::uint64_t in_force, std::vector<NodeMemberVersion>)>;
 
-    /// Context, connections and storage outlive this. `publish` is called with each change.
-    Upgrades(const EngineContext<Env>& context, Connections& connections, const Storage& storage,
-             Publish publish)
+    /// All that it refers to outlives this. `publish` is called with each change.
+    Upgrades(const EngineContext<Env>& context, ProposalQueue& proposals, PeerInfo& peers,
+             const Storage& storage, Publish publish)
         : context_(context),
-          connections_(connections),
+          proposals_(proposals),
+          peers_(peers),
           storage_(storage),
           publish_(std::move(publish)) {}
 
@@ -51,9 +52,9 @@ class Upgrades {
     /// news for the replica.
     bool advance(Time now) {
         if (own_ != ProgramVersions{})
-            connections_.announce_program(
+            peers_.announce_program(
                 {own_, storage_.identity().empty() ? 0 : storage_.node_version()});
-        const VersionSurvey survey(cluster_, context_.view, connections_);
+        const VersionSurvey survey(cluster_, context_.view, peers_);
         if (survey != published_) publish(survey);
         if (!admits_calls_) admits_calls_ = has_waited_for_upgrades(survey, now);
         if (const std::uint64_t version = releases_.advance(survey)) ask_leader(version, now);
@@ -105,20 +106,21 @@ class Upgrades {
         if (!leads() || cluster_.version < version_of_programs || cluster_.identity.empty() ||
             survey.agreed(holds) < next)
             return false;
-        context_.machine.propose({}, {.sequence = next, .command = RaiseNodeVersion{next}});
+        proposals_.add({}, {.sequence = next, .command = RaiseNodeVersion{next}});
         return true;
     }
 
     const EngineContext<Env>& context_;
-    Connections& connections_;
+    ProposalQueue& proposals_;
+    PeerInfo& peers_;
     const Storage& storage_;
     Publish publish_;
     const Status& status_ = context_.status;
-    const ClusterState& cluster_ = context_.machine.state().cluster;
-    const Service& service_ = context_.machine.state().service();
+    const ClusterState& cluster_ = context_.keeper.state().cluster;
+    const Service& service_ = context_.keeper.state().service();
     const ProgramVersions own_ = service_.versions(context_.options.hold_version.value_or(0));
 
-    Registrar<Env> registrar_{context_, {own_, service_.shape}};
+    Registrar<Env> registrar_{context_, proposals_, {own_, service_.shape}};
     VersionReleases<Env> releases_{context_};
     std::uint64_t released_ = 0;  // What a leader was asked for since the last advance().
     Time ask_at_ = {};

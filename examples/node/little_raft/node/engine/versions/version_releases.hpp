@@ -52,7 +52,7 @@ class VersionReleases {
 
     /// A member that is not connected may be about to start, so the call waits for that member.
     std::uint64_t advance(Release& release, const VersionSurvey& survey) const {
-        const std::uint64_t in_force = context_.machine.state().cluster.node_version;
+        const std::uint64_t in_force = context_.keeper.state().cluster.node_version;
         release.obstacles = survey.describe_obstacles(released);
         if (release.version == 0 && survey.agreed(released) > in_force)
             release.version = survey.agreed(released);

@@ -12,15 +12,15 @@ class VersionSurvey {
     enum class Holds { count, are_released };
 
     /// A connected member counts with what its process says, and any other with its record.
-    VersionSurvey(const ClusterState& cluster, const auto& view, const auto& connections)
+    VersionSurvey(const ClusterState& cluster, const auto& view, const auto& peers)
         : in_force_(cluster.node_version) {
         members_.reserve(view.members().size());
         for (const auto& [id, address] : view.members()) {
             Program& member = members_.emplace_back(Program{id});
-            if (const Introduction* said = connections.introduction_of(id)) {
+            if (const Introduction* theirs = peers.introduction_of(id)) {
                 member.is_connected = true;
-                member.knows_versions = said->version_max >= version_of_programs;
-                member.versions = said->program_or_default().program;
+                member.knows_versions = theirs->version_max >= version_of_programs;
+                member.versions = theirs->program_or_default().program;
             } else if (const auto record = cluster.programs.find(id);
                        record != cluster.programs.end()) {
                 member.versions = record->second.versions;
@@ -85,8 +85,8 @@ class VersionSurvey {
         friend bool operator==(const Program&, const Program&) = default;
     };
 
-    /// Precondition: the member is connected.
     std::uint64_t limit_of(const Program& member, Holds holds) const {
+        LITTLE_RAFT_ASSERT(member.is_connected, "the member has announced its versions");
         if (!member.knows_versions) return in_force_;
         return std::max(in_force_,
                         holds == Holds::count ? member.versions->limit() : member.versions->max);

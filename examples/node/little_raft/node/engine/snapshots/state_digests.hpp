@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "../snapshots/state_jobs.hpp"
+#include "state_jobs.hpp"
 
 namespace little_raft::node::detail {
 
@@ -63,8 +63,8 @@ class StateDigests {
         job_.reset();
     }
 
-    /// Precondition: the entry was applied, or passed over.
     Result result_at(Index index) const {
+        LITTLE_RAFT_ASSERT(wanted_ != index, "the entry was applied, or passed over");
         const auto found = results_.find(index);
         if (found != results_.end()) return found->second;
         return {{}, "it has restarted, was not connected, or got that entry within a snapshot"};

@@ -1,6 +1,6 @@
 // What a backup contains, when it begins to write, what it leaves beside its file, and how its call
 // ends at each step.
-#include "little_raft/node/engine/snapshots/backups.hpp"
+#include "little_raft/node/engine/backups.hpp"
 
 #include "tests/node/fixtures/state_with_files.hpp"
 
@@ -27,7 +27,7 @@ struct BackupSite {
     }
     /// As a leader does when a majority has answered.
     void confirm_reads() {
-        REQUIRE(replica.machine.ask_for_reads());
+        REQUIRE(replica.calls.reads().maybe_begin_round());
         REQUIRE(replica.machine.get_pending_reads().size() == 1);
         replica.machine.apply_read({});
     }
@@ -39,8 +39,8 @@ struct BackupSite {
         for (const Time end = process.now() + time; process.now() < end;) {
             replica.run_for(100ms);
             backups.advance(process.now());
-            replica.machine.serve_at_rest(replica.status.last_applied);
-            replica.machine.expire_reads(process.now(), "the time is over");
+            replica.serve();
+            replica.calls.reads().expire(process.now(), "the time is over");
         }
     }
     bool has_file() const { return SimulatedDisk::exists("/backups/file"); }
@@ -63,7 +63,8 @@ struct BackupSite {
     DrivenMachine replica{process, "/data", std::bind_front(&BackupSite::add_hook, this)};
     Time deadline;
     Ending first, second;
-    BasicBackups<SimulatedEnvironment> backups{replica.machine, replica.status, "/data",
+    BasicBackups<SimulatedEnvironment> backups{replica.keeper,          replica.calls.reads(),
+                                               replica.status,          "/data",
                                                shape_with<WideValue>(), replica.log.logger()};
 };
 
@@ -86,7 +87,7 @@ TEST_CASE("backup_has_what_was_committed_before_it_began") {
                                                                 SnapshotCheck::with_checkpoint, {});
     CHECK((backup->head().last_included.index == site.replica.status.last_applied));
     DrivenMachine restored(site.process, "/restored");
-    restored.machine.load_backup(backup);
+    restored.keeper.load(backup);
     CHECK(restored.text == "old and new");
 }
 
@@ -145,7 +146,7 @@ TEST_CASE("backup_names_what_is_applied_and_the_types_of_its_program") {
     CHECK_NOTHROW(Types::check_backup("/backups/file", shape_with<WideValue>()));
     CHECK_THROWS(Types::check_backup("/backups/file", shape_with<std::string>()));
     DrivenMachine restored(site.process, "/restored");
-    restored.machine.load_backup(site.open());
+    restored.keeper.load(site.open());
     CHECK(restored.machine.cluster_version() == first_cluster_version);
 }
 
@@ -187,7 +188,7 @@ TEST_CASE("backup_is_not_disturbed_by_a_second_call_while_it_reads") {
     site.write();
     CHECK(site.first.is_open());
     CHECK(site.work().empty());
-    site.replica.machine.expire_reads(site.process.now(), "no leader");
+    site.replica.calls.reads().expire(site.process.now(), "no leader");
     CHECK(site.first.is("not_done", "no leader"));
     CHECK(site.backups.is_idle());
 }
@@ -196,7 +197,7 @@ TEST_CASE("backup_waits_for_the_state_until_its_deadline") {
     for (const bool is_in_time : {false, true}) {
         BackupSite site;
         site.ask_and_confirm(site.first);
-        const auto other_job = site.replica.machine.jobs().borrow_machine([] {});
+        const auto other_job = site.replica.keeper.jobs().borrow_machine([] {});
         site.backups.advance(site.deadline - 2ms);
         CHECK(site.first.is_open());
         CHECK(site.work().empty());

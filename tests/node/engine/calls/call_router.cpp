@@ -1,6 +1,6 @@
 // The way of commands and reads to the leader: when they are sent and sent again, and which reads
 // are refused for their load.
-#include "little_raft/node/engine/calls/calls.hpp"
+#include "little_raft/node/engine/calls/call_router.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 
@@ -33,17 +33,17 @@ struct Calling {
         Call call = ending.call(Call::read_local, now + timeout);
         call.condition = std::make_unique<std::function<bool()>>([] { return false; });
         calls.add_read(std::move(call), now);
-        replica.machine.serve_at_rest(status.last_applied);
+        replica.serve();
         return ending;
     }
 
     /// Returns those to whom it has sent a proposal.
     std::string ask_leader() {
         receivers.clear();
-        has_news = calls.ask_leader(now);
+        has_news = router.ask_leader(now);
         return receivers;
     }
-    void note_sent(ReplicaId to, const PeerMessage& message) {
+    void record_sent(ReplicaId to, const PeerMessage& message) {
         if (std::holds_alternative<Proposal>(message)) receivers += std::to_string(to.value);
         sent.emplace_back(to, message);
     }
@@ -55,7 +55,9 @@ struct Calling {
         for (const Ending& first = submit(); first.is_open(); apply_sent())
             REQUIRE(ask_leader() == "2");
     }
-    void hear(std::uint64_t from, PeerMessage message) { calls.on_member_message({from}, message); }
+    void hear(std::uint64_t from, PeerMessage message) {
+        router.on_member_message({from}, message);
+    }
 
     SimulatedProcess process;
     DrivenMachine replica;
@@ -72,10 +74,11 @@ struct Calling {
                                                 status,
                                                 view,
                                                 counters,
-                                                replica.machine,
+                                                replica.keeper,
                                                 {},
-                                                std::bind_front(&Calling::note_sent, this)};
-    Calls<SimulatedEnvironment> calls{context, replica.proposer};
+                                                std::bind_front(&Calling::record_sent, this)};
+    Calls<SimulatedEnvironment>& calls = replica.calls;
+    CallRouter<SimulatedEnvironment> router{context, calls};
 };
 
 void add_empty_database(Service& service) {
@@ -140,7 +143,7 @@ TEST_CASE("calls_begin_with_a_small_window_only_in_a_new_term") {
 
 TEST_CASE("calls_are_screened_from_the_first_proposal_on") {
     Calling site([](Service& service) { service.version_max = 2; });
-    site.replica.machine.state().cluster.version = version_of_services;
+    site.replica.keeper.state().cluster.version = version_of_services;
     Ending early;
     const std::string bytes = to_bytes(Conditions{.needs_version = 2});
     PendingCommand command{never, early.of_call(), bytes.size(), {}, /*has_conditions=*/true};
@@ -157,7 +160,7 @@ TEST_CASE("calls_of_several_members_do_not_replace_each_other") {
     site.hear(2, Proposal{{1}, 1, 1, OrderedBatch{}});
     site.hear(3, Proposal{{2}, 1, 1, OrderedBatch{}});
     site.hear(2, Proposal{{}, 7, 0, VerifyState{}});
-    site.calls.propose({{3}, 1, 1, OrderedBatch{}});
+    site.router.propose({{3}, 1, 1, OrderedBatch{}});
     CHECK(site.replica.machine.get_pending_transitions().size() == 4);
     CHECK(site.sent.empty());
 }
@@ -202,19 +205,18 @@ TEST_CASE("calls_that_watch_leave_the_replica_idle_until_their_deadline") {
     Calling site;
     const Ending &later = site.watch(2s), &sooner = site.watch(1s);
     CHECK(site.calls.is_idle());
-    CHECK(site.calls.next_deadline() == site.now + 1s);
+    CHECK(site.router.next_deadline() == site.now + 1s);
     site.calls.expire(site.now + 1s, "the time is over");
     CHECK(sooner.is("not_done", "the condition has not held in time"));
-    CHECK((site.calls.next_deadline() == site.now + 2s));
+    CHECK((site.router.next_deadline() == site.now + 2s));
     site.calls.expire(never, "it has stopped");
     CHECK(later.is("not_done", "it has stopped"));
 }
 
 TEST_CASE("calls_beyond_their_bounds_are_refused_and_counted") {
-    CHECK(call_bytes_max({.waiting_bytes_max = SIZE_MAX}) == SIZE_MAX);
+    CHECK(call_bytes_max(SIZE_MAX) == SIZE_MAX);
     Calling site;
-    constexpr std::size_t mebibyte = 1 << 20;
-    site.options.waiting_bytes_max = mebibyte;
+    constexpr std::size_t mebibyte = 1 << 20;  // The fixture's waiting_bytes_max.
     for (int count = 0; count < 17; ++count) site.read();
     CHECK(site.read(1h, Call::read, mebibyte - sizeof(Call)).is_open());
     CHECK(site.read(1h, Call::read, mebibyte - sizeof(Call)).is("not_done", "too many reads"));
@@ -230,7 +232,7 @@ TEST_CASE("calls_refuse_a_read_that_would_wait_for_too_long") {
     for (int count = 0; count < 14; ++count)
         site.calls.add_read({Call::read_local, {}, {}, never, take_time}, site.now);
     const auto serve = [&site](int count) {
-        while (count-- > 0) site.replica.machine.serve_at_rest({});
+        while (count-- > 0) site.replica.serve();
     };
     serve(4);
     CHECK(std::chrono::round<std::chrono::milliseconds>(site.calls.expected_wait()) == 1s);
@@ -254,9 +256,9 @@ TEST_CASE("calls_show_the_wait_of_commands") {
         site.now += 10ms * static_cast<int>(site.replica.text.size());
     }
     CHECK(site.calls.expected_wait() > 2s);
-    site.replica.proposer.set_held_by_save(false);
+    site.calls.proposer().set_held_by_save(false);
     CHECK(site.calls.expected_wait() > 2s);
-    SUBCASE("a save holds the state") { site.replica.proposer.set_held_by_save(true); }
+    SUBCASE("a save holds the state") { site.calls.proposer().set_held_by_save(true); }
     SUBCASE("all have expired") {
         site.calls.expire(never, "");
         site.submit();
@@ -266,7 +268,7 @@ TEST_CASE("calls_show_the_wait_of_commands") {
 
 TEST_CASE("calls_answer_a_member_that_lacks_an_answer") {
     Calling site;
-    site.replica.machine.state().runner().keys.add("key", {"answer"});
+    site.replica.keeper.state().runner().keys.add("key", {"answer"});
     site.hear(3, AnswerRequest{7, {{{}, "key"}}});
     REQUIRE(site.sent.size() == 1);
     CHECK(site.sent[0].first == ReplicaId{3});
@@ -279,9 +281,9 @@ TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
             if (has_database) add_empty_database(service);
         });
         site.view.disconnected = {3};
-        site.replica.machine.state().runner().keys.add("key", {.bytes = {}, .is_gone = true});
-        site.calls.look_up_answers(site.now);
-        CHECK((site.calls.next_deadline() == (has_database ? site.now + 250ms : never)));
+        site.replica.keeper.state().runner().keys.add("key", {.bytes = {}, .is_gone = true});
+        site.router.look_up_answers(site.now);
+        CHECK((site.router.next_deadline() == (has_database ? site.now + 250ms : never)));
         Ending retry;
         const std::string bytes = to_bytes(Conditions{"key"});
         PendingCommand command{never, retry.of_call(), bytes.size(), {}, /*has_conditions=*/true};
@@ -290,7 +292,7 @@ TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
             for (int turn = 0; turn < 2; ++turn) {
                 site.ask_leader();
                 site.apply_sent();
-                site.calls.look_up_answers(site.now);
+                site.router.look_up_answers(site.now);
             }
         };
         take_turns();

@@ -1,5 +1,5 @@
 // At which entries a replica takes a digest of its state, and for how long it keeps the result.
-#include "little_raft/node/engine/checks/state_digests.hpp"
+#include "little_raft/node/engine/snapshots/state_digests.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 
@@ -11,7 +11,7 @@ TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
         made.digest_state = [] { return StateDigest{7}; };
         made.digests_off_loop = true;
     });
-    auto& digests = replica.machine.digests();
+    auto& digests = replica.keeper.digests();
     const auto takes_digest = [&] {
         replica.apply({.command = VerifyState{}});
         return digests.result_at(replica.status.last_applied).digest.has_value();
@@ -33,15 +33,15 @@ TEST_CASE("digests_are_taken_only_at_entries_that_somebody_may_wait_for") {
     CHECK(!digests.take({7}));
     replica.machine.advance();
     CHECK(replica.machine.is_raft_state_busy());
-    CHECK(!replica.machine.is_at_rest());
+    CHECK(!replica.keeper.is_at_rest());
     digests.pass_over({7});
     CHECK(takes_digest());
-    CHECK(replica.machine.is_at_rest());
+    CHECK(replica.keeper.is_at_rest());
 
     CHECK(!digests.take({8}));
     digests.on_snapshot();
     CHECK(!digests.waits_to_begin());
-    replica.machine.state().runner().skip_up_to({"cluster", 8'000'001});
+    replica.keeper.state().runner().skip_up_to({"cluster", 8'000'001});
     CHECK(!takes_digest());
     CHECK(takes_digest());
     for (int count = 0; count < 10; ++count) takes_digest();

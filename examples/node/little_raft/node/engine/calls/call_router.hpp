@@ -1,0 +1,93 @@
+// What calls need from the other members: the way to the leader, the members' types, and answers
+// that this replica lacks.
+#ifndef LITTLE_RAFT_NODE_CALL_ROUTER_HPP
+#define LITTLE_RAFT_NODE_CALL_ROUTER_HPP
+
+#include "calls.hpp"
+#include "member_types.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class CallRouter {
+ public:
+    /// Context and calls outlive this.
+    CallRouter(const EngineContext<Env>& context, Calls<Env>& calls)
+        : context_(context), calls_(calls) {
+        proposer_.screen_commands(gate_);
+        if (has_database_) proposer_.look_up_gone_answers(answer_exchange_);
+    }
+
+    /// While the calls are idle.
+    Time next_deadline() const {
+        return std::min(calls_.first_watch_deadline(), answer_exchange_.next_deadline());
+    }
+
+    /// Sends what waits, if the leader can be reached. True: there is news for this replica.
+    bool ask_leader(Time now) {
+        if (!status_.leader) return false;
+        const ReplicaId leader = *status_.leader;
+        bool news = calls_.reads().maybe_begin_round();
+        if (leader != status_.id && !context_.view.is_connected(leader)) return news;
+        const std::pair way(status_.term, context_.counters.connects);
+        if (way.first != way_.first) proposer_.on_new_leader();
+        if (std::exchange(way_, way) != way) {
+            proposer_.propose_at_once();
+            member_types_.advance();
+        }
+        while (auto proposal = proposer_.next(now)) {
+            propose(std::move(*proposal));
+            news |= leader == status_.id;
+        }
+        return news;
+    }
+
+    void propose(Proposal proposal) {
+        LITTLE_RAFT_ASSERT(status_.leader, "a proposal has a leader to go to");
+        if (status_.leader == status_.id) return take_proposal(status_.id, std::move(proposal));
+        context_.send(*status_.leader, std::move(proposal));
+    }
+
+    void on_member_message(ReplicaId from, PeerMessage& message) {
+        if (auto* proposal = std::get_if<Proposal>(&message))
+            take_proposal(from, std::move(*proposal));
+        if (const auto* request = std::get_if<AnswerRequest>(&message))
+            context_.send(from, answer_exchange_.reply_to(*request));
+        if (auto* reply = std::get_if<AnswerReply>(&message))
+            answer_exchange_.on(from, std::move(*reply));
+    }
+    void on(ReplicaId from, ShapeNotice notice) { member_types_.on(from, std::move(notice)); }
+
+    /// Called now and then, and after each change of the ClusterState.
+    void follow_members() { member_types_.advance(); }
+
+    /// Called after each poll.
+    void look_up_answers(Time now) {
+        if (has_database_ &&
+            answer_exchange_.advance(now, context_.view, context_.counters.connects))
+            proposer_.on_answers_looked_up();
+    }
+
+ private:
+    /// The entry of a verify() must not take the place of its sender's batches.
+    void take_proposal(ReplicaId from, Proposal proposal) {
+        const bool verifies = proposal.holds<VerifyState>();
+        calls_.proposals().add(verifies ? ReplicaId{} : from, std::move(proposal));
+    }
+
+    const EngineContext<Env>& context_;
+    const Status& status_ = context_.status;
+    Calls<Env>& calls_;
+    Proposer& proposer_ = calls_.proposer();
+    ReplicatedState& state_ = context_.keeper.state();
+    const bool has_database_ = state_.service().database.has_value();
+    AnswerExchange answer_exchange_{state_.runner().keys, status_.id,
+                                    context_.options.election_timeout, context_.send};
+    CommandGate gate_{state_.runner().keys};
+    MemberTypes<Env> member_types_{context_, gate_};
+    std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CALL_ROUTER_HPP

@@ -1,0 +1,197 @@
+// The replicated state of a running replica, and the jobs that save, load and digest it. After a
+// failure, nothing touches that state any more.
+#ifndef LITTLE_RAFT_NODE_STATE_KEEPER_HPP
+#define LITTLE_RAFT_NODE_STATE_KEEPER_HPP
+
+#include "../cluster/environment.hpp"
+#include "../cluster/health.hpp"
+#include "../cluster/snapshot_turns.hpp"
+#include "snapshots/state_digests.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env>
+class StateKeeper {
+    using Disk = typename Env::Disk;
+
+ public:
+    using Storage = DiskStorage<Proposal, Membership, Disk>;
+    using Files = StateFiles<Disk>;
+    using Jobs = StateJobs<Disk>;
+
+    /// The storage outlives this.
+    StateKeeper(Service service, Storage& storage,
+                std::function<void(const SessionReply&)> on_reply, Logger log, LoopSignals loop)
+        : storage_(storage),
+          log_(std::move(log)),
+          loop_(std::move(loop)),
+          state_(std::move(service), std::move(on_reply), Env::tuning(), log_) {}
+    StateKeeper(const StateKeeper&) = delete;
+
+    ReplicatedState& state() { return state_; }
+    const ReplicatedState& state() const { return state_; }
+    Files& files() { return files_; }
+    Jobs& jobs() { return jobs_; }
+    const Jobs& jobs() const { return jobs_; }
+    StateDigests<Disk>& digests() { return digests_; }
+
+    /// Whether the state may be read or saved now.
+    bool is_at_rest() const {
+        return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry() &&
+               !files_.is_in_doubt();
+    }
+
+    /// Called before each poll. True: the save of a snapshot has come further.
+    bool advance() {
+        attempt([this] {
+            jobs_.advance(log_);
+            digests_.advance();
+        });
+        return save_job_ && save_job_->report(Env::now(), log_);
+    }
+
+    std::optional<WallTime> next_timer() {
+        LITTLE_RAFT_ASSERT(is_at_rest() && state_.service().on_timer, "timers can be asked for");
+        std::optional<WallTime> due;
+        attempt([&] {
+            try {
+                due = state_.runner().next_timer();
+            } catch (const std::exception& wrong) {
+                throw std::runtime_error(fmt::format("next_timer() failed: {}", wrong.what()));
+            }
+        });
+        return due;
+    }
+
+    // ----- Failures ------------------------------------------------------------------------------
+
+    /// Safety: once this is set, nobody knows the state. Nothing is applied, read or saved any
+    /// more.
+    const std::string& error() const { return error_; }
+    /// The user's machine is not called any more. Safety: the replica must get no further message,
+    /// because a snapshot in it would not be saved.
+    void freeze() { error_ = "the state machine has stopped"; }
+
+    /// Safety: the storage stops, too, or the replica would cut its log for a snapshot that failed.
+    template <class Work>
+    void attempt(const Work& work) {
+        if (!error_.empty()) return;
+        try {
+            work();
+        } catch (const std::exception& wrong) {
+            error_ = std::string("the state machine cannot go on: ") + wrong.what();
+        } catch (...) {
+            error_ = "the state machine cannot go on: it threw what is no std::exception";
+        }
+        if (!error_.empty()) loop_.fail(error_);
+    }
+
+    // ----- Entries of the node's own -------------------------------------------------------------
+
+    /// Called for each entry of verify() that is applied, with its sequence.
+    std::function<void(std::uint64_t, Index)> on_verify_entry = [](std::uint64_t, Index) {};
+    /// Called when an entry or a snapshot may have changed the ClusterState.
+    std::function<void()> on_cluster_change = [] {};
+
+    RaftApplyStep take_digest(const Proposal& entry) {
+        const Index index = state_.position().index;
+        if (error_.empty() && !digests_.take(index)) {
+            if (digests_.waits_to_begin()) loop_.wake();
+            return RaftApplyStep::not_now;
+        }
+        on_verify_entry(entry.sequence, index);
+        return RaftApplyStep::done;
+    }
+
+    enum class Upgrade { waits_for_directory, is_recorded_now, is_not_new };
+
+    /// Called before an entry raises the version. Safety: once the hook has changed a database, no
+    /// earlier program may open that database.
+    Upgrade prepare_upgrade(std::uint64_t version) {
+        if (version != cluster_.node_version + 1 || !records_node_version_ || !error_.empty())
+            return Upgrade::is_not_new;
+        record_node_version(version);
+        if (storage_.durable_node_version() < version) return Upgrade::waits_for_directory;
+        return version == storage_.node_version() ? Upgrade::is_recorded_now : Upgrade::is_not_new;
+    }
+    /// For a recovery, which also applies entries that a later leader could still overrule.
+    void leave_node_version_unrecorded() { records_node_version_ = false; }
+
+    /// Tells the storage what the ClusterState says now.
+    void record_cluster_state() {
+        if (!cluster_.identity.empty()) {
+            record_node_version(cluster_.node_version);
+            storage_.save_identity(cluster_.identity);
+            attempt([this] { files_.on_identity(); });
+        }
+        storage_.raise_cluster_version(cluster_.version);
+        on_cluster_change();
+    }
+
+    // ----- Snapshots -----------------------------------------------------------------------------
+
+    /// Takes the state in this thread, and tells the storage nothing of the cluster that it comes
+    /// from. The snapshot may be null.
+    void load(const typename Storage::OpenSnapshot& snapshot) {
+        const std::uint64_t size = snapshot ? snapshot->size() : 0;
+        attempt([&] { files_.load(snapshot, log_progress<Env>("loads the state", size, log_)); });
+    }
+
+    /// See SnapshotAdapter for these three.
+    void begin_save(std::shared_ptr<typename Storage::Draft> draft,
+                    std::function<void(typename Storage::Draft&)> install) {
+        // Safety: a recovery from that snapshot would migrate the database a second time.
+        if (storage_.node_version() > cluster_.node_version &&
+            state_.runner().is_behind_database(state_.position().index + 1))
+            throw std::runtime_error("the database has an upgrade that the log has yet to reach");
+        save_job_ = jobs_.save(Files::Target::snapshot, std::move(draft), std::move(install),
+                               std::move(given_up_));
+    }
+    std::optional<std::uint64_t> take_saved_size() {
+        if (!save_job_ || !save_job_->has_ended()) return std::nullopt;
+        std::exchange(save_job_, nullptr)->rethrow_failure();
+        return storage_.open_snapshot()->size();
+    }
+    void give_up_save() {
+        if (save_job_) given_up_ = std::move(save_job_);
+        if (given_up_) given_up_->cancel();
+    }
+
+    /// Of this replica's own snapshot. A save that hangs counts as none.
+    SavePhase save_phase(const SnapshotFailures& failures) const {
+        if (!save_job_ || failures.hangs(Env::now())) return SavePhase::none;
+        return jobs_.is_busy() ? SavePhase::holds_state : SavePhase::finishes;
+    }
+
+    /// `received` are the bytes of a leader's snapshot that is arriving.
+    void list_snapshot_work(std::vector<NodeSnapshotWork>& work,
+                            std::optional<std::uint64_t> received) const {
+        if (save_job_) work.push_back({NodeSnapshotWork::saving, save_job_->bytes_done()});
+        if (received) work.push_back({NodeSnapshotWork::receiving, *received});
+        if (const auto* job = jobs_.load_job())
+            work.push_back({NodeSnapshotWork::loading, job->bytes_done(), jobs_.load_size()});
+    }
+
+ private:
+    void record_node_version(std::uint64_t version) {
+        if (records_node_version_ && version > storage_.node_version())
+            storage_.save_node_version(version);
+    }
+
+    Storage& storage_;
+    Logger log_;
+    LoopSignals loop_;
+    ReplicatedState state_;
+    const ClusterState& cluster_ = state_.cluster;
+    bool records_node_version_ = true;
+    std::string error_;
+    Files files_{state_, storage_, log_};
+    Jobs jobs_{files_, loop_.wake};
+    StateDigests<Disk> digests_{state_, jobs_};
+    std::unique_ptr<typename Jobs::Job> save_job_;
+    std::unique_ptr<typename Jobs::Job> given_up_;  // A leader's snapshot has overtaken it.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_STATE_KEEPER_HPP

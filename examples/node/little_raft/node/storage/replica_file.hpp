@@ -1,0 +1,209 @@
+// Whose directory this is: its lock, and the file `replica`. That file is small and seldom
+// written. A change is written at once in the background, and does not wait for the log's next
+// sync.
+#ifndef LITTLE_RAFT_NODE_REPLICA_FILE_HPP
+#define LITTLE_RAFT_NODE_REPLICA_FILE_HPP
+
+#include "../util/printable.hpp"
+#include "origin_writer.hpp"
+#include "storage_options.hpp"
+
+namespace little_raft::node::detail {
+
+/// DiskStorage derives from this, and so has its functions as in earlier versions.
+template <class Disk>
+class ReplicaFile {
+ public:
+    ReplicaFile(const ReplicaFile&) = delete;
+
+    /// An absolute path.
+    const std::string& directory() const { return directory_; }
+    /// Whole: nothing is left out.
+    const Start& start() const { return start_; }
+
+    /// Whether this replica takes part in its cluster's first start; see Bootstrap. Once it is
+    /// durable.
+    bool is_marked() const { return bootstrap_mark().has_value(); }
+    void save_mark(bool marked, detail::BootstrapMark mark = {}) {
+        origin_.marked = marked;
+        origin_.mark = std::move(mark);
+        save();
+    }
+    /// The durable one, if there is one.
+    std::optional<detail::BootstrapMark> bootstrap_mark() const { return writer_.durable_mark(); }
+
+    /// What this replica had acknowledged, if its disk went back in time; see RollbackGuard. It
+    /// stays until a recovery makes a new cluster of this directory.
+    const std::optional<detail::Acknowledgement>& forgotten() const { return origin_.forgotten; }
+    bool is_forgotten_durable() const { return writer_.is_forgotten_durable(); }
+    void save_forgotten(const detail::Acknowledgement& acknowledgement) {
+        origin_.forgotten = acknowledgement;
+        save();
+    }
+    /// The same for committed entries that the cluster has lost.
+    const std::optional<detail::Contradiction>& contradiction() const {
+        return origin_.contradiction;
+    }
+    void save_contradiction(const detail::Contradiction& contradiction) {
+        origin_.contradiction = contradiction;
+        save();
+    }
+
+    /// The cluster's; empty if none is known. It is durable before any snapshot that is saved
+    /// later.
+    const std::string& identity() const { return origin_.identity; }
+    /// Safety: the identity of another cluster is an error of the storage, and nothing is written
+    /// any more.
+    void save_identity(const std::string& identity) {
+        if (identity == origin_.identity) return;
+        if (!origin_.identity.empty() && identity != origin_.next_identity)
+            return owner_.fail(
+                DiskError::of_damage(directory_ + "/snapshot belongs to another cluster").what());
+        if (identity == origin_.next_identity) {
+            origin_.forgotten.reset();
+            origin_.contradiction.reset();
+        }
+        origin_.identity = identity;
+        save();
+    }
+    /// A recovery is about to save a snapshot with this one.
+    void expect_identity(const std::string& identity) {
+        origin_.next_identity = identity;
+        origin_.mark = {};
+        save();
+    }
+    /// A recovery may be about to give this replica another address.
+    void expect_move() {
+        if (!stored_address_.empty()) origin_.former_addresses.insert(stored_address_);
+        save();
+    }
+
+    /// See Origin::session.
+    std::uint64_t session() const { return origin_.session; }
+    void save_session(std::uint64_t session) {
+        if (std::exchange(origin_.session, session) != session) save(/*is_hint=*/true);
+    }
+
+    /// What a program must understand to open the directory. It is durable before the entries and
+    /// snapshots that are saved later.
+    std::uint64_t cluster_version() const { return origin_.cluster_version; }
+    void raise_cluster_version(std::uint64_t version) {
+        if (version <= origin_.cluster_version) return;
+        origin_.cluster_version = version;
+        save();
+    }
+    void require_version(std::uint64_t needed, std::uint64_t version_max) const {
+        if (needed > version_max)
+            throw DiskError(
+                fmt::format("{} needs cluster version {}, and this program goes up to {}: start a "
+                            "later one, or raise --cluster-version-max",
+                            directory_, needed, version_max));
+    }
+
+    /// See Origin::node_version. It is durable before the snapshots that are saved later.
+    std::uint64_t node_version() const { return origin_.node_version; }
+    std::uint64_t durable_node_version() const { return writer_.durable_node_version(); }
+    void save_node_version(std::uint64_t version) {
+        if (std::exchange(origin_.node_version, version) != version) save();
+    }
+
+    /// See Origin::empty_database_version.
+    std::uint64_t empty_database_version() const { return origin_.empty_database_version; }
+    void save_empty_database_version(std::uint64_t version) {
+        if (std::exchange(origin_.empty_database_version, version) != version) save();
+    }
+
+ protected:
+    struct Owner {
+        std::function<void()> write_soon;  ///< Has write_changes() called in the background.
+        std::function<void(const std::string& why)> fail;
+    };
+
+    /// Locks the directory, and reads the file if there is one. Throws DiskError.
+    ReplicaFile(const StorageOptions& options, Owner owner)
+        : owner_(std::move(owner)), directory_(Disk::absolute(options.directory)) {
+        if (found_) require_version(found_->cluster_version, options.cluster_version_max);
+    }
+
+    const BasicDirectoryLock<Disk>& lock() const { return lock_; }
+    const std::string& path() const { return path_; }
+    /// Whether the file was there when the directory was opened.
+    bool was_found() const { return found_.has_value(); }
+    /// A recovery has begun to make a new cluster of this directory.
+    bool expects_identity() const { return !origin_.next_identity.empty(); }
+
+    /// What the log in the directory says.
+    struct LogFacts {
+        std::string marker;
+        bool exists;          ///< There is a log, or at least a term.
+        std::string address;  ///< This replica's, in the membership in force. Empty: none.
+    };
+
+    /// Makes the directory this replica's, durably. Throws DiskError if it is another replica's.
+    void claim(const StorageOptions& options, const LogFacts& log) {
+        if (!found_ && log.exists) throw DiskError::of_damage(path_ + " is missing");
+        if (found_) take_found(options, log);
+        take_start(options, log);
+        if (options.restores && origin_.next_identity.empty()) origin_.next_identity = "not drawn";
+        if (!found_ || to_bytes(*found_) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
+        writer_.on_durable(origin_);
+    }
+
+    /// Any thread may call this. On return, all that was saved is durable. Throws DiskError.
+    void write_changes() { writer_.flush(); }
+
+ private:
+    /// Another replica may take a directory whose owner has promised nothing, if it says where it
+    /// is.
+    void take_found(const StorageOptions& options, const LogFacts& log) {
+        const Origin& found = *found_;
+        if (found.log_marker != log.marker)
+            throw DiskError::of_damage("the log in " + directory_ + " is that of another replica");
+        bool own = found.cluster == options.cluster && found.id == options.id;
+        bool loses_start = !found.address.empty() && options.start.address.empty();
+        if (!own && (log.exists || found.marked || loses_start))
+            throw DiskError(fmt::format("{} belongs to replica {} of cluster '{}'", directory_,
+                                        found.id.value, printable(found.cluster)));
+        if (own) origin_ = found;
+    }
+
+    /// What is not told stays as it was, but the log knows best where the others reach this
+    /// replica.
+    void take_start(const StorageOptions& options, const LogFacts& log) {
+        const Start& told = options.start;
+        origin_.cluster = options.cluster;
+        origin_.id = options.id;
+        origin_.log_marker = log.marker;
+        stored_address_ = log.address;
+        if (!stored_address_.empty()) origin_.address = stored_address_;
+        // A supervisor repeats the first command line, also after a move.
+        const bool is_outdated = told.members && origin_.former_addresses.contains(told.address);
+        if (!told.address.empty() && !is_outdated) origin_.address = told.address;
+        if (!stored_address_.empty() && origin_.address != stored_address_)
+            Logger{options.on_event}.warn(
+                "this replica was started at {}, but the others look for it at {}. Start it with "
+                "that address, or see --move if all replicas have new addresses",
+                origin_.address, stored_address_);
+        if (told.members) origin_.members = *told.members;
+        start_ = {origin_.address, origin_.members};
+    }
+
+    void save(bool is_hint = false) {
+        writer_.save(origin_, is_hint);
+        owner_.write_soon();
+    }
+
+    Owner owner_;
+    std::string directory_;
+    BasicDirectoryLock<Disk> lock_{directory_};
+    std::string path_ = Origin::file_in<Disk>(directory_).path;
+    const std::optional<Origin> found_ = Origin::read_from<Disk>(directory_);
+    OriginWriter<Disk> writer_{directory_, lock_};
+    Origin origin_;
+    Start start_;
+    std::string stored_address_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_REPLICA_FILE_HPP

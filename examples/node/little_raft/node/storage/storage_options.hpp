@@ -1,0 +1,27 @@
+// What a DiskStorage is told when it opens a directory.
+#ifndef LITTLE_RAFT_NODE_STORAGE_OPTIONS_HPP
+#define LITTLE_RAFT_NODE_STORAGE_OPTIONS_HPP
+
+#include "../util/logger.hpp"
+#include "origin.hpp"
+#include "wal.hpp"
+
+namespace little_raft::node {
+
+struct StorageOptions {
+    std::string directory;
+    ReplicaId id = {};  ///< With `cluster`: the directory of any other replica is refused.
+    std::string cluster = "node";
+    Start start = {};
+    EventHook on_event = print_event;  ///< Called in the constructor only.
+    std::uint64_t segment_bytes = segment_bytes_default;
+    bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
+    /// A directory that needs a later cluster version is refused.
+    std::uint64_t cluster_version_max = detail::first_cluster_version;
+    /// Once the directory needs this cluster version, the log is written in its second format.
+    std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
+};
+
+}  // namespace little_raft::node
+
+#endif  // LITTLE_RAFT_NODE_STORAGE_OPTIONS_HPP
