@@ -32,6 +32,11 @@ def shell(script):
     return run(["bash", "-euo", "pipefail", "-c", script])
 
 
+def with_clang():
+    """The other checks use g++, which takes twice as long."""
+    return os.environ["CXX"].replace("g++", "clang++")
+
+
 def publish(folder):
     """Commits the working tree to a new repository, so that uncommitted changes are tested too. Returns the URL."""
     shutil.copytree(ROOT, folder, ignore=shutil.ignore_patterns(".build", ".git"))
@@ -94,7 +99,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export CMAKE_PREFIX_PATH='{prefix}'\n{commands_of_readme()[0]}")
+        printed = shell(f"export CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -119,7 +124,8 @@ def passes_with_cmake():
 
 def passes_with_meson():
     pathlib.Path("without_packages.ini").write_text(MESON_WITHOUT_PACKAGES)
-    printed = shell(commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini"))
+    commands = commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini")
+    printed = shell(f"export CXX='{with_clang()}'\n{commands}")
     assert "little_raft_node is left out" in printed and re.search(r"^Ok: +1\b", printed, re.MULTILINE), printed
     expect_nothing_of_node("build-meson")
 
