@@ -149,6 +149,31 @@ TEST_CASE("forget_leader: its poll sends nothing, however late that poll comes")
     CHECK(node.sent().empty());
 }
 
+TEST_CASE("forget_leader: it acts also in a poll that only applies entries") {
+    Node node(1, {});
+    node.elect();
+    for (std::uint64_t id = 1; id <= 3000; ++id) node.machine.pending.push_back({id, 0});
+    node.poll();
+    REQUIRE(node.status().last_applied < node.status().commit_index);
+    node.boot().forget_leader();
+    node.poll();
+    CHECK((node.status().role == Role::follower));
+    CHECK(!node.wire.leaders.back().has_value());
+}
+
+TEST_CASE("forget_leader: it cancels an earlier campaign, and not a later campaign") {
+    for (const bool campaigns_later : {false, true}) {
+        Node node;
+        node.elect();
+        node.sent();
+        node.boot().campaign();
+        node.boot().forget_leader();
+        if (campaigns_later) node.boot().campaign();
+        node.poll();
+        CHECK(node.sent().empty() != campaigns_later);
+    }
+}
+
 TEST_CASE("yield_first_campaign: a follower skips only its first campaign after a leader") {
     Follower node;
     node.boot().yield_first_campaign(true);

@@ -320,6 +320,9 @@ TEST_CASE("parts_work_under_their_earlier_names") {
     CHECK(machine.get_pending_reads().size() == 1);
     machine.apply_read({});
     CHECK(is_read);
+    CHECK(machine.is_at_rest());
+    CHECK(machine.refused_watches() == 0);
+    CHECK((machine.save_phase() == node::detail::SavePhase::none));
 }
 
 TEST_CASE("wishes_reach_the_leader_through_the_transport") {

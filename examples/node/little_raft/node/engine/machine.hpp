@@ -196,21 +196,40 @@ template <Environment Env>
 class MachineWithCalls : public OwnCalls<Env>, public BasicMachine<Env> {
  public:
     using typename BasicMachine<Env>::Storage;
+    using Files = typename StateKeeper<Env>::Files;
+    using Jobs = typename StateKeeper<Env>::Jobs;
     using OwnCalls<Env>::calls;
 
     /// Storage and commands outlive this.
     MachineWithCalls(Service service, Storage& storage, Proposer& commands, const Logger& log = {})
+        : MachineWithCalls(std::move(service), storage, commands, log,
+                           LoopSignals::without_driver(storage)) {}
+    MachineWithCalls(Service service, Storage& storage, Proposer& commands, const Logger& log,
+                     const LoopSignals& loop)
         : OwnCalls<Env>{Calls<Env>(commands)},
-          BasicMachine<Env>(std::move(service), storage, calls, log) {}
+          BasicMachine<Env>(std::move(service), storage, calls, log, loop) {}
 
     const std::string& error() const { return keeper_.error(); }
     void freeze() { keeper_.freeze(); }
     ReplicatedState& state() { return keeper_.state(); }
+    Files& files() { return keeper_.files(); }
+    Jobs& jobs() { return keeper_.jobs(); }
+    auto& digests() { return keeper_.digests(); }
     bool is_at_rest() const { return keeper_.is_at_rest(); }
+    std::optional<WallTime> next_timer() { return keeper_.next_timer(); }
     void load_backup(const typename Storage::OpenSnapshot& backup) { keeper_.load(backup); }
+    void leave_node_version_unrecorded() { keeper_.leave_node_version_unrecorded(); }
+    SavePhase save_phase() const { return keeper_.save_phase(this->snapshot_failures()); }
+    void list_snapshot_work(std::vector<NodeSnapshotWork>& work) const {
+        keeper_.list_snapshot_work(work, this->bytes_received());
+    }
+    std::function<void(std::uint64_t, Index)>& on_verify_entry = this->keeper().on_verify_entry;
+    std::function<void()>& on_cluster_change = this->keeper().on_cluster_change;
 
+    const ProposalQueue& proposals() const { return calls.proposals(); }
     void propose(ReplicaId from, Proposal one) { calls.proposals().add(from, std::move(one)); }
     void on_leader_change() { calls.proposals().on_leader_change(); }
+    ReadQueue<Env>& reads() { return calls.reads(); }
     void add_read(Call call) { calls.reads().add(std::move(call)); }
     std::size_t read_count() const { return calls.reads().size(); }
     bool has_reads() const { return read_count() > 0; }
@@ -218,6 +237,7 @@ class MachineWithCalls : public OwnCalls<Env>, public BasicMachine<Env> {
     void expire_reads(Time now, const std::string& why) { calls.reads().expire(now, why); }
     void expire_watches(Time now, const std::string& why) { calls.expire_watches(now, why); }
     Time first_watch_deadline() const { return calls.first_watch_deadline(); }
+    std::uint64_t refused_watches() const { return calls.refusals() - calls.proposer().refusals(); }
     Time serve_at_rest(Index applied) { return is_at_rest() ? calls.serve(applied) : never; }
 
  private:

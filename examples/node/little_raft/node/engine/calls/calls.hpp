@@ -30,6 +30,7 @@ class Calls {
 
     /// This replica's commands, until they have their answers.
     Proposer& proposer() { return proposer_; }
+    const Proposer& proposer() const { return proposer_; }
     /// On a leader: the proposals of all members, until the Replica takes them.
     ProposalQueue& proposals() { return proposals_; }
     const ProposalQueue& proposals() const { return proposals_; }
