@@ -3,6 +3,7 @@
 //
 // Group: node
 #include "little_raft/node/engine/admin_requests.hpp"
+#include "little_raft/node/engine/backups.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"
 #include "little_raft/node/util/deadline.hpp"
