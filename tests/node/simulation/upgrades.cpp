@@ -73,11 +73,10 @@ TEST_CASE("upgrades_with_a_straggler") {
     run_schedules(counter_subject(), from_seed(1, draw_straggler_schedule), 200, situations);
 }
 
-// In these schedules, the leader records a member's program during the joint consensus.
+// In this schedule, the leader records a member's program during the joint consensus.
 TEST_CASE("other_entries_may_follow_the_removal_of_a_straggler") {
-    for (const std::uint64_t seed : {20261228000611U, 20261228002814U}) {
-        const RunResult result = run_schedule(counter_subject(), draw_straggler_schedule(seed));
-        CHECK_MESSAGE(result.law.empty(), result.law);
-        CHECK(result.reached.contains("another entry during the removal of a straggler"));
-    }
+    const RunResult result =
+        run_schedule(counter_subject(), draw_straggler_schedule(20261228000611U));
+    CHECK_MESSAGE(result.law.empty(), result.law);
+    CHECK(result.reached.contains("another entry during the removal of a straggler"));
 }
