@@ -194,6 +194,25 @@ TEST_CASE("yield_first_campaign: a follower skips only its first campaign after 
     CHECK(node.sent_of<lr::RequestVote>().size() == 2);
 }
 
+TEST_CASE("campaign: a leader that fell silent long ago makes no poll count as late") {
+    struct Watching : Wire {
+        void register_raft_event(const lr::RaftEvent& event) { late += event.name == "poll_late"; }
+        int late = 0;
+    };
+    NodeOf<Machine, Disk, Watching> node(1, {2, 3});
+    node.elect();
+    for (std::uint64_t id = 1; id <= 33; ++id) node.machine.pending.push_back({id, 0});
+    node.poll();
+    const lr::AppendEntriesResponse all{true, node.status().last_log_index, {}};
+    node.poll({node.from(2, node.status().term.value, all)});
+    REQUIRE(node.status().last_applied < node.status().commit_index);
+    node.wire.late = 0;
+    node.boot().forget_leader();
+    node.boot().campaign();
+    for (int polls = 0; polls < 3; ++polls) node.poll();
+    CHECK(node.wire.late == 0);
+}
+
 TEST_CASE("drop_covered_entries: it drops no more than is asked for and covered") {
     Leader node;
     const auto first_after_drop = [&](auto... last) {
