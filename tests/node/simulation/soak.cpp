@@ -5,6 +5,7 @@
 // It ends after so many schedules or seconds. KIND is one of the flags in take_kind().
 // Without it, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
+#include <csignal>
 #include <ctime>
 #include <iostream>
 
@@ -47,6 +48,14 @@ static std::pair<Schedule, RunResult> run_seed(const Subject& subject, Draw draw
     return {first, result};
 }
 
+static std::uint64_t schedules_begun = 0;
+
+/// A failed assertion aborts the process. This names its schedule, as for a law.
+static void report_abort(int) {
+    std::cout << "an assertion fails|" << schedules_begun << '|' << std::endl;
+    std::_Exit(1);
+}
+
 int main(int argc, char** argv) {
     const Draw draw = take_kind(argc, argv);
     auto argument = [&](int place) {
@@ -64,7 +73,9 @@ int main(int argc, char** argv) {
     auto seconds = [] { return static_cast<std::uint64_t>(std::clock() / CLOCKS_PER_SEC); };
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
+    std::signal(SIGABRT, report_abort);
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
+        schedules_begun = count + 1;
         const auto [schedule, result] = run_seed(subject, draw, *argument(1) + count++);
         if (!result.law.empty()) {
             const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
