@@ -63,13 +63,14 @@ class NodeTestCluster;
 /// - `std::uint64_t node_digest() const`, which verify() compares instead of the members;
 /// - `static constexpr std::uint64_t node_version` and `node_version_min`, and
 ///   `void on_node_upgrade(const NodeApplyContext&)`; see examples/guide/node_upgrades.md;
+/// - `static constexpr bool node_has_thread = true`, so that it has its own thread and may block;
 /// - a type `NodeState`; see NodeStateOffLoop and NodeStateOnDisk.
 ///
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
 /// or a NodeError. It returns a future, or takes a callback that is given the future when that is
-/// ready. Callbacks, reads and `apply` run on the loop, and must not wait for the node. A call that
-/// never reaches the loop, because the node has stopped or the command is refused, calls back at
-/// once.
+/// ready. Callbacks run on the loop, and so do reads and `apply` unless the machine has a thread.
+/// None of them may wait for the node. A call that never reaches the loop, because the node has
+/// stopped or the command is refused, calls back at once.
 template <class M>
 class Node {
     static_assert(
@@ -209,6 +210,10 @@ class Node {
         return read_local(std::move(look));
     }
 
+    /// Empty unless this replica leads, and has applied all that earlier leaders committed. Safety:
+    /// a replica may not know yet that another replica leads, so submit with `in_term`.
+    std::optional<NodeLeadership> leadership() const { return leader_work_->leadership(); }
+
 #ifdef __cpp_lib_jthread
     /// Calls `work` in a thread of its own, once each time that this replica has become the leader.
     /// It must return when it is asked to stop; the destructor waits for that. If it throws, it is
@@ -265,6 +270,11 @@ class Node {
         return order({Call::backup, absolute(file)});
     }
 
+    /// Saves this replica's state with every command that it has answered, and ends when that
+    /// snapshot is durable. It is refused if NodeOptions::snapshot_every is 0.
+    void snapshot(Callback<void> done) { order({Call::snapshot}, std::move(done)); }
+    std::future<void> snapshot() { return order({Call::snapshot}); }
+
     /// What this replica knew at the last turn of its loop.
     NodeStatus status() const { return engine_.status(); }
 
@@ -286,6 +296,23 @@ class Node {
         return node::Engine::recover(options, node::service_of(*std::make_unique<Blank>()));
     }
 
+    /// Begins a cluster from existing data, with this replica as its only member. The options need
+    /// `id`, `address` and a new `directory`. `fill` writes the data to the machine, which is at
+    /// its node_version_min; an on-disk machine is open then. Returns what the operator must do
+    /// next. Throws what prevents the import, which can then be repeated.
+    static std::string import_data(const NodeOptions& options, M initial,
+                                   const std::function<void(M&)>& fill) {
+        return node::Engine::import_data(options, node::service_of(initial),
+                                         [&] { fill(initial); });
+    }
+    template <class Blank = M>
+    static std::string import_data(const NodeOptions& options,
+                                   const std::function<void(M&)>& fill) {
+        const auto machine = std::make_unique<Blank>();
+        return node::Engine::import_data(options, node::service_of(*machine),
+                                         [&] { fill(*machine); });
+    }
+
  private:
     friend class NodeTestCluster<M>;
     using Call = node::Call;
@@ -294,7 +321,12 @@ class Node {
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
         : options_(prepared(std::move(options))),
           machine_(machine.get()),
-          engine_(*options_, service_of(*machine), io, machine) {}
+          engine_(*options_, service_of(*machine), io, with_options(machine)) {}
+
+    /// Calls use the options, also while exit() destroys a global Node.
+    std::shared_ptr<void> with_options(std::shared_ptr<void> machine) const {
+        return {machine.get(), [machine, options = options_](void*) {}};
+    }
 
     /// clang 14 cannot make an aggregate with parentheses.
     template <class... Arguments>

@@ -11,6 +11,7 @@
 class Store {
  public:
     using NodeState = little_raft::NodeStateOnDisk;
+    static constexpr bool node_has_thread = true;  // The database may wait for its disk.
 
     struct Command {
         enum Kind { put, append, erase } kind = put;

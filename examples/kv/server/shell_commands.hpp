@@ -22,6 +22,9 @@ class ShellCommands {
             return ended({node::Outcome::refused, "kv_server cannot compare the replicas' states"});
         if (command.verb == Asked::release_version)
             return ended({node::Outcome::refused, "kv_server has no versions to release"});
+        if (command.verb == Asked::snapshot)
+            return ended(
+                {node::Outcome::refused, "kv_server takes snapshots only when they are due"});
         if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
         if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
             return ended({});

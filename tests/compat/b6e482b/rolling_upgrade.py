@@ -3,8 +3,8 @@ writes with keys. Each version leads the other, fences and fires timers for it, 
 --cluster-version-max, replicas go back after all have been upgraded. No write may fail, each is applied once and with the
 same context everywhere, and neither the answers' digests nor verify() may raise an alarm.
 
-Then cluster version 4 comes into force. From then on that commit's program is refused, at its start and as a peer, and a
-backup is the way back to it.
+Then the latest cluster version comes into force. From then on that commit's program is refused, at its start and as a
+peer, and a backup is the way back to it.
 
 Usage: rolling_upgrade.py RELEASED PRESENT journal|table HOST, in an empty directory.
 """
@@ -74,7 +74,7 @@ def held_upgrade():
 def whole_upgrade():
     for replica in REPLICAS:
         replace(replica, present, Service.stop)
-    soon("the cluster versions", lambda: cluster.statuses("cluster_version"), [4, 4, 4])
+    soon("the cluster versions", lambda: cluster.statuses("cluster_version"), [5, 5, 5])
     soon("the formats of the logs", log_formats, {"little_raft log 2"})
     cluster.await_writes(30)
 
@@ -83,7 +83,7 @@ def refusal_at_start():
     cluster.take_down(3, Service.kill)
     before = files_of("data3")
     said = finish(released, "--machine", machine, "--id", 3, "--dir", "data3", *COMMON, status=1)
-    expect(f"'{said}' names the reason", "needs cluster version 4" in said, True)
+    expect(f"'{said}' names the reason", "needs cluster version 5" in said, True)
     expect("the refused program has left the directory as it was", files_of("data3") == before, True)
     cluster.bring_up(3, present)
 
@@ -98,7 +98,7 @@ def refusal_at_handshake():
 
 
 def way_back(lines):
-    """The machine declares no version, so even a backup of cluster version 4 needs nothing new."""
+    """The machine declares no version, so even a backup of the latest cluster version needs nothing new."""
     cluster.backup(1, "backup")
     cluster.stop()
     cluster.restore(released, "backup", "data9")

@@ -96,6 +96,23 @@ bool is_due(const Limits& limits, const Situation& situation) {
 
 }  // namespace
 
+TEST_CASE("a_later_demand_for_a_snapshot_postpones_no_earlier_demand") {
+    Scheduled replica(every(1000));
+    replica.schedule.demand({5}, "first");
+    replica.schedule.demand({9}, "second");
+    const auto due_at = [&](std::uint64_t applied, std::uint64_t saved) {
+        replica.begin_at(saved);
+        replica.status.last_applied = {applied};
+        const char* why = replica.ask();
+        return std::string(why ? why : "");
+    };
+    CHECK(due_at(4, 0) == "");
+    CHECK(due_at(6, 0) == "first");
+    CHECK(due_at(9, 0) == "");
+    CHECK(due_at(9, 6) == "second");
+    CHECK(due_at(10, 9) == "");
+}
+
 TEST_CASE("schedule_staggers_the_count") {
     for (std::uint64_t id = 1; id <= 5; ++id) {
         Scheduled replica(every(500), id, 5);

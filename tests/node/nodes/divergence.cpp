@@ -142,7 +142,7 @@ TEST_CASE("divergence_digest_ignores_what_may_differ") {
 }
 
 TEST_CASE("divergence_outlasts_a_restart") {
-    NodeTestCluster<Biased> nodes(cluster_of(1),
+    NodeTestCluster<Biased> nodes(cluster_of(1, no_snapshots),
                                   [](std::size_t index) { return Biased{index == 1 ? 7 : 0}; });
     const std::size_t learner = nodes.add_learner();
     const std::string file = nodes.options(learner).directory + "/divergences";

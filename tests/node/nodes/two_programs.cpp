@@ -150,7 +150,7 @@ TEST_CASE("programs_value_must_fit_the_older_type") {
 TEST_CASE("programs_usage_names_what_an_older_type_lacks") {
     using New = std::variant<Long, After, std::string>;
     const auto lacking_after = [](const New& value) {
-        TypeUsage first(ShapeBuilder::type_of<New>()), heir = first;
+        TypeUsage first(ShapeBuilder::type_of<New>()), heir(ShapeBuilder::type_of<New>());
         first.add(value, node::to_bytes(value));
         CHECK(heir.merge(first.record()).empty());
         TypeUsage older(ShapeBuilder::type_of<std::variant<Short, Before>>());
@@ -192,7 +192,7 @@ TEST_CASE("programs_usage_reads_the_bytes_only_for_a_new_use") {
                              {.rest = {{Before::put, Before::erase}, {}, 0s}},
                              {.price = Priced{}},
                              {.folder = {{{1, Folder{}}}}}};
-    TypeUsage of_bytes(ShapeBuilder::type_of<Branch>()), of_values = of_bytes;
+    TypeUsage of_bytes(ShapeBuilder::type_of<Branch>()), of_values(ShapeBuilder::type_of<Branch>());
     for (const Branch& value : values) {
         const std::string bytes = node::to_bytes(value);
         CHECK(of_values.has_new_use(value) == (&value != values));
@@ -462,7 +462,8 @@ TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
     CHECK(Node<Old>(usual).submit(Add{1}).get() == 2);
     Node<New>(usual).submit(ScaledAdd{1, 10}).get();
     check_contains(fault_of<Old>(usual), "it holds member 2 of two_programs::ScaledAdd");
-    CHECK_THROWS_WITH(Node<Old>::recover(alone), doctest::Contains("--accept-changed-types"));
+    CHECK_THROWS_WITH(Node<Old>::recover(alone),
+                      doctest::Contains("NodeOptions::accept_changed_types"));
     CHECK(Node<New>(usual).read(&New::sum).get() == 12);
     CHECK(Node<Old>(accepting(usual)).read(&Old::sum).get() == 3);
     CHECK(fault_of<Old>(usual).empty());
@@ -490,7 +491,8 @@ TEST_CASE("programs_rollback_drops_no_state") {
     check_contains(fault_of<Old>(usual), finding);
     CHECK_THROWS_WITH(Node<Old>::recover(alone), doctest::Contains(finding.c_str()));
     std::filesystem::remove(restore.restore + ".types");
-    CHECK_THROWS_WITH(Node<Old>::recover(restore), doctest::Contains("--accept-changed-types"));
+    CHECK_THROWS_WITH(Node<Old>::recover(restore),
+                      doctest::Contains("NodeOptions::accept_changed_types"));
     CHECK_NOTHROW(Node<Old>::recover(accepting(restore)));
     CHECK(Node<New>(usual).read(&New::banned).get() == std::set{1});
     CHECK(fault_of<Old>(accepting(usual)).empty());

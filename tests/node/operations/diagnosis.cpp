@@ -19,6 +19,7 @@ TEST_CASE("probes_turn_at_their_limits") {
         {[](Report& r) { r.blocked_for = 2001ms; }, "blocked for 2 s"},
         {[](Report& r) { r.sync_wait = 2001ms; }, "a sync has not ended"},
         {[](Report& r) { r.apply_wait = 2001ms; }, "10 committed entries"},
+        {[](Report& r) { r.machine_wait = 1h; }, "the machine's thread has been blocked"},
         {[](Report& r) { r.blocked_for = 30s; }, "blocked for 30 s"},
         {[](Report& r) { r.blocked_for = 30'001ms; }, "blocked for 30 s", false},
         {[](Report& r) { r.sync_wait = 1h; }, "a sync has not ended"},

@@ -21,7 +21,7 @@ enum class Mistake {
     open_adds_to_memory,
     checkpoint_without_flush,
     checkpoint_links_journal,
-    checkpoint_has_directory,
+    checkpoint_has_link,
     refuses_torn_line,
     throws,
 };
@@ -32,7 +32,8 @@ struct Sum {
     using Command = int;
 
     void open(const fs::path& directory) {
-        path = directory / "journal";
+        fs::create_directory(directory / "data");
+        path = directory / "data/journal";
         if (mistake != Mistake::open_adds_to_memory) sum = 0;
         last.clear();
         count = 0;
@@ -66,12 +67,12 @@ struct Sum {
 
     void checkpoint(const fs::path& directory) const {
         if (mistake != Mistake::checkpoint_without_flush) journal->flush();
-        fs::create_directory(directory);
-        if (mistake == Mistake::checkpoint_has_directory) fs::create_directory(directory / "more");
+        fs::create_directories(directory / "data");
+        if (mistake == Mistake::checkpoint_has_link) fs::create_symlink(path, directory / "more");
         if (mistake == Mistake::checkpoint_links_journal)
-            fs::create_hard_link(path, directory / "journal");
+            fs::create_hard_link(path, directory / "data/journal");
         else
-            fs::copy(path, directory);
+            fs::copy(path, directory / "data");
     }
     void close() { journal.reset(); }
 
@@ -143,7 +144,7 @@ TEST_CASE("finds_state_outside_the_database") {
 TEST_CASE("finds_wrong_checkpoints") {
     require_report(Mistake::checkpoint_without_flush, "a checkpoint lacks writes");
     require_report(Mistake::checkpoint_links_journal, "a checkpoint changes afterwards");
-    require_report(Mistake::checkpoint_has_directory, "more is no plain file");
+    require_report(Mistake::checkpoint_has_link, "more is no plain file");
 }
 
 TEST_CASE("finds_a_database_that_throws") { require_report(Mistake::throws, "seven"); }

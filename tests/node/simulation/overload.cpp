@@ -146,8 +146,10 @@ TEST_CASE("overload_of_the_disk") { check_copes_everywhere(limited_by(&Bandwidth
 TEST_CASE("overload_of_the_link") { check_copes_everywhere(limited_by(&Bandwidths::link, 10)); }
 
 TEST_CASE("overload_by_reads_and_watches") {
-    for (const Load::Kind kind : {Load::reads, Load::watches}) {
+    for (const auto& [kind, seed] :
+         {std::pair(Load::reads, 1U), {Load::watches, 1}, {Load::watches, 6}}) {
         Scenario scenario = scenario_of(costly(kind), 10);
+        scenario.seed = seed;
         scenario.loads[0].replicas = {leader};
         add_light_load(scenario, Load::commands, {follower});
         check_copes(scenario);

@@ -347,7 +347,7 @@ struct Meter {
     void close() {}
     std::string position() const { return last; }
     void checkpoint(const fs::path& directory) const {
-        fs::create_directory(directory);
+        fs::create_directories(directory / "subdirectory");
         if (fs::exists(file)) fs::copy(file, directory);
     }
 

@@ -270,13 +270,19 @@ TEST_CASE("checkpoints_of_an_operator_stay") {
     CHECK(!fs::exists(unfinished));
 }
 
-TEST_CASE("checkpoints_are_directories_of_files") {
+TEST_CASE("checkpoints_are_directories") {
     Scratch scratch;
     const std::string path = scratch.path + "/checkpoint";
-    const auto seal = [&] { seal_checkpoint<FailingDisk>(path, nullptr, ignore_bytes); };
+    const auto seal = [&] { return seal_checkpoint<FailingDisk>(path, nullptr, ignore_bytes); };
     CHECK_THROWS_WITH(seal(), doctest::Contains("checkpoint() has not made"));
     fs::create_directories(path + "/tables");
-    CHECK_THROWS_WITH(seal(), doctest::Contains("a checkpoint consists of files"));
+    CHECK(has_subdirectories(seal()));
+}
+
+TEST_CASE("checkpoints_name_nothing_outside_their_directory") {
+    for (const char* name : {"a", "a/", "a/b", "..a/b..", ".a"}) CHECK(stays_inside(name));
+    for (const char* name : {"", "/", "/a", ".", "..", "../a", "a/../../b", "a/../", "a//b"})
+        CHECK(!stays_inside(name));
 }
 
 TEST_CASE("checkpoints_do_not_read_linked_files_again") {

@@ -39,7 +39,7 @@ struct ReadModel : Model {
         move_all(in_round, ready);
     }
     void serve() {
-        queue.serve([](Call) { FAIL("the read has no condition"); });
+        queue.serve(executor, [](Call) { FAIL("the read has no condition"); });
         if (!ready.empty()) REQUIRE(ready.front()->ending.kind == "done");
         while (!ready.empty() && ready.front()->ending.kind == "done") ready.pop_front();
     }
@@ -51,6 +51,7 @@ struct ReadModel : Model {
         for (Expected* call : std::exchange(from, {})) to.push_back(call);
     }
 
+    MachineExecutor executor;
     ReadQueue<HastyClock> queue;
     List waiting, in_round, ready;
     bool has_round = false;
@@ -61,6 +62,7 @@ struct ReadModel : Model {
 TEST_CASE("waiting_reads_equal_a_list") { run_model<ReadModel>(); }
 
 TEST_CASE("reads_are_served_in_slices_and_in_order") {
+    MachineExecutor executor;
     ReadQueue<VirtualClock> reads;
     std::string heard;
     const auto no_watch = [](Call) { FAIL("it is no watch"); };
@@ -71,10 +73,10 @@ TEST_CASE("reads_are_served_in_slices_and_in_order") {
     reads.confirm_round();
     reads.add(costly_read(Call::read_local, heard, 'd', VirtualClock::time));
     reads.add(costly_read(Call::read_local, heard, 'e'));
-    reads.serve(no_watch);
+    reads.serve(executor, no_watch);
     CHECK(heard == "ab");
     reads.expire(VirtualClock::time, "");
-    reads.serve(no_watch);
+    reads.serve(executor, no_watch);
     CHECK(heard == "ab-ce");
     CHECK(!reads.has_ready());
     CHECK(reads.size() == 1);

@@ -30,7 +30,7 @@ struct WatchModel : Model {
     }
     void advance() {
         HastyClock::time += 1ms * random.below(10);
-        const bool rests = watches.advance(applied) == never;
+        const bool rests = watches.advance(executor, applied) == never;
         for (const Expected* call : list) {
             const bool holds = applied >= goals.at(call);
             REQUIRE((call->ending.is_open() ? !(holds && rests) : holds));
@@ -53,6 +53,7 @@ struct WatchModel : Model {
         }
     }
 
+    MachineExecutor executor;
     Watches<HastyClock> watches;
     List list;
     std::map<const Expected*, Index> goals;
@@ -64,6 +65,7 @@ struct WatchModel : Model {
 TEST_CASE("waiting_watches_equal_a_list") { run_model<WatchModel>(); }
 
 TEST_CASE("watches_are_tried_in_slices_and_miss_no_change") {
+    MachineExecutor executor;
     Watches<VirtualClock> watches;
     std::string heard;
     char ready = 0;
@@ -76,14 +78,14 @@ TEST_CASE("watches_are_tried_in_slices_and_miss_no_change") {
         watches.add(std::move(watch));
     }
     const Time began = VirtualClock::time;
-    Time next = watches.advance({1});
+    Time next = watches.advance(executor, {1});
     CHECK(VirtualClock::time == began + 2ms);
     CHECK(next == began + 10ms);
     watches.expire(VirtualClock::time, "");
     ready = 'a';  // In the middle of the pass, which has tried that watch already.
     for (int slices = 0; slices < 10 && next != never; ++slices) {
         VirtualClock::time = next;
-        next = watches.advance({2});
+        next = watches.advance(executor, {2});
     }
     CHECK(heard == "-a");
     CHECK(next == never);

@@ -38,7 +38,7 @@ std::string administer(auto& replica, const std::string& line) {
     const auto command = Command::parse(words);
     if (!command || command->verb == Command::verify)
         return "error: try status, add ID HOST:PORT [learner], remove ID, transfer ID, "
-               "backup FILE or release-version";
+               "backup FILE, snapshot or release-version";
     if (command->verb == Command::status) return to_string(replica.status());
     try {
         if (command->verb == Command::add) replica.add(command->member).get();
@@ -47,6 +47,8 @@ std::string administer(auto& replica, const std::string& line) {
         if (command->verb == Command::backup) replica.backup(command->file).get();
         if constexpr (requires { replica.release_version(); })
             if (command->verb == Command::release_version) replica.release_version().get();
+        if constexpr (requires { replica.snapshot(); })
+            if (command->verb == Command::snapshot) replica.snapshot().get();
     } catch (const NodeError& error) {
         return std::string("error: ") + error.what();
     }

@@ -1,8 +1,9 @@
-// Bounds how deeply a user's callbacks nest.
+// Bounds how deeply a user's callbacks nest, and keeps them out of the machine's thread.
 #ifndef LITTLE_RAFT_NODE_CALLBACKS_HPP
 #define LITTLE_RAFT_NODE_CALLBACKS_HPP
 
 #include <deque>
+#include <functional>
 
 #include "../util/unique_function.hpp"
 
@@ -12,8 +13,28 @@ namespace little_raft::node::detail {
 /// stack. Beyond some depth, one is therefore called when the one that caused it has returned.
 class CallbackNesting {
  public:
+    /// While this lives, `take` is offered the callbacks of this thread. False: it has declined.
+    struct Diversion {
+        explicit Diversion(std::function<bool(UniqueFunction<void()>&)> given)
+            : take(std::move(given)) {
+            diversion_ = this;
+        }
+        Diversion(const Diversion&) = delete;
+        ~Diversion() { diversion_ = nullptr; }
+
+        std::function<bool(UniqueFunction<void()>&)> take;
+    };
+
     template <class Callback>
     static void call(Callback callback) {
+        if (!diversion_) return call_here(std::move(callback));
+        UniqueFunction<void()> erased(std::move(callback));
+        if (!diversion_->take(erased)) call_here(std::move(erased));
+    }
+
+ private:
+    template <class Callback>
+    static void call_here(Callback callback) {
         if (postponed_) return postponed_->push_back(std::move(callback));
         const CallbackNesting level;
         if (depth_ < depth_max) return callback();
@@ -22,7 +43,6 @@ class CallbackNesting {
         for (postponed_ = &queue; !queue.empty(); queue.pop_front()) queue.front()();
     }
 
- private:
     static constexpr int depth_max = 32;
 
     CallbackNesting() { ++depth_; }
@@ -31,6 +51,7 @@ class CallbackNesting {
         postponed_ = nullptr;
     }
 
+    static inline thread_local const Diversion* diversion_ = nullptr;
     static inline thread_local int depth_ = 0;
     static inline thread_local std::deque<UniqueFunction<void()>>* postponed_ = nullptr;
 };

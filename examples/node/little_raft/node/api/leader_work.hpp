@@ -1,4 +1,5 @@
-// The threads of Node::while_leading. A standard library without std::stop_token has none.
+// What Node::leadership returns, and the threads of Node::while_leading. A standard library without
+// std::stop_token has no such threads.
 #ifndef LITTLE_RAFT_NODE_LEADER_WORK_HPP
 #define LITTLE_RAFT_NODE_LEADER_WORK_HPP
 
@@ -10,14 +11,28 @@
 #include <stop_token>
 #endif
 
+#include "../util/threads.hpp"
 #include "service_types.hpp"
 
 namespace little_raft::node::detail {
 
+/// The loop writes it, and any thread reads it.
+class SharedLeadership {
+ public:
+    std::optional<NodeLeadership> leadership() const {
+        const std::lock_guard lock(mutex_);
+        return leadership_;
+    }
+
+ protected:
+    mutable std::mutex mutex_;
+    std::optional<NodeLeadership> leadership_;
+};
+
 #ifdef __cpp_lib_jthread
 
 /// What the loop and the threads share.
-class LeaderWork : public std::enable_shared_from_this<LeaderWork> {
+class LeaderWork : public SharedLeadership, public std::enable_shared_from_this<LeaderWork> {
  public:
     using Work = std::function<void(std::stop_token, NodeLeadership)>;
     using Report = std::function<void(std::string error)>;
@@ -25,8 +40,11 @@ class LeaderWork : public std::enable_shared_from_this<LeaderWork> {
     /// `report` is not called after close().
     void add(Work work, Report report) {
         const std::lock_guard lock(mutex_);
-        threads_.emplace_back([self = shared_from_this(), work = std::move(work),
-                               report = std::move(report)] { self->run(work, report); });
+        threads_.reserve(threads_.size() + 1);
+        const WorksFor no_node(nullptr);  // close() knows these threads.
+        threads_.push_back(
+            start_thread("raft leader", [self = shared_from_this(), work = std::move(work),
+                                         report = std::move(report)] { self->run(work, report); }));
     }
 
     /// For the loop.
@@ -89,18 +107,19 @@ class LeaderWork : public std::enable_shared_from_this<LeaderWork> {
         }
     }
 
-    std::mutex mutex_;
     std::condition_variable changed_;
-    std::optional<NodeLeadership> leadership_;
-    std::stop_source stop_;  // Of that leadership.
+    std::stop_source stop_;  // Of the present leadership.
     bool is_closed_ = false;
     std::vector<std::thread> threads_;
 };
 
 #else
 
-struct LeaderWork {
-    void set(const std::optional<NodeLeadership>&) {}
+struct LeaderWork : SharedLeadership {
+    void set(const std::optional<NodeLeadership>& leadership) {
+        const std::lock_guard lock(mutex_);
+        leadership_ = leadership;
+    }
     void close(const auto&) {}
 };
 

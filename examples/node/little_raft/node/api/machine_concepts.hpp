@@ -65,14 +65,34 @@ template <class M>
 concept HasOwnDigest = (requires { &M::node_digest; }) || (requires(M & m) { m.node_digest(); });
 
 template <class M>
+concept NamesThread = requires {
+    &M::node_has_thread;
+};
+template <class M>
+concept ThreadIsPerObject = std::is_member_pointer_v<decltype(&M::node_has_thread)>;
+template <class M>
+concept HasConstantThread = !ThreadIsPerObject<M> && requires {
+    typename std::bool_constant<M::node_has_thread>;
+};
+
+template <class M>
+constexpr bool has_thread() {
+    static_assert(!NamesThread<M> || HasConstantThread<M>,
+                  "little_raft: the member is static constexpr bool node_has_thread");
+    if constexpr (HasConstantThread<M>) return M::node_has_thread;
+    return false;
+}
+
+template <class M>
 concept IsOffLoop = std::same_as<typename M::NodeState, NodeStateOffLoop>;
 template <class M>
 concept IsOnDisk = std::same_as<typename M::NodeState, NodeStateOnDisk>;
 
 template <class M>
-concept SavesToStream = IsOffLoop<M> &&(
-    requires(M& m, std::ostream& out) { m.save(out); } ||
-    requires(M & m, std::istream& in) { m.load(in); });
+concept SavesToStream = (IsOffLoop<M> || has_thread<M>()) &&
+                        (
+                            requires(M & m, std::ostream& out) { m.save(out); } ||
+                            requires(M & m, std::istream& in) { m.load(in); });
 
 template <class M>
 constexpr void check_database_members() {

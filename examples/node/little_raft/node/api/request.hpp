@@ -119,7 +119,8 @@ struct Call {
         read_local,
         verify,
         log_error,
-        release_version
+        release_version,
+        snapshot
     } kind;
     std::string bytes = {};  ///< A command, the path of a backup, or a line for the log.
     Member member = {};
@@ -130,6 +131,8 @@ struct Call {
     bool has_conditions = false;  ///< The bytes of its command begin with detail::Conditions.
     /// Of a read that waits for it. It does not throw.
     std::unique_ptr<std::function<bool()>> condition = {};
+    /// Of a read: `ended` does not look at the machine, and belongs on the loop.
+    bool needs_no_machine = false;
 
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
     void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }

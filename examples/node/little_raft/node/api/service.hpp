@@ -99,6 +99,7 @@ struct Service {
     std::shared_ptr<detail::TypeUsage> command_usage = {};
     detail::TypeHistory type_history = {};  ///< The engine sets it.
     bool digests_fields = false;  ///< digest_state is the node's own, and not node_digest().
+    bool has_thread = false;      ///< M::node_has_thread.
 
     detail::ProgramVersions versions(std::uint64_t hold = 0) const {
         return {version_min, version_max, hold};

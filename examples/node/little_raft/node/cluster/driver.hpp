@@ -33,6 +33,8 @@ struct DriverOptions {
     std::vector<std::string> auto_join = {};   ///< See JoinRequester.
     TestHooks test_hooks = {};
     std::uint64_t priority = 0;  ///< See LeaderPlacement.
+    /// The founders' machines may have had data before the first entry.
+    bool may_begin_with_data = false;
 };
 
 /// Program has:
@@ -92,6 +94,7 @@ class Driver {
             wake();
             return join_responder_.on_request(id, address, now());
         });
+        administration_.members.may_add = [this] { return !would_send_first_entry(); };
         connect_placement();
         if (storage_.has_log()) log_recovery();
     }
@@ -105,6 +108,7 @@ class Driver {
     Machine& machine() { return machine_; }
     Administration<View, Machine>& administration() { return administration_; }
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
+    SnapshotSchedule& snapshot_schedule() { return snapshot_schedule_; }
     const Status& status() const { return replica_.status(); }
 
     static Time now() { return Env::now(); }
@@ -149,6 +153,7 @@ class Driver {
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
         if (administration_.advance(now())) due = began;
+        if (maybe_prepare_addition()) due = began;
         if (placement_.is_due(began) && place_leader()) due = began;
         rollback_.keeps_replica_out() ? connections().ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
@@ -241,6 +246,24 @@ class Driver {
         const char* why = snapshot_schedule_.maybe_request(status(), machine_.snapshot_facts(), at);
         if (why) replica_.request_snapshot(why);
         return why != nullptr;
+    }
+
+    bool would_send_first_entry() const {
+        return options_.may_begin_with_data && snapshot_schedule_.is_on() &&
+               status().first_log_index <= Index{1};
+    }
+
+    /// A new replica that replays the log from its first entry would lack what the founders had
+    /// before that entry. So the leader saves a snapshot, and drops the entry. True: the replica
+    /// needs another poll.
+    bool maybe_prepare_addition() {
+        if (!administration_.members.waits_to_add()) return false;
+        if (status().snapshot.index > Index{}) {
+            replica_.drop_covered_entries(Index{1});
+            return !would_send_first_entry();
+        }
+        snapshot_schedule_.demand(Index{1}, "a replica is being added");
+        return maybe_request_snapshot(now());
     }
 
     /// What is not urgent waits for one more turn, if that comes soon: an answer has caused the

@@ -17,6 +17,7 @@ class SnapshotFailures {
         began_.reset();
         if (!may_pass(failure)) return loop.fail(failure.what());
         log.warn("a snapshot failed, so the log grows until another succeeds: {}", failure.what());
+        last_ = failure.what();
         is_new_ = true;
         ++in_a_row_;
     }
@@ -26,12 +27,14 @@ class SnapshotFailures {
     /// True once after each failure.
     bool take() { return std::exchange(is_new_, false); }
     std::uint64_t in_a_row() const { return in_a_row_; }
+    const std::string& last() const { return last_; }
     /// Of the one under way.
     Duration age(Time now) const { return now - began_.value_or(now); }
     bool hangs(Time now) const { return age(now) >= std::chrono::minutes(1); }
 
  private:
     std::optional<Time> began_;
+    std::string last_;
     bool is_new_ = false;
     std::uint64_t in_a_row_ = 0;
 };

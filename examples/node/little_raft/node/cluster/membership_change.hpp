@@ -35,7 +35,14 @@ class MembershipChange {
         };
     }
 
+    /// No new member is added while this returns false.
+    std::function<bool()> may_add = [] { return true; };
+
     bool is_idle() const { return !change_; }
+    bool waits_to_add() const {
+        if (!change_ || change_->asked) return false;
+        return (change_->step == Change::as_learner || change_->successor) && !may_add();
+    }
 
     /// These two are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
@@ -112,6 +119,7 @@ class MembershipChange {
     /// Names the voters after the change that are silent or lack committed entries.
     std::string find_obstacle(Time now) const {
         if (change_->step == Change::catching_up) return {};
+        if (waits_to_add()) return "; the leader must save a snapshot first";
         std::string text = earlier_waits_ ? "; an earlier change still waits" : "";
         for (const Progress& peer : status_.progress) {
             const bool will_vote =
@@ -183,7 +191,8 @@ class MembershipChange {
     /// The members of now, and what the change's step makes of them.
     std::optional<Membership> hand_over() {
         earlier_waits_ = false;
-        if (!change_ || change_->asked || change_->step == Change::catching_up) return std::nullopt;
+        if (!change_ || change_->asked || change_->step == Change::catching_up || waits_to_add())
+            return std::nullopt;
         Membership wanted{view_.membership().members};
         std::erase_if(wanted.members, [&](const auto& m) { return m.id == change_->id; });
         if (const std::optional<Member> added = member_to_add()) {

@@ -76,8 +76,9 @@ struct Report {
     bool is_contradicted = false;  ///< See Contradiction.
     bool is_stopping = false, has_stopped = false, has_fault = false;
 
-    Duration sync_wait = {};   ///< The age of the sync that is under way,
-    Duration apply_wait = {};  ///< ... and of the oldest committed entry that is not applied.
+    Duration sync_wait = {};     ///< The age of the sync that is under way,
+    Duration apply_wait = {};    ///< ... and of the oldest committed entry that is not applied.
+    Duration machine_wait = {};  ///< For how long the machine's thread has been in one function.
     Duration usual_sync = {};
     bool uses_direct_appends = false;
     Timings timings = {};

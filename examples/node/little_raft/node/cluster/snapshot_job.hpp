@@ -65,7 +65,7 @@ class SnapshotJob {
     std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
     ProgressLog progress_log_;
     std::uint64_t reported_ = 0;
-    std::future<void> thread_;
+    typename Host::Job thread_;
 };
 
 }  // namespace little_raft::node::detail

@@ -4,6 +4,8 @@
 #ifndef LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
 #define LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
 
+#include <map>
+
 #include "snapshot_turns.hpp"
 
 namespace little_raft::node::detail {
@@ -53,13 +55,24 @@ class SnapshotSchedule {
     /// A program whose saves hold the state carries the notices between the replicas.
     SnapshotTurns& turns() { return turns_; }
 
+    /// Safety: otherwise the machine's save may be a stub.
+    bool is_on() const { return entries_max_ > 0; }
+
+    /// A snapshot is due as soon as that entry is applied, and waits for no turn.
+    void demand(Index index, const char* why) { demands_.emplace(index, why); }
+
     /// Null: no snapshot is to be requested now. Otherwise the Driver requests a snapshot of all
     /// that is applied. The Replica repeats a snapshot that fails, so a request lasts until it is
     /// met.
     const char* maybe_request(const Status& status, const SnapshotFacts& facts, Time now) {
-        if (entries_max_ == 0 || status.snapshot.index < requested_) return nullptr;
-        const char* why = why_due(status, facts);
-        if (!why || (turns_.must_wait(now) && !is_overdue(status, facts))) return nullptr;
+        if (!is_on() || status.snapshot.index < requested_) return nullptr;
+        while (!demands_.empty() && demands_.begin()->first <= status.snapshot.index)
+            demands_.erase(demands_.begin());
+        const bool is_demanded =
+            !demands_.empty() && demands_.begin()->first <= status.last_applied;
+        const char* why = is_demanded ? demands_.begin()->second : why_due(status, facts);
+        if (!why || (!is_demanded && turns_.must_wait(now) && !is_overdue(status, facts)))
+            return nullptr;
         requested_ = status.last_applied;
         return why;
     }
@@ -127,6 +140,7 @@ class SnapshotSchedule {
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
+    std::map<Index, const char*> demands_;
 };
 
 }  // namespace little_raft::node::detail

@@ -3,6 +3,8 @@
 #ifndef LITTLE_RAFT_NODE_TYPE_USAGE_HPP
 #define LITTLE_RAFT_NODE_TYPE_USAGE_HPP
 
+#include <mutex>
+
 #include "loss_check.hpp"
 
 namespace little_raft::node::detail {
@@ -44,6 +46,7 @@ class TypeUsage {
     /// Only the bytes show which members an older writer has left out.
     template <class T>
     void add(const T& value, std::string_view bytes) {
+        const std::lock_guard lock(mutex_);
         if (has_new_use(value)) add(bytes);
     }
 
@@ -83,6 +86,7 @@ class TypeUsage {
 
     /// Adds what another program has recorded. Returns the used parts that this type lacks.
     std::set<std::string> merge(const Record& other) {
+        const std::lock_guard lock(mutex_);
         std::set<std::string> lacking;
         for_each_meeting(other.shape, type_.shape, [&](std::uint32_t theirs, std::uint32_t own) {
             const ShapePart &was = other.shape.at(theirs), &is = type_.shape.at(own);
@@ -180,6 +184,7 @@ class TypeUsage {
 
     DescribedType type_;
     std::vector<Use> uses_;
+    std::mutex mutex_;  // A leader's snapshot may arrive while the machine's thread adds a command.
 };
 
 }  // namespace little_raft::node::detail

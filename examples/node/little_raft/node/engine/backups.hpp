@@ -41,10 +41,10 @@ class BasicBackups {
         if (!refusal.empty()) return call.fail(NodeError::refused, refusal);
         call_ = std::move(call);
         step_ = Step::reading;
-        reads_.add({Call::read, {}, {}, call_.deadline, [this](const NodeError* error, auto) {
-                        step_ = Step::waiting;
-                        if (error) fail(error->kind, error->what());
-                    }});
+        reads_.add_own(call_.deadline, [this](const NodeError* error, auto) {
+            step_ = Step::waiting;
+            if (error) fail(error->kind, error->what());
+        });
     }
 
     /// Called after each poll. Ends the call if the file is written, or its deadline is `now` or

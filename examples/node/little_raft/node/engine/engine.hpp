@@ -21,7 +21,8 @@ class Engine {
     /// Takes the place of print_event, so that a stalled standard error does not block the loop.
     LITTLE_RAFT_NODE_INLINE static EventHook make_printing_hook();
 
-    /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive for the loop.
+    /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive as long as the
+    /// replica.
     LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
                                    asio::io_context* io, std::shared_ptr<void> machine = {});
     LITTLE_RAFT_NODE_INLINE ~Engine();
@@ -33,7 +34,7 @@ class Engine {
     LITTLE_RAFT_NODE_INLINE void export_metrics(std::function<std::string()> hook);
     LITTLE_RAFT_NODE_INLINE int wait();
     /// The first step of the destructor: all calls end, and later ones fail at once. False: this is
-    /// the loop's thread, so that must wait.
+    /// one of the node's threads, which cannot wait for the others.
     LITTLE_RAFT_NODE_INLINE bool shut_down();
     /// As shut_down(), but the replica ends after the present turn, without a handover.
     /// For a loop with a thread of its own. Throws if that thread is the caller.
@@ -41,10 +42,16 @@ class Engine {
 
     LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
                                                        const Service& service);
+    LITTLE_RAFT_NODE_INLINE static std::string import_data(const NodeOptions& given,
+                                                           const Service& service,
+                                                           const std::function<void()>& fill);
 
  private:
     struct Parts;
-    std::unique_ptr<Parts> parts_;
+    std::unique_ptr<Parts> owned_;
+    // The destructor leaves this pointer. If one of the node's threads calls exit(), the parts are
+    // never destroyed, and leader work may go on using the global Node.
+    Parts* parts_ = nullptr;
 };
 
 }  // namespace little_raft::node

@@ -2,14 +2,13 @@
 #ifndef LITTLE_RAFT_NODE_ENGINE_IMPL_HPP
 #define LITTLE_RAFT_NODE_ENGINE_IMPL_HPP
 
-#include <asio/executor_work_guard.hpp>
-#include <asio/signal_set.hpp>
-#include <csignal>
-
 #include "../api/command_line_impl.hpp"
 #include "../util/log_thread.hpp"
 #include "../util/mailbox.hpp"  // Programs written for version 0.1.0b get it from here.
+#include "../util/owning_process.hpp"
 #include "../util/process.hpp"
+#include "context_holds.hpp"
+#include "end_of_replica.hpp"
 #include "engine.hpp"
 #include "loop.hpp"
 #include "loop_executor.hpp"
@@ -44,7 +43,8 @@ struct Engine::Parts {
           io(given ? *given : own.emplace(1)),
           executor(std::move(shared)),
           loop(io, executor ? asio::any_io_executor(*executor) : io.get_executor(),
-               with_guarded_hook(checked(options)), service, [this] { on_end(); }) {
+               detail::with_worded_events(with_guarded_hook(checked(options))), service,
+               [this] { on_end(); }) {
         if (!detail::has_admin_socket(options) && options.http.empty()) return;
         loop.report_to(monitor);
         auto ask = [this](Call&& call) { loop.ask(std::move(call)); };
@@ -64,6 +64,26 @@ struct Engine::Parts {
         return executor ? executor->is_in_handler() : thread.get_id() == std::this_thread::get_id();
     }
 
+    /// Ends the loop. Not for one of the node's own threads.
+    void stop() {
+        if (executor) {
+            const auto no_handlers = executor->exclude_handlers();
+            loop.hand_over_and_end();
+        } else if (thread.joinable()) {
+            loop.ask({Call::stop});
+            thread.join();
+        }
+    }
+
+    /// After stop(). Other handlers of the user's context go on while the machine finishes.
+    static void destroy(std::unique_ptr<Parts> parts) {
+        parts->loop.await_machine();
+        if (!parts->executor) return;
+        const detail::LoopExecutor executor = *parts->executor;
+        const auto no_handlers = executor.exclude_handlers();
+        parts.reset();
+    }
+
     /// A callback has destroyed the Node, and the loop is still on the stack below it.
     static void destroy_after_handler(std::unique_ptr<Parts> parts) {
         Parts& kept = *parts;
@@ -74,8 +94,18 @@ struct Engine::Parts {
         kept.self = std::move(parts);
     }
 
+    /// A function of the user's has destroyed the Node in the machine's thread, or in a job.
+    static void destroy_after_job(std::unique_ptr<Parts> parts) {
+        parts->outlives_node = true;
+        const auto hold = parts->executor ? detail::ContextHolds::hold(parts->io) : nullptr;
+        detail::WorksFor::destroy_after_job([kept = parts.release(), hold] {
+            kept->stop();
+            destroy(std::unique_ptr<Parts>(kept));
+        });
+    }
+
     void on_end() {
-        waiting.stop();
+        end->announce(!loop.status().fault.empty());
         if (own) own->stop();
     }
 
@@ -88,14 +118,16 @@ struct Engine::Parts {
         const std::unique_ptr<Parts> destroyed_here = std::move(self);
     }
 
+    detail::OwningProcess owner;
     std::shared_ptr<void> machine;
     detail::Monitor monitor;
-    bool outlives_node = false;   // What the event hook refers to may be gone.
-    std::unique_ptr<Parts> self;  // If the thread is to destroy this.
+    std::atomic<bool> outlives_node = false;  // What the event hook refers to may be gone.
+    std::unique_ptr<Parts> self;              // If the thread is to destroy this.
     std::optional<asio::io_context> own;
     asio::io_context& io;
     std::optional<detail::LoopExecutor> executor;
-    asio::io_context waiting;  // wait() runs it.
+    std::shared_ptr<detail::EndOfReplica> end =
+        std::make_shared<detail::EndOfReplica>([this] { loop.ask({Call::stop}); });
     Loop loop;
     std::optional<detail::OperatorPorts> ports;
     std::thread thread;
@@ -114,6 +146,7 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
         detail::survive_hangups();
     }
     open_standard_streams();
+    const detail::WorksFor works_for(this);
     try {
         if (options.recovers()) {
             require(is_program,
@@ -124,40 +157,41 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
         }
         std::optional<detail::LoopExecutor> executor;
         std::unique_lock<std::mutex> no_handlers;
-        if (io) no_handlers = executor.emplace(*io).exclude_handlers();
-        parts_ = std::make_unique<Parts>(options, service, io, executor, std::move(machine));
+        if (io) no_handlers = executor.emplace(*io, this).exclude_handlers();
+        owned_ = std::make_unique<Parts>(options, service, io, executor, std::move(machine));
+        parts_ = owned_.get();
     } catch (const std::invalid_argument& mistake) {
-        if (!is_program) throw;
+        if (!is_program) detail::rethrow_worded_for(options, mistake);
         exit_for_mistake(options.program, mistake.what());
     } catch (const std::exception& wrong) {
-        if (!is_program) throw;
+        if (!is_program) detail::rethrow_worded_for(options, wrong);
         fmt::print(stderr, "{}: {}\n", options.program, wrong.what());
         std::exit(1);
     }
-    if (!io) parts_->thread = std::thread(&Parts::run, parts_.get());
+    if (!io) parts_->thread = detail::start_thread("raft loop", [parts = parts_] { parts->run(); });
 }
 
 LITTLE_RAFT_NODE_INLINE Engine::~Engine() {
-    const bool has_ended = shut_down();
-    // The hook may use this engine, and may wait for a call that only the loop can end.
-    if (parts_->ports) parts_->ports->close_metrics_hook(/*may_wait=*/has_ended);
-    if (!has_ended) {
-        Parts::destroy_after_handler(std::move(parts_));
-    } else if (const auto executor = parts_->executor) {
-        const auto no_handlers = executor->exclude_handlers();
-        parts_.reset();
+    if (!parts_->owner.is_this()) {
+        // A child of fork() has none of the threads, and must leave its parent's files alone.
+        parts_ = owned_.release();
+        return;
     }
+    const bool may_wait = shut_down();
+    // The hook may use this engine, and may wait for a call that only the loop can end.
+    if (parts_->ports) parts_->ports->close_metrics_hook(may_wait);
+    if (may_wait)
+        Parts::destroy(std::move(owned_));
+    else if (parts_->is_on_loop())
+        Parts::destroy_after_handler(std::move(owned_));
+    else
+        Parts::destroy_after_job(std::move(owned_));
 }
 
 LITTLE_RAFT_NODE_INLINE bool Engine::shut_down() {
-    if (parts_->is_on_loop()) return false;
-    if (const auto executor = parts_->executor) {
-        const auto no_handlers = executor->exclude_handlers();
-        parts_->loop.hand_over_and_end();  // Its callbacks may still use this engine.
-    } else if (parts_->thread.joinable()) {
-        ask({Call::stop});
-        parts_->thread.join();
-    }
+    if (!parts_->owner.is_this() || parts_->is_on_loop() || detail::WorksFor::node() == this)
+        return false;
+    parts_->stop();  // Its callbacks may still use this engine.
     return true;
 }
 
@@ -180,20 +214,29 @@ LITTLE_RAFT_NODE_INLINE void Engine::export_metrics(std::function<std::string()>
 LITTLE_RAFT_NODE_INLINE int Engine::wait() {
     if (parts_->io.get_executor().running_in_this_thread())
         throw std::logic_error("little_raft: the node's loop cannot wait for itself");
-    auto work = asio::make_work_guard(parts_->waiting);
-    const detail::SavedSignalAction<SIGINT> on_interrupt;
-    const detail::SavedSignalAction<SIGTERM> on_terminate;
-    asio::signal_set signals(parts_->waiting, SIGINT, SIGTERM);
-    signals.async_wait([this](std::error_code cancelled, int) {
-        if (!cancelled) ask({Call::stop});
-    });
-    parts_->waiting.run();
-    return status().fault.empty() ? 0 : 1;
+    const std::shared_ptr<detail::EndOfReplica> end = parts_->end;
+    return end->wait();
 }
 
 LITTLE_RAFT_NODE_INLINE std::string Engine::recover(const NodeOptions& given,
                                                     const Service& service) {
-    return detail::run_offline(given, service).text;
+    try {
+        const NodeOptions options = detail::with_worded_events(given);
+        return detail::worded_for(given, detail::run_offline(options, service).text);
+    } catch (const std::exception& wrong) {
+        detail::rethrow_worded_for(given, wrong);
+    }
+}
+
+LITTLE_RAFT_NODE_INLINE std::string Engine::import_data(const NodeOptions& given,
+                                                        const Service& service,
+                                                        const std::function<void()>& fill) {
+    try {
+        const NodeOptions options = detail::with_worded_events(given);
+        return detail::worded_for(given, detail::import_data(options, service, fill));
+    } catch (const std::exception& wrong) {
+        detail::rethrow_worded_for(given, wrong);
+    }
 }
 // NOLINTEND(misc-definitions-in-headers)
 

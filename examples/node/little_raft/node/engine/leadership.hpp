@@ -56,10 +56,13 @@ class Leadership {
             return never;
         // Safety: a program without timers would stop at the entry.
         if (keeper_.state().runner().types.holds_timers) return never;
-        if (now < next_look_) return looked_at_ == status_.last_applied ? wake_at_ : next_look_;
+        if (!asked_at_ && now < next_look_)
+            return looked_at_ == status_.last_applied ? wake_at_ : next_look_;
+        if (!asked_at_ && std::exchange(looked_at_, status_.last_applied) != status_.last_applied)
+            ask_machine(now);
+        if (is_asking_) return wait_for_machine(now);
+        asked_at_.reset();
         next_look_ = now + timer_interval;
-        if (std::exchange(looked_at_, status_.last_applied) != status_.last_applied)
-            due_ = keeper_.next_timer();
         if (!due_ || skipped_timers().contains(*due_)) return wake_at_ = never;
         const WallTime wall_time = std::chrono::floor<std::chrono::microseconds>(Env::wall_time());
         if (*due_ > wall_time) {
@@ -68,6 +71,24 @@ class Leadership {
         }
         proposals_.add({}, {.command = TimerTick{}});
         wake_at_ = next_look_;
+        return now;
+    }
+
+    void ask_machine(Time now) {
+        asked_at_ = now;
+        is_asking_ = true;
+        keeper_.ask_next_timer([this](std::optional<WallTime> due) {
+            due_ = due;
+            is_asking_ = false;
+        });
+    }
+
+    /// Liveness: the machine's thread may hang in a read. An entry then fires a due timer on the
+    /// other replicas, and shows the Replica that this leader applies nothing.
+    Time wait_for_machine(Time now) {
+        if (now < *asked_at_ + wait_max) return *asked_at_ + wait_max;
+        proposals_.add({}, {.command = TimerTick{}});
+        asked_at_ = now;
         return now;
     }
 
@@ -82,6 +103,8 @@ class Leadership {
 
     Time next_look_ = {}, wake_at_ = never;
     Index looked_at_;
+    std::optional<Time> asked_at_;  // Until the answer is used.
+    bool is_asking_ = false;
     std::optional<WallTime> due_;
 };
 

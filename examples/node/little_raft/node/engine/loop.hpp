@@ -9,8 +9,10 @@
 #include "calls/inbox.hpp"
 #include "checks/checks.hpp"
 #include "leadership.hpp"
+#include "option_names.hpp"
 #include "overload_log.hpp"
 #include "setup.hpp"
+#include "snapshots/snapshot_calls.hpp"
 #include "versions/directory_check.hpp"
 #include "versions/upgrades.hpp"
 
@@ -88,6 +90,9 @@ class BasicLoop {
     /// Stops at once, and leaves no call without an end. Called on the loop, or while none runs.
     void end(const std::string& fault) { driver_.end(fault); }
 
+    /// After the end, in any thread. Waits for the function that runs in the machine's thread.
+    void await_machine() { keeper_.await_machine(); }
+
     /// For a destructor that cannot wait for the loop.
     void hand_over_and_end() {
         keeper_.freeze();  // This may be another thread than the loop's.
@@ -149,8 +154,10 @@ class BasicLoop {
 
     Time after_poll(Time now) {
         backups_.advance(now);
-        if (driver_.is_stopping()) calls_.expire_watches(never, "this replica stops");
-        const Time for_watches = keeper_.is_at_rest() ? calls_.serve(status_.last_applied) : never;
+        if (!snapshot_calls_.is_idle()) snapshot_calls_.advance();
+        if (driver_.is_stopping()) calls_.refuse_watches("this replica stops");
+        const Time for_watches =
+            keeper_.is_at_rest() ? calls_.serve(keeper_.executor(), status_.last_applied) : never;
         if (now >= expire_at_) router_.follow_members();  // The members decide whether timers fire.
         const Time for_timers = leadership_.advance(now, driver_.is_stopping());
         publish();
@@ -188,15 +195,18 @@ class BasicLoop {
 
     bool is_idle() const {
         return calls_.is_idle() && admin_requests_.is_idle() && backups_.is_idle() &&
-               checks_.is_idle() && upgrades_.is_idle();
+               snapshot_calls_.is_idle() && checks_.is_idle() && upgrades_.is_idle();
     }
 
-    void on_end(const std::string& fault) {
+    void on_end(const std::string& given_fault) {
+        const std::string fault = worded_for(options_, given_fault);
         publish_end(fault);  // First, so that a callback knows better than to ask again.
         inbox_.close();
         leadership_.end();
         const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
         log_.tell(fault.empty() ? Event::info : Event::critical, why);
+        keeper_.executor().close();
+        calls_.refuse_watches(why);
         expire(never, why);
         backups_.advance(never);
         auto refuse = [&](auto& call, auto...) {
@@ -229,6 +239,8 @@ class BasicLoop {
                 return admin_requests_.add(std::move(call));
             case Call::backup:
                 return backups_.add(std::move(call));
+            case Call::snapshot:
+                return snapshot_calls_.add(std::move(call));
             case Call::verify:
                 return checks_.verifications().add(std::move(call));
             case Call::release_version:
@@ -248,9 +260,9 @@ class BasicLoop {
             std::max<Duration>(4 * options_.election_timeout, std::chrono::seconds(1));
         const Duration for_reads = 2 * calls_.reads().expected_wait();
         const Time deadline = Env::now() + for_commands + for_reads;
-        calls_.reads().add({Call::read, {}, {}, deadline, [&monitor](const NodeError* error, auto) {
-                                if (!error) monitor.on_read();
-                            }});
+        calls_.reads().add_own(deadline, [&monitor](const NodeError* error, auto) {
+            if (!error) monitor.on_read();
+        });
     }
 
     /// True: there is news for this replica.
@@ -313,6 +325,7 @@ class BasicLoop {
         calls_.expire(now, why);
         admin_requests_.expire(now, why);
         upgrades_.expire(now, why);
+        snapshot_calls_.expire(now, why);
         checks_.verifications().expire(now, why);
     }
 
@@ -367,6 +380,7 @@ class BasicLoop {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = calls_.commands_taken();
         report.overload = overload();
+        report.machine_wait = keeper_.state().executor().waited();
         report.comparison_gaps = checks_.gaps();
         report.node_version = published_.node_version;
         for (const auto& [id, version, hold, holds_back] : published_.member_versions)
@@ -408,7 +422,8 @@ class BasicLoop {
         executor_,
         {options_.id, raft_options<Env, Machine>(options_, service_.database.has_value()),
          AdminRequests<Env>::attempt_time, options_.program, "--members",
-         /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority}};
+         /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority,
+         /*may_begin_with_data=*/true}};
     Storage& storage_ = driver_.storage();
     ClusterView<Address>& view_ = driver_.view();
     Connections& connections_ = driver_.connections();
@@ -430,6 +445,8 @@ class BasicLoop {
         context_.send};
     BasicBackups<Env> backups_{
         keeper_, calls_.reads(), status_, storage_.directory(), types_->shape(), log_};
+    SnapshotCalls snapshot_calls_{driver_.snapshot_schedule(), machine_.snapshot_failures(),
+                                  status_};
     Leadership<Env> leadership_{keeper_, calls_.proposals(), status_, log_};
     Checks<Env> checks_{context_, storage_.directory(),
                         [this](Proposal proposal) { router_.propose(std::move(proposal)); }};

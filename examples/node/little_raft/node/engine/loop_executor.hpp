@@ -9,13 +9,19 @@
 #include <memory>
 #include <mutex>
 
+#include "../util/threads.hpp"
+
 namespace little_raft::node::detail {
 
 /// An Asio executor that runs one handler at a time. A strand alone would not do: the node's
 /// constructor and destructor must exclude handlers too, whether or not anybody runs the context.
 class LoopExecutor {
  public:
-    explicit LoopExecutor(asio::io_context& io) : strand_(io.get_executor()) {}
+    /// The handlers work for that node; see WorksFor.
+    explicit LoopExecutor(asio::io_context& io, const void* node = nullptr)
+        : strand_(io.get_executor()) {
+        shared_->node = node;
+    }
 
     /// No handler runs while the result lives.
     std::unique_lock<std::mutex> exclude_handlers() const {
@@ -35,6 +41,7 @@ class LoopExecutor {
     void execute(Handler handler) const {
         asio::post(strand_, [shared = shared_, handler = std::move(handler)]() mutable {
             std::lock_guard lock(shared->mutex);
+            const WorksFor works_for(shared->node);
             handler();
             shared->to_destroy.reset();
         });
@@ -50,6 +57,7 @@ class LoopExecutor {
 
  private:
     struct Shared {
+        const void* node = nullptr;
         std::mutex mutex;
         std::shared_ptr<void> to_destroy;
     };

@@ -38,6 +38,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
         proposer_.set_needs_time(state_.service().needs_time());
         proposer_.can_read = [this](const Answer& kept) { return state_.runner().can_read(kept); };
         state_.on_early_answers = std::bind_front(&Proposer::on_early_answers, &proposer_);
+        state_.on_thread_step = std::bind_front(&Calls<Env>::on_apply_step, &calls);
     }
     BasicMachine(const BasicMachine&) = delete;
 
@@ -54,6 +55,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Called before each poll.
     void advance() {
         answered_in_turn_ = 0;
+        has_applied_in_turn_ = false;
         if (keeper_.advance()) this->on_save_progress(Env::now());
     }
 
@@ -92,6 +94,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     void register_raft_position(LogPosition position) { state_.set_position(position); }
     /// Liveness: a batch of costly commands is applied in steps, so that heartbeats go on.
     RaftApplyStep apply_transition(const Proposal& proposal) {
+        if (state_.executor().is_changing()) return RaftApplyStep::not_now;
         if (proposal.holds<VerifyState>()) return keeper_.take_digest(proposal);
         if (proposal.holds<RaiseNodeVersion>() && !prepare_upgrade(proposal))
             return RaftApplyStep::not_now;
@@ -103,10 +106,13 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
             ++commands;
             return false;
         };
+        const bool was_inside = state_.is_inside_entry();
         bool is_done = true;
         attempt([&] { is_done = state_.apply(proposal, should_pause); });
         if (proposal.client == ClientId{}) on_cluster_state();
-        if (!proposal.commands().empty()) {
+        if (state_.executor().has_thread()) {
+            has_applied_in_turn_ = is_done && was_inside;
+        } else if (!proposal.commands().empty()) {
             if (proposer_.is_own(proposal)) answered_in_turn_ += commands;
             calls_.on_apply_step(commands, Env::now() - slice.began);
         }
@@ -122,7 +128,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     void apply_read(const Read& read) {
         if (!keeper_.error().empty() || keeper_.files().is_in_doubt()) return abandon_read(read);
         calls_.reads().confirm_round();
-        calls_.serve_reads();
+        calls_.serve_reads(keeper_.executor());
     }
     void abandon_read(const Read&) { calls_.reads().abandon_round(); }
 
@@ -156,9 +162,13 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     /// Answers usually cause further commands. If the turn ends after many answers, those commands
     /// travel and are synced while the remaining entries are applied.
+    ///
+    /// Liveness: with a thread, the turn ends after each entry that has needed it. Otherwise the
+    /// state would never be at rest, and reads, timers and backups would wait for ever.
     bool maybe_end_turn() {
-        if (answered_in_turn_ < Env::tuning().answers_per_turn || state_.is_inside_entry())
-            return false;
+        const bool has_enough =
+            has_applied_in_turn_ || answered_in_turn_ >= Env::tuning().answers_per_turn;
+        if (!has_enough || state_.is_inside_entry()) return false;
         answered_in_turn_ = 0;
         this->loop().wake();
         return true;
@@ -184,6 +194,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     ReplicatedState& state_ = keeper_.state();
     const ClusterState& cluster_ = state_.cluster;
     std::uint64_t answered_in_turn_ = 0;  // Commands of this replica.
+    bool has_applied_in_turn_ = false;    // An entry, in the machine's thread.
 };
 
 template <Environment Env>
@@ -216,7 +227,11 @@ class MachineWithCalls : public OwnCalls<Env>, public BasicMachine<Env> {
     Jobs& jobs() { return keeper_.jobs(); }
     auto& digests() { return keeper_.digests(); }
     bool is_at_rest() const { return keeper_.is_at_rest(); }
-    std::optional<WallTime> next_timer() { return keeper_.next_timer(); }
+    std::optional<WallTime> next_timer() {
+        const auto due = std::make_shared<std::optional<WallTime>>();
+        keeper_.ask_next_timer([due](std::optional<WallTime> found) { *due = found; });
+        return *due;
+    }
     void load_backup(const typename Storage::OpenSnapshot& backup) { keeper_.load(backup); }
     void leave_node_version_unrecorded() { keeper_.leave_node_version_unrecorded(); }
     SavePhase save_phase() const { return keeper_.save_phase(this->snapshot_failures()); }
@@ -238,7 +253,9 @@ class MachineWithCalls : public OwnCalls<Env>, public BasicMachine<Env> {
     void expire_watches(Time now, const std::string& why) { calls.expire_watches(now, why); }
     Time first_watch_deadline() const { return calls.first_watch_deadline(); }
     std::uint64_t refused_watches() const { return calls.refusals() - calls.proposer().refusals(); }
-    Time serve_at_rest(Index applied) { return is_at_rest() ? calls.serve(applied) : never; }
+    Time serve_at_rest(Index applied) {
+        return is_at_rest() ? calls.serve(keeper_.executor(), applied) : never;
+    }
 
  private:
     StateKeeper<Env>& keeper_ = this->keeper();

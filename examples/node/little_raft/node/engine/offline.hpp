@@ -12,10 +12,11 @@
 namespace little_raft::node::detail {
 
 template <class Disk>
-DiskStorage<Proposal, Membership, Disk> open_offline(const NodeOptions& o) {
-    if (o.restore.empty() && !has_data<Disk>(o.directory))
+DiskStorage<Proposal, Membership, Disk> open_offline(const NodeOptions& o, bool imports = false) {
+    const bool restores = imports || !o.restore.empty();
+    if (!restores && !has_data<Disk>(o.directory))
         throw DiskError("there is no data in " + o.directory);
-    return {storage_options<Disk>(o), [] {}};
+    return {make_storage_options<Disk>(o, restores), [] {}};
 }
 
 /// The user's machine on a directory, without a Replica.
@@ -26,11 +27,13 @@ class OfflineReplica {
 
  public:
     /// The options outlive this.
-    OfflineReplica(const NodeOptions& options, const Service& service)
+    OfflineReplica(const NodeOptions& options, const Service& service, bool imports = false)
         : options_(options),
+          storage_(open_offline<Disk>(options, imports)),
           types_(checked_storage(service), options, service.shape),
-          machine_(types_.with_history(service), storage_, no_calls_, {options.on_event}) {
-        keeper_.files().use_scratch_database();
+          machine_(without_thread(types_.with_history(service)), storage_, no_calls_,
+                   {options.on_event}) {
+        keeper_.files().use_scratch_database(options.cluster_version_max);
         keeper_.leave_node_version_unrecorded();
     }
 
@@ -64,6 +67,32 @@ class OfflineReplica {
         const ReplicaId id = options_.id;
         const std::uint64_t gap = options_.index_gap.value_or(default_index_gap(age_of_data()));
         const LogPosition last = skip_ahead(old.last, gap);
+        save_first_snapshot(last);
+        return fmt::format(
+            "Replica {} is a new cluster, with the state up to entry {}.\n"
+            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}{}"
+            "Start it without --members. Start others with --join and empty directories, and add "
+            "them.\n",
+            id.value, old.last.index.value, describe_first_number(last, gap),
+            warn_of_old_members(old.membership, id));
+    }
+
+    /// `fill` gives the machine its data. A database is open then.
+    std::string import_data(const std::function<void()>& fill) {
+        keeper_.load(nullptr);
+        if (!keeper_.error().empty()) throw DiskError(keeper_.error());
+        fill();
+        save_first_snapshot({});
+        return fmt::format(
+            "Replica {} is a new cluster, with the imported data.\n"
+            "Start it without --members. Start others with --join and empty directories, and add "
+            "them.\n",
+            options_.id.value);
+    }
+
+ private:
+    void save_first_snapshot(LogPosition last) {
+        const ReplicaId id = options_.id;
         take_cluster_version();
         storage_.save_session(0);
         force_new_cluster(storage_, id, last, [&](const std::string& identity, auto& draft) {
@@ -74,16 +103,14 @@ class OfflineReplica {
             types_.record();
             storage_.save_node_version(keeper_.state().cluster.node_version);
         });
-        return fmt::format(
-            "Replica {} is a new cluster, with the state up to entry {}.\n"
-            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}{}"
-            "Start it without --members. Start others with --join and empty directories, and add "
-            "them.\n",
-            id.value, old.last.index.value, describe_first_number(last, gap),
-            warn_of_old_members(old.membership, id));
     }
 
- private:
+    /// Nothing goes on beside a recovery.
+    static Service without_thread(Service service) {
+        service.has_thread = false;
+        return service;
+    }
+
     auto& checked_storage(const Service& service) {
         check_node_version(storage_, service.versions());
         return storage_;
@@ -116,7 +143,7 @@ class OfflineReplica {
     }
 
     const NodeOptions& options_;
-    typename Machine::Storage storage_ = open_offline<Disk>(options_);
+    typename Machine::Storage storage_;
     StoredTypes<Disk> types_;
     Calls<Env> no_calls_{0, {}};
     Machine machine_;
@@ -140,6 +167,21 @@ std::string restore_backup(const NodeOptions& o, const Service& service) {
     if (!o.accept_changed_types) StoredTypes<Disk>::check_backup(o.restore, service.shape);
     OfflineReplica<Env> replica(o, service);
     return replica.begin_cluster(replica.load(backup));
+}
+
+/// Throws what prevents it.
+template <Environment Env = SystemEnvironment>
+std::string import_data(const NodeOptions& given, const Service& service,
+                        const std::function<void()>& fill) {
+    NodeOptions o = checked(given);
+    o.on_event = naming_cluster(std::move(o.on_event), o.cluster);
+    require(!o.recovers() && !o.join && o.auto_join.empty() && o.members.size() <= 1,
+            "an import begins a cluster of this replica alone: add the other replicas afterwards");
+    require(!o.address.empty(), "an import needs --address");
+    if (has_history<typename Env::Disk>(o.directory))
+        throw DiskError("there is data in " + o.directory + ": an import needs a new directory");
+    o.members.clear();
+    return OfflineReplica<Env>(o, service, /*imports=*/true).import_data(fill);
 }
 
 struct OfflineResult {

@@ -31,6 +31,7 @@ inline Call::Kind call_for(AdminCommand::Verb verb) {
     if (verb == AdminCommand::remove) return Call::remove;
     if (verb == AdminCommand::transfer) return Call::transfer;
     if (verb == AdminCommand::release_version) return Call::release_version;
+    if (verb == AdminCommand::snapshot) return Call::snapshot;
     return verb == AdminCommand::backup ? Call::backup : Call::verify;
 }
 

@@ -51,12 +51,10 @@ inline Address where_to_listen(const std::string& bind, const Address& address) 
     return *with_port;
 }
 
-}  // namespace detail
-
-template <class Disk = detail::PosixDisk>
-StorageOptions storage_options(const NodeOptions& o) {
+/// `restores`: the directory is about to get its first snapshot, from a backup or an import.
+template <class Disk>
+StorageOptions make_storage_options(const NodeOptions& o, bool restores) {
     bool may_be_new = o.join || !o.members.empty();
-    bool restores = !o.restore.empty();
     // Safety: an empty directory may be a disk that is not mounted.
     require(may_be_new || restores || has_data<Disk>(o.directory),
             "there is nothing in '" + o.directory +
@@ -69,8 +67,15 @@ StorageOptions storage_options(const NodeOptions& o) {
             .on_event = o.on_event,
             .segment_bytes = Disk::tuning().segment_bytes,
             .restores = restores,
-            .cluster_version_max = detail::cluster_version_max(o),
-            .cluster_version_of_log_blocks = detail::version_of_programs};
+            .cluster_version_max = cluster_version_max(o),
+            .cluster_version_of_log_blocks = version_of_programs};
+}
+
+}  // namespace detail
+
+template <class Disk = detail::PosixDisk>
+StorageOptions storage_options(const NodeOptions& o) {
+    return detail::make_storage_options<Disk>(o, !o.restore.empty());
 }
 
 /// Of version 0.1.0b, which listened by IPv4 alone.

@@ -25,11 +25,18 @@ class StateKeeper {
         : storage_(storage),
           log_(std::move(log)),
           loop_(std::move(loop)),
-          state_(std::move(service), std::move(on_reply), Env::tuning(), log_) {}
+          thread_(service.has_thread ? std::make_unique<typename Env::MachineThread>() : nullptr),
+          state_(std::move(service), std::move(on_reply), Env::tuning(), log_, access_to_thread()) {
+    }
     StateKeeper(const StateKeeper&) = delete;
+    ~StateKeeper() {
+        executor().close();
+        await_machine();
+    }
 
     ReplicatedState& state() { return state_; }
     const ReplicatedState& state() const { return state_; }
+    MachineExecutor& executor() { return state_.executor(); }
     Files& files() { return files_; }
     Jobs& jobs() { return jobs_; }
     const Jobs& jobs() const { return jobs_; }
@@ -44,23 +51,30 @@ class StateKeeper {
     /// Called before each poll. True: the save of a snapshot has come further.
     bool advance() {
         attempt([this] {
+            executor().advance();
             jobs_.advance(log_);
             digests_.advance();
         });
+        if (thread_) watch_thread();
         return save_job_ && save_job_->report(Env::now(), log_);
     }
 
-    std::optional<WallTime> next_timer() {
+    /// Waits for the function that runs in the machine's thread. Any thread but that may call it.
+    void await_machine() {
+        if (thread_) thread_->drain();
+    }
+
+    /// `take` is called on the loop, unless the replica stops.
+    void ask_next_timer(std::function<void(std::optional<WallTime>)> take) {
         LITTLE_RAFT_ASSERT(is_at_rest() && state_.service().on_timer, "timers can be asked for");
-        std::optional<WallTime> due;
-        attempt([&] {
+        const auto ask = [this] {
             try {
-                due = state_.runner().next_timer();
+                return state_.runner().next_timer();
             } catch (const std::exception& wrong) {
                 throw std::runtime_error(fmt::format("next_timer() failed: {}", wrong.what()));
             }
-        });
-        return due;
+        };
+        attempt([&] { executor().look(ask, std::move(take)); });
     }
 
     // ----- Failures ------------------------------------------------------------------------------
@@ -173,6 +187,26 @@ class StateKeeper {
     }
 
  private:
+    static constexpr Duration first_warning = std::chrono::seconds(5);
+
+    std::optional<MachineExecutor::Thread> access_to_thread() const {
+        if (!thread_) return std::nullopt;
+        return MachineExecutor::Thread{
+            [thread = thread_.get()](std::function<void()> job) { thread->post(std::move(job)); },
+            [thread = thread_.get()] { thread->drain(); }, loop_.wake, Env::now};
+    }
+
+    void watch_thread() {
+        const Duration waited = executor().waited();
+        if (waited < first_warning) warn_after_ = first_warning;
+        if (waited < warn_after_) return;
+        log_.warn(
+            "a function in the machine's thread has not returned after {} s. Does it wait for a "
+            "future of the node?",
+            waited / std::chrono::seconds(1));
+        warn_after_ = waited + std::chrono::minutes(1);
+    }
+
     void record_node_version(std::uint64_t version) {
         if (records_node_version_ && version > storage_.node_version())
             storage_.save_node_version(version);
@@ -181,6 +215,8 @@ class StateKeeper {
     Storage& storage_;
     Logger log_;
     LoopSignals loop_;
+    std::unique_ptr<typename Env::MachineThread> thread_;  // Null: the machine runs on the loop.
+    Duration warn_after_ = first_warning;
     ReplicatedState state_;
     const ClusterState& cluster_ = state_.cluster;
     bool records_node_version_ = true;

@@ -14,7 +14,16 @@
 namespace little_raft::node::detail {
 
 struct AdminCommand {
-    enum Verb { status, add, remove, transfer, backup, verify, release_version } verb = status;
+    enum Verb {
+        status,
+        add,
+        remove,
+        transfer,
+        backup,
+        verify,
+        release_version,
+        snapshot
+    } verb = status;
     Member member = {};
     std::string file = {};
 
@@ -31,6 +40,7 @@ struct AdminCommand {
         if (is("status", 1)) return AdminCommand{status};
         if (is("verify", 1)) return AdminCommand{verify};
         if (is("release-version", 1)) return AdminCommand{release_version};
+        if (is("snapshot", 1)) return AdminCommand{snapshot};
         if (is("backup", 2)) return AdminCommand{backup, {}, words[1]};
         const ReplicaId id{words.size() > 1 ? to_positive(words[1]).value_or(0) : 0};
         if (id.value == 0) return std::nullopt;

@@ -55,6 +55,9 @@ inline std::string why_not_ready(const Report& report) {
     if (report.apply_wait > wait_max)
         return fmt::format("{} committed entries are yet to be applied",
                            report.raft.commit_index.value - report.raft.last_applied.value);
+    if (report.machine_wait > wait_max)
+        return fmt::format("the machine's thread has been blocked for {} s",
+                           whole_seconds(report.machine_wait));
     // A rollout would stop the next replica while the cluster has a voter too few.
     if (report.is_joining) return "this replica is joining, and does not vote yet";
     return report.has_caught_up ? "" : "this replica has not caught up since its start";
@@ -76,6 +79,11 @@ inline std::string progress_of(const MemberReport& member, const Report& report)
 
 /// What a command that has not ended is doing, or waits for.
 inline std::string progress_of(const AdminCommand& command, const Report& report) {
+    if (command.verb == AdminCommand::snapshot) {
+        for (const SnapshotReport& snapshot : report.snapshots)
+            if (snapshot.activity == "saving") return describe(snapshot);
+        return "the snapshot is being prepared";
+    }
     if (std::string why = why_not_ready(report); !why.empty()) return why;
     if (command.verb == AdminCommand::backup) {
         for (const SnapshotReport& snapshot : report.snapshots)

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "../cluster/monitor.hpp"
+#include "../util/threads.hpp"
 #include "admin_session.hpp"
 #include "request_port.hpp"
 #include "user_metrics.hpp"
@@ -38,7 +39,7 @@ class OperatorPorts {
             log.warn("--admin will not work, because there is no socket: {}", error.what());
         }
         try {
-            if (!ports_.empty()) thread_ = std::thread(&OperatorPorts::serve, this);
+            if (!ports_.empty()) thread_ = start_thread("raft ports", [this] { serve(); });
         } catch (const std::system_error& error) {
             if (options_.http) throw;
             ports_.clear();

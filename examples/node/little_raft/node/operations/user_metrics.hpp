@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "../cluster/report.hpp"
+#include "../util/threads.hpp"
 #include "metrics_check.hpp"
 
 namespace little_raft::node::detail {
@@ -41,7 +42,9 @@ class UserMetrics {
         std::shared_ptr<Hook> other = hook ? std::make_shared<Hook>(std::move(hook)) : nullptr;
         const std::lock_guard lock(shared_->mutex);
         if (shared_->is_closed) return;
-        if (!thread_.joinable()) thread_ = std::thread(work, shared_);
+        const WorksFor no_node(nullptr);  // close() knows this thread.
+        if (!thread_.joinable())
+            thread_ = start_thread("raft metrics", std::bind_front(work, shared_));
         shared_->hook.swap(other);  // The earlier hook is destroyed after the lock is released.
     }
 

@@ -1,5 +1,8 @@
 // The files of a database's checkpoint: making them durable, and copying them into and out of a
 // snapshot. All of this throws DiskError.
+//
+// A file's name is its path within the checkpoint. A subdirectory is listed as an empty file whose
+// name ends with a slash, so it comes before its files in the order of the names.
 #ifndef LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 #define LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 
@@ -24,6 +27,41 @@ const CheckpointFile* find_unchanged(const OpenSnapshot<Membership, Disk>* last,
     return is_same ? &*found : nullptr;
 }
 
+inline bool is_subdirectory(const CheckpointFile& file) { return file.name.ends_with('/'); }
+inline bool has_subdirectories(const std::vector<CheckpointFile>& files) {
+    return std::any_of(files.begin(), files.end(), is_subdirectory);
+}
+
+/// Safety: a name from a snapshot must not lead out of the database's directory.
+inline bool stays_inside(const std::string& name) {
+    const std::string path = "/" + name + (name.ends_with('/') ? "" : "/");
+    return path.find("//") == path.npos && path.find("/./") == path.npos &&
+           path.find("/../") == path.npos;
+}
+
+/// Earlier versions allow a link to a file at the top of a checkpoint.
+inline void refuse_links(const std::string& directory, bool is_top) {
+    for (const auto& entry : std::filesystem::directory_iterator(directory))
+        if (entry.is_symlink() && (!is_top || entry.is_directory()))
+            throw std::runtime_error("the checkpoint has the symbolic link " +
+                                     entry.path().string());
+}
+
+/// Adds the names in `root`/`prefix`, and syncs each directory.
+template <class Disk>
+void list_and_sync_tree(const std::string& root, const std::string& prefix,
+                        std::vector<std::string>& names) {
+    const std::string directory =
+        prefix.empty() ? root : root + "/" + prefix.substr(0, prefix.size() - 1);
+    for (const std::string& name : Disk::list(directory)) names.push_back(prefix + name);
+    if constexpr (RealDisk<Disk>) refuse_links(directory, prefix.empty());
+    for (const std::string& name : Disk::list_directories(directory)) {
+        names.push_back(prefix + name + "/");
+        list_and_sync_tree<Disk>(root, prefix + name + "/", names);
+    }
+    typename Disk::File(directory, O_RDONLY | O_DIRECTORY).sync();
+}
+
 /// Syncs what a database has put into this directory, and lists it in the order of the names.
 template <class Disk>
 std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
@@ -31,15 +69,18 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
                                             const OnBytes& on_bytes) {
     if (!Disk::exists(directory))
         throw std::runtime_error("checkpoint() has not made " + directory);
-    if (!Disk::list_directories(directory).empty())
-        throw std::runtime_error("a checkpoint consists of files, but " + directory +
-                                 " has a directory");
-    std::vector<std::string> names = Disk::list(directory);
+    std::vector<std::string> names;
+    list_and_sync_tree<Disk>(directory, "", names);
     std::sort(names.begin(), names.end());
     std::vector<CheckpointFile> files;
     for (const std::string& name : names) {
         const std::string path = directory + "/" + name;
-        CheckpointFile& file = files.emplace_back(CheckpointFile{name, Disk::size_of(path)});
+        CheckpointFile& file = files.emplace_back(CheckpointFile{name});
+        if (is_subdirectory(file)) {
+            file.sha256 = Sha256().finish();
+            continue;
+        }
+        file.size = Disk::size_of(path);
         if (const CheckpointFile* known = find_unchanged(last, file, path)) {
             file.sha256 = known->sha256;
             continue;
@@ -48,8 +89,7 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
         file.sha256 = hash_file<Disk>(opened, path, file.size, on_bytes);
         opened.sync();
     }
-    for (const std::string& changed : {directory, directory_of<Disk>(directory)})
-        typename Disk::File(changed, O_RDONLY | O_DIRECTORY).sync();
+    typename Disk::File(directory_of<Disk>(directory), O_RDONLY | O_DIRECTORY).sync();
     return files;
 }
 
@@ -57,6 +97,7 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
 template <class Disk>
 void confirm_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files) {
     for (const CheckpointFile& file : files) {
+        if (is_subdirectory(file)) continue;
         const std::string path = directory + "/" + file.name;
         typename Disk::File opened(path, O_RDONLY);
         if (file.size > 0) opened.drop_from_cache(0, file.size);
@@ -95,6 +136,7 @@ template <class Disk>
 void pack_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files,
                      StreamWriter& out) {
     for (const CheckpointFile& file : files) {
+        if (is_subdirectory(file)) continue;
         const std::string path = directory + "/" + file.name;
         const typename Disk::File opened(path, O_RDONLY);
         copy_checked<Disk>(file, path, ignore_bytes, [&](std::uint64_t at, std::string& block) {
@@ -111,14 +153,18 @@ void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk
                        const OnBytes& on_bytes) {
     std::uint64_t offset = snapshot->size();
     for (const CheckpointFile& file : files) {
-        const bool is_plain_name = !file.name.empty() && file.name.find('/') == file.name.npos;
-        if (!is_plain_name || file.size > offset)
+        if (!stays_inside(file.name) || file.size > (is_subdirectory(file) ? 0 : offset))
             throw DiskError::of_damage(snapshot->path() + " is damaged");
         offset -= file.size;
     }
     SnapshotReader<Membership, Disk> reader(snapshot);
+    std::vector<std::string> directories{directory};
     for (const CheckpointFile& file : files) {
         const std::string path = directory + "/" + file.name;
+        if (is_subdirectory(file)) {
+            Disk::make_directories(directories.emplace_back(path, 0, path.size() - 1));
+            continue;
+        }
         typename Disk::File copy(path, O_WRONLY | O_CREAT | O_TRUNC);
         copy_checked<Disk>(file, file.name + " of " + snapshot->path(), on_bytes,
                            [&](std::uint64_t at, std::string& block) {
@@ -130,7 +176,8 @@ void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk
         copy.sync();
         offset += file.size;
     }
-    typename Disk::File(directory, O_RDONLY | O_DIRECTORY).sync();
+    for (const std::string& filled : directories)
+        typename Disk::File(filled, O_RDONLY | O_DIRECTORY).sync();
 }
 
 }  // namespace little_raft::node::detail

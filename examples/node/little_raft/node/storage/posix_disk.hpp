@@ -15,6 +15,7 @@
 #include <span>
 
 #include "../util/host.hpp"
+#include "../util/owning_process.hpp"
 #include "direct_writer.hpp"
 #include "disk_error.hpp"
 #include "mapped_page.hpp"
@@ -38,7 +39,10 @@ class File {
         ::fstat(fd_, &opened_);
     }
     File(const File&) = delete;
-    ~File() { ::close(fd_); }
+    ~File() {
+        if (locker_ && locker_->is_this()) ::flock(fd_, LOCK_UN);
+        ::close(fd_);
+    }
 
     const std::string& path() const { return path_; }
     int descriptor() const { return fd_; }
@@ -145,7 +149,10 @@ class File {
     }
     /// False: another process holds the lock.
     bool lock(int kind = LOCK_EX) {
-        if (::flock(fd_, kind | LOCK_NB) == 0) return true;
+        if (::flock(fd_, kind | LOCK_NB) == 0) {
+            locker_.emplace();
+            return true;
+        }
         if (errno != EWOULDBLOCK) throw DiskError::of_errno("cannot lock " + path_);
         return false;
     }
@@ -196,6 +203,7 @@ class File {
     int fd_;
     struct stat opened_ {};
     off_t offset_ = 0;
+    std::optional<detail::OwningProcess> locker_;
     bool bypasses_cache_ = false, is_known_to_sync_ = false;
 };
 

@@ -206,7 +206,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     /// Call this before the replica serves, or it would serve an empty state.
     void refuse_unfinished_restore() const {
         if (!has_log_ && this->expects_identity())
-            throw DiskError("a --restore to " + directory_ +
+            throw DiskError("a --restore or an import to " + directory_ +
                             " did not finish: repeat it, or empty the directory");
     }
 

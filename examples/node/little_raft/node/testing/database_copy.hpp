@@ -25,25 +25,32 @@ inline std::string read_whole_file(const std::filesystem::path& file) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
+/// As in a snapshot, a subdirectory is an empty file whose name ends with a slash.
 inline SnapshotFiles read_checkpoint(const std::string& directory) {
     constexpr const char* no_files = "checkpoint() does not make a directory of plain files";
     if (!std::filesystem::is_directory(directory))
         throw NamedFault(no_files, "the checkpoint is no directory");
     SnapshotFiles files;
-    for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-        const std::string name = entry.path().filename();
-        if (!std::filesystem::is_regular_file(entry.symlink_status()))
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
+        const std::string name = entry.path().lexically_relative(directory);
+        if (std::filesystem::is_directory(entry.symlink_status()))
+            files[name + "/"] = "";
+        else if (std::filesystem::is_regular_file(entry.symlink_status()))
+            files[name] = read_whole_file(entry.path());
+        else
             throw NamedFault(no_files, "in the checkpoint, " + name + " is no plain file");
-        files[name] = read_whole_file(entry.path());
     }
     return files;
 }
 
 inline void write_checkpoint(const std::filesystem::path& directory, const SnapshotFiles& files) {
     std::filesystem::create_directory(directory);
-    for (const auto& [name, bytes] : files)
-        if (std::ofstream out(directory / name, std::ios::binary); !(out << bytes).flush())
+    for (const auto& [name, bytes] : files) {
+        if (name.ends_with('/'))
+            std::filesystem::create_directory(directory / name);
+        else if (std::ofstream out(directory / name, std::ios::binary); !(out << bytes).flush())
             throw std::runtime_error("cannot write " + (directory / name).string());
+    }
 }
 
 /// Its functions for snapshots hide those of MachineCopy.

@@ -96,6 +96,7 @@ inline Schedule draw_loaded_schedule(std::uint64_t seed) {
     constexpr Duration longer_than_any_run = 10min;
     Random random(mix(seed, 4));
     Schedule schedule{seed, draw_setup_for_load(random), {}};
+    schedule.setup.has_thread = seed % 13 >= 10;
     Bandwidths& bandwidths = schedule.setup.bandwidths;
     Load commands = draw_limited_commands(random, bandwidths), reads{Load::reads},
          watches{Load::watches};

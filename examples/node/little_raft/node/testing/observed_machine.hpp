@@ -24,6 +24,7 @@ class ObservedMachine final : public WatchedMachine {
             return StateDigest{state_.digest() + program_ + state_diverges};
         };
         service.digests_off_loop = service.streams_off_loop = is_off_loop();
+        service.has_thread = has_thread();
         service.on_leadership = [this](const auto& leadership) { on_leadership(leadership); };
         add_apply(service);
         if (keeping_ == Keeping::database)
@@ -50,13 +51,14 @@ class ObservedMachine final : public WatchedMachine {
     void add_apply(Service& service) {
         auto apply = [this](std::string_view bytes, const NodeApplyContext& context = {}) {
             auto command = decoded<ObservedCommand>(bytes, "a command");
-            world_.scheduler.work(command.cost);
+            spend(command.cost);
             return take(ObservedInput::of(std::move(command), context));
         };
         service.apply = apply;
         if (!world_.setup.uses_time) return;
         service.apply_in_context = apply;
         service.next_timer = [this] {
+            require_own_thread();
             require_free();
             return state_.next_timer();
         };
@@ -154,7 +156,7 @@ class ObservedMachine final : public WatchedMachine {
 
     std::uint64_t program_;
     ObservedState state_{world_.subject};
-    SimulatedDatabase database_;
+    SimulatedDatabase database_{world_.setup.has_subdirectory()};
     std::string position_;
 };
 

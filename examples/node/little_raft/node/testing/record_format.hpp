@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "../codec/shape.hpp"
+#include "../storage/checkpoint_files.hpp"
 #include "../util/crypto.hpp"
 #include "../util/printable.hpp"
 #include "../util/text_file.hpp"
@@ -170,7 +171,7 @@ class RecordText {
         for (const RecordedSnapshot& snapshot : snapshots) {
             if (snapshot.count < std::exchange(count, snapshot.count)) return false;
             for (const auto& [name, bytes] : snapshot.files)
-                if (name.find('/') != name.npos) return false;
+                if (!name.empty() && !stays_inside(name)) return false;
         }
         return true;
     }

@@ -34,6 +34,7 @@ class ReleaseMachine final : public WatchedMachine {
             return StateDigest{own_.digest_state().value + state_diverges};
         };
         service.digests_off_loop = service.streams_off_loop = is_off_loop();
+        service.has_thread = has_thread();
         service.on_leadership = [this](const auto& leadership) { on_leadership(leadership); };
         watch_changes(service);
         if (service.database)
@@ -101,6 +102,7 @@ class ReleaseMachine final : public WatchedMachine {
     }
 
     Answer take(const NodeApplyContext& context, const std::function<Answer()>& change) {
+        spend({});
         const std::size_t position = read();
         record_kept_answer(position);
         if (Process::current->is_alive)

@@ -198,6 +198,12 @@ struct Setup {
     std::optional<Rollout> rollout = {};
     /// The coarse clocks lag. With leases, the steady clocks also drift as far as is allowed.
     bool has_imperfect_clocks = false;
+    bool has_thread = false;     ///< The machines have M::node_has_thread.
+    bool thread_stalls = false;  ///< Now and then, a command waits in that thread.
+    bool may_have_subdirectory = false;
+
+    /// Whether a database keeps its files there. An earlier program would prevent all snapshots.
+    bool has_subdirectory() const { return may_have_subdirectory && !begins_with_old_program; }
 
     /// See Process::clock_gain. No clock is slow, so no call misses its deadline because of that.
     double clock_gain_max() const {
@@ -257,6 +263,9 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     schedule.setup.timers_store_position = seed % 5 != 4;
     schedule.setup.has_imperfect_clocks = true;
     if (random.one_in(2)) schedule.setup.lease_drift = 200ms;
+    schedule.setup.has_thread = seed % 13 >= 10;
+    schedule.setup.thread_stalls = true;
+    schedule.setup.may_have_subdirectory = seed % 4 == 1;
     if (seed % 7 == 6) schedule.setup.priorities = draw_priorities(seed);
     if (seed % 11 == 10) {
         schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
@@ -329,9 +338,10 @@ inline std::string to_text(const Setup& setup) {
     constexpr const char* keepings[] = {"bytes", "streams on the loop", "streams off the loop",
                                         "a database"};
     return fmt::format(
-        "{} initial members{}{}{}{}{}, a snapshot every {} entries, the state as {}{}",
+        "{} initial members{}{}{}{}{}{}, a snapshot every {} entries, the state as {}{}",
         setup.initial_members, setup.uses_init ? ", --init" : "",
         setup.uses_auto_join ? ", --auto-join" : "", setup.uses_leases ? ", leases" : "",
+        setup.has_thread ? ", a thread for the machine" : "",
         setup.priorities.empty() ? "" : ", priorities",
         setup.begins_with_old_program ? ", an earlier program" : "", setup.snapshot_every,
         keepings[static_cast<int>(setup.keeping)], describe_options(setup));

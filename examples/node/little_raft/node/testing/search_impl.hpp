@@ -136,6 +136,7 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
     std::uint64_t answers = 0, recoveries = 0;
     for (std::uint64_t i = 0; i < settings.schedules; ++i) {
         Schedule schedule = draw_schedule(settings.seed + i);
+        schedule.setup.has_thread = subject.has_thread;
         for (std::size_t* bytes :
              {&schedule.setup.tuning.block_bytes, &schedule.setup.tuning.chunk_bytes})
             *bytes = std::max(*bytes, least_bytes);

@@ -3,6 +3,8 @@
 //
 //     table.N    full and synced. It never changes, so checkpoints link it.
 //     journal    the records after those
+//
+// These files may be in a subdirectory.
 #ifndef LITTLE_RAFT_NODE_SIMULATED_DATABASE_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_DATABASE_HPP
 
@@ -17,12 +19,20 @@ class SimulatedDatabase {
  public:
     using Records = std::vector<std::string>;
 
+    explicit SimulatedDatabase(bool has_subdirectory = false)
+        : subdirectory_(has_subdirectory ? "/data" : "") {}
+
     bool is_open() const { return !directory_.empty(); }
 
     /// Throws unless the files are as this class leaves them at a crash.
-    Records open(const std::string& directory) {
+    Records open(const std::string& top) {
+        const std::string directory = top + subdirectory_;
         Records records;
         may_fail([&] {
+            if (directory != top) {
+                SimulatedDisk::make_directories(directory);
+                SimulatedFile(top, O_RDONLY).sync();
+            }
             for (tables_ = 0; SimulatedDisk::exists(table_in(directory, tables_)); ++tables_)
                 read(table_in(directory, tables_), records);
             const std::string journal = directory + "/journal";
@@ -58,7 +68,9 @@ class SimulatedDatabase {
     }
 
     /// It syncs nothing, and leaves a part of the files if it fails.
-    void checkpoint(const std::string& directory) const {
+    void checkpoint(const std::string& top) const {
+        const std::string directory = top + subdirectory_;
+        SimulatedDisk::make_directories(top);
         SimulatedDisk::make_directories(directory);
         maybe_refuse();
         for (std::size_t table = 0; table < tables_; ++table)
@@ -116,6 +128,7 @@ class SimulatedDatabase {
         }
     }
 
+    std::string subdirectory_;
     std::string directory_;
     std::string journal_;
     std::size_t tables_ = 0, count_ = 0;

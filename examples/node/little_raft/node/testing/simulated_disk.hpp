@@ -8,7 +8,7 @@
 #include <span>
 
 #include "../storage/direct_writer.hpp"
-#include "fiber.hpp"
+#include "simulated_machine_thread.hpp"
 #include "volume.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -81,14 +81,15 @@ class SimulatedWorker {
 
 struct SimulatedHost : SimulatedClock {
     using Worker = SimulatedWorker;
+    using MachineThread = SimulatedMachineThread;
+    using Job = std::future<void>;
 
     /// These jobs run in order, so one may wait for an earlier one.
-    template <class Job>
-    static std::future<std::invoke_result_t<Job>> async(Job job) {
+    template <class Work>
+    static Job async(Work work) {
         if (Process::current->lacks_threads)
             throw std::system_error(make_error_code(std::errc::resource_unavailable_try_again));
-        auto task =
-            std::make_shared<std::packaged_task<std::invoke_result_t<Job>()>>(std::move(job));
+        auto task = std::make_shared<std::packaged_task<void()>>(std::move(work));
         std::shared_ptr<void>& worker = Process::current->async_worker;
         if (!worker) worker = std::make_shared<SimulatedWorker>(/*may_wait=*/false);
         static_cast<SimulatedWorker*>(worker.get())->post([task] {
@@ -103,14 +104,16 @@ struct SimulatedHost : SimulatedClock {
     /// all else goes on meanwhile, also its own loop.
     static void let_others_run(std::uint64_t once_in) {
         Process& process = *Process::current;
-        if (!process.is_in_job || !process.random.one_in(once_in)) return;
+        const bool is_off_loop = process.is_in_job || MachineThread::is_current();
+        if (!is_off_loop || !process.random.one_in(once_in)) return;
         const Duration longest = process.random.one_in(50) ? Duration(1500ms) : 20ms;
         take_time(draw_duration(process.random, longest));
     }
 
-    /// For the loop, or for a place where such a job holds no lock.
+    /// For the loop, the machine's thread, or a place where such a job holds no lock.
     static void take_time(Duration time) {
         Process& process = *Process::current;
+        if (MachineThread::is_current()) return Fiber::wait(time);
         if (!process.is_in_job) return process.scheduler.work(time);
         process.is_in_job = false;
         process.scheduler.run_inside(time);

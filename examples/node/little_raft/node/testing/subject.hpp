@@ -81,6 +81,7 @@ struct Subject {
     bool is_on_disk = false;
     bool has_answers = false;  ///< Its apply does not return void.
     bool has_timers = false;
+    bool has_thread = false;
     bool saves_itself = false;      ///< Its snapshots have a format of its own.
     bool draws_by_version = false;  ///< The generator takes the version in force.
     std::uint64_t version_min = 1, version = 1;

@@ -72,6 +72,7 @@ Subject subject_of(auto make) {
     Subject subject;
     subject.is_on_disk = IsOnDisk<M>;
     subject.has_answers = !std::is_void_v<AnswerOf<M>>;
+    subject.has_thread = has_thread<M>();
     subject.has_timers = HasTimers<M>;
     if constexpr (DeclaresVersion<M>) {
         subject.version_min = declared_version_min<M>();

@@ -134,7 +134,7 @@ class Volume {
 
     std::shared_ptr<Inode> find(std::string_view path) const {
         std::shared_ptr<Inode> inode = root_;
-        while (!path.empty()) {
+        while (!path.empty() && path != "/") {
             const std::string_view name = path.substr(1, path.find('/', 1) - 1);
             const auto found = inode->visible_names.find(name);
             if (found == inode->visible_names.end()) return nullptr;

@@ -42,8 +42,9 @@ class WatchedMachine {
         if (keeping_ == Keeping::database) on_loaded();
     }
 
-    /// As count(), for code that the loop calls.
+    /// As count(), for code that the node calls.
     std::size_t read() const {
+        require_own_thread();
         require_free();
         check_state();
         return count();
@@ -61,6 +62,7 @@ class WatchedMachine {
      public:
         explicit Loan(WatchedMachine& machine) : machine_(machine) {
             machine.require(!machine.is_lent_, "one thread at a time has the machine");
+            machine.require_own_thread();
             machine.require(machine.is_off_loop() || !Process::current->is_in_job,
                             "a machine stays on the loop unless it opts in");
             machine.is_lent_ = true;
@@ -89,6 +91,21 @@ class WatchedMachine {
             return fmt::format("on replica {}", Process::current->computer);
         });
     }
+    bool has_thread() const { return world_.setup.has_thread; }
+    /// A recovery has no thread.
+    void require_own_thread() const {
+        require(SimulatedMachineThread::is_current() == (has_thread() && is_watched_),
+                "a machine runs in its own thread exactly if it has one");
+    }
+    /// Before a command or timer. In a thread, that may take long at any time.
+    void spend(Duration cost) {
+        require_own_thread();
+        if (!SimulatedMachineThread::is_current()) return world_.scheduler.work(cost);
+        ++world_.reached["a command in the machine's thread"];
+        if (cost > Duration{}) SimulatedHost::take_time(cost);
+        if (world_.setup.thread_stalls) SimulatedHost::let_others_run(20);
+    }
+
     void require_free() const {
         require(!is_lent_ && (keeping_ != Keeping::database || is_database_open()),
                 "one thread at a time has the machine");

@@ -40,12 +40,10 @@ class AsioAcceptor {
     }
     /// See accept_socket.
     std::error_code accept(tcp::socket& socket) { return accept_socket(acceptor_, socket); }
-    void close() {
-        std::error_code ignored;
-        acceptor_.close(ignored);
-    }
+    void close() { close_socket(acceptor_, owner_); }
 
  private:
+    OwningProcess owner_;
     tcp::acceptor acceptor_;
 };
 

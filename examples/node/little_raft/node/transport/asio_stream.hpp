@@ -99,10 +99,7 @@ class AsioStream {
         return false;
     }
 
-    void close() {
-        std::error_code ignored;
-        socket_.close(ignored);
-    }
+    void close() { close_socket(socket_, owner_); }
 
     /// What TLS has against the other side; empty if the connection only broke. A dialer hears
     /// only when it reads that its own certificate was refused.
@@ -159,6 +156,7 @@ class AsioStream {
             });
     }
 
+    OwningProcess owner_;
     tcp::socket socket_;
     asio::ssl::context* context_;  // Null: no TLS.
     std::optional<TlsSession> tls_;

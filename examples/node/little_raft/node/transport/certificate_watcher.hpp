@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "../util/logger.hpp"
+#include "../util/threads.hpp"
 #include "certificates.hpp"
 
 namespace little_raft::node::detail {
@@ -62,7 +63,7 @@ class CertificateWatcher {
         if (job_.valid() && job_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
             take(job_.get());
         try {
-            if (!job_.valid()) job_ = std::async(std::launch::async, [this] { return look(); });
+            if (!job_.valid()) job_ = {"raft tls files", [this] { return look(); }};
         } catch (const std::system_error& no_thread) {
             complain(no_thread.what());
         }
@@ -164,8 +165,8 @@ class CertificateWatcher {
     Stamp loaded_, seen_;  // Of the files in force, and of those that the last job saw.
     CertificateFacts facts_;
     std::time_t announce_at_ = 0;
-    std::string complaint_;   // The last one that was logged.
-    std::future<Found> job_;  // Last, because its destructor waits for the thread.
+    std::string complaint_;  // The last one that was logged.
+    ThreadJob<Found> job_;   // Last, because its destructor waits for the thread.
 };
 
 }  // namespace little_raft::node::detail

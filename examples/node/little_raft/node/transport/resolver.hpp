@@ -12,6 +12,8 @@
 #include <thread>
 #include <vector>
 
+#include "../util/threads.hpp"
+
 namespace little_raft::node {
 
 using asio::ip::tcp;
@@ -48,7 +50,8 @@ class Resolver {
         auto address = asio::ip::make_address(host, is_name);
         if (!is_name) return end(number, {}, {{address, port}});
         try {
-            std::thread(resolve, owner_, number, host, port).detach();
+            start_thread("raft resolver", std::bind_front(resolve, owner_, number, host, port))
+                .detach();
         } catch (const std::system_error& no_thread) {
             end(number, no_thread.code(), {});
         }

@@ -1,4 +1,4 @@
-// Sockets that no child process inherits.
+// Sockets that no child process keeps open.
 //
 // Asio opens its own without close-on-exec, and to set the flag afterwards would race with a fork
 // in another thread.
@@ -10,6 +10,8 @@
 
 #include <asio/ip/tcp.hpp>
 #include <asio/ip/v6_only.hpp>
+
+#include "../util/owning_process.hpp"
 
 namespace little_raft::node {
 
@@ -29,6 +31,12 @@ std::error_code adopt_descriptor(auto& socket, asio::ip::tcp protocol, int descr
 std::error_code open_socket(auto& socket, asio::ip::tcp protocol) {
     return adopt_descriptor(socket, protocol,
                             ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
+}
+
+void close_socket(auto& socket, OwningProcess owner) {
+    if (socket.is_open() && owner.is_this()) ::shutdown(socket.native_handle(), SHUT_RDWR);
+    std::error_code ignored;
+    socket.close(ignored);
 }
 
 /// Never blocks. Without an error the socket may still be closed: no connection was waiting.

@@ -17,6 +17,7 @@ namespace little_raft::node::detail {
 /// - coarse_now: cheaper than now(), but it moves only every 1 to 10 ms.
 /// - async: runs a job beside the loop. A job may wait for the result of an earlier one.
 /// - Worker: runs jobs beside the loop, in order; see WorkerThread.
+/// - MachineThread: a Worker for the user's machine.
 /// - sleep_for: for jobs only.
 template <class H>
 concept Host = requires(std::size_t count, std::function<void()> job, typename H::Worker worker) {
@@ -25,17 +26,22 @@ concept Host = requires(std::size_t count, std::function<void()> job, typename H
     { H::wall_time() } -> std::same_as<std::chrono::system_clock::time_point>;
     { H::random_bytes(count) } -> std::same_as<std::string>;
     { H::random_number() } -> std::same_as<std::uint64_t>;
-    { H::async(job) } -> std::same_as<std::future<void>>;
+    { H::async(job) } -> std::same_as<typename H::Job>;
     { H::tuning() } -> std::same_as<Tuning>;
     H::sleep_for(Duration{});
     worker.post(job);
     worker.drain();
     worker.stop();
+    typename H::MachineThread;
     typename H::Watchdog;
 };
 
 struct SystemHost {
     using Worker = WorkerThread;
+    struct MachineThread : WorkerThread {
+        MachineThread() : WorkerThread("raft machine") {}
+    };
+    using Job = ThreadJob<void>;
     using Watchdog = detail::Watchdog;
 
     static Time now() { return Clock::now(); }
@@ -46,9 +52,9 @@ struct SystemHost {
     static std::string random_bytes(std::size_t count) { return node::random_bytes(count); }
     static std::uint64_t random_number() { return node::random_number(); }
     /// The result's destructor waits for the job.
-    template <class Job>
-    static std::future<std::invoke_result_t<Job>> async(Job job) {
-        return std::async(std::launch::async, std::move(job));
+    template <class Work>
+    static Job async(Work work) {
+        return {"raft job", std::move(work)};
     }
     static Tuning tuning() { return {}; }
     static void sleep_for(Duration pause) { std::this_thread::sleep_for(pause); }

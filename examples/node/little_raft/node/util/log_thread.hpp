@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "logger.hpp"
+#include "threads.hpp"
 
 namespace little_raft::node::detail {
 
@@ -24,7 +25,7 @@ class LogThread {
 
     /// It and each Write are called in the thread, which outlives this if the log stalls.
     explicit LogThread(std::function<void(const std::string& line)> report_gap)
-        : thread_(work, shared_, std::move(report_gap)) {
+        : thread_(start_thread("raft log", std::bind_front(work, shared_, std::move(report_gap)))) {
         // A program may exit at once, and LeakSanitizer reports a thread that is still starting.
         std::unique_lock lock(shared_->mutex);
         shared_->changed.wait(lock, [this] { return shared_->has_started; });

@@ -10,6 +10,7 @@
 
 #include "little_raft.hpp"
 #include "logger.hpp"
+#include "threads.hpp"
 
 namespace little_raft::node::detail {
 
@@ -31,7 +32,7 @@ class Watchdog {
     static constexpr int first_report_seconds = 5, repeat_seconds = 60;
 
     /// Counts its own wake-ups, so that a process that was suspended as a whole reports nothing.
-    void watch(std::future<void> stopped) {
+    void watch(const std::future<void>& stopped) {
         while (stopped.wait_for(std::chrono::seconds(1)) == std::future_status::timeout) {
             const int seconds = seconds_blocked_++;
             if (seconds % repeat_seconds == first_report_seconds) report(seconds);
@@ -53,8 +54,8 @@ class Watchdog {
     ReplicaId id_;
     std::atomic<int> seconds_blocked_ = 0;
     std::promise<void> stopped_;
-    std::future<void> watching_ =
-        std::async(std::launch::async, &Watchdog::watch, this, stopped_.get_future());
+    ThreadJob<void> watching_{"raft watchdog",
+                              [this, stopped = stopped_.get_future()] { watch(stopped); }};
 };
 
 }  // namespace little_raft::node::detail

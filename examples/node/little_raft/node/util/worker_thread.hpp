@@ -5,13 +5,16 @@
 #include <condition_variable>
 #include <functional>
 #include <mutex>
-#include <thread>
 #include <vector>
+
+#include "threads.hpp"
 
 namespace little_raft::node::detail {
 
 class WorkerThread {
  public:
+    explicit WorkerThread(const char* name = "raft disk")
+        : thread_(start_thread(name, [this] { work(); })) {}
     ~WorkerThread() { stop(); }
 
     /// Waits for the jobs that were posted, and ends the thread. Later ones never run.
@@ -61,7 +64,7 @@ class WorkerThread {
     std::condition_variable posted_, idle_;
     std::vector<std::function<void()>> jobs_;
     bool is_busy_ = false, stops_ = false;
-    std::thread thread_{&WorkerThread::work, this};
+    std::thread thread_;
 };
 
 }  // namespace little_raft::node::detail

@@ -65,16 +65,16 @@ class Calls {
     }
 
     /// Called while the state may be read, like the next.
-    void serve_reads() {
-        reads_.serve([this](Call watch) {
+    void serve_reads(MachineExecutor& executor) {
+        reads_.serve(executor, [this](Call watch) {
             if (watches_.is_full()) return refuse(watch, "too many watches wait");
             watches_.add(std::move(watch));
         });
     }
     /// Serves reads and watches after a poll. Returns when it wants to be called again.
-    Time serve(Index applied) {
-        serve_reads();
-        const Time for_watches = watches_.advance(applied);
+    Time serve(MachineExecutor& executor, Index applied) {
+        serve_reads(executor);
+        const Time for_watches = watches_.advance(executor, applied);
         return reads_.has_ready() ? Time{} : for_watches;
     }
 
@@ -85,6 +85,8 @@ class Calls {
         expire_watches(now, now == never ? why : "the condition has not held in time");
     }
     void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
+    /// Also ends a watch that the machine's thread is trying just now.
+    void refuse_watches(const std::string& why) { watches_.close(why); }
 
     // ----- The load ------------------------------------------------------------------------------
 
@@ -109,7 +111,8 @@ class Calls {
     ReadQueue<Env> reads_;
     Watches<Env> watches_;
     std::size_t read_bytes_max_ = SIZE_MAX;
-    std::uint64_t commands_taken_ = 0, refusals_ = 0;
+    std::uint64_t commands_taken_ = 0;
+    std::atomic<std::uint64_t> refusals_ = 0;  // The machine's thread refuses watches.
 };
 
 }  // namespace little_raft::node::detail

@@ -2,17 +2,19 @@
 #ifndef LITTLE_RAFT_NODE_READ_QUEUE_HPP
 #define LITTLE_RAFT_NODE_READ_QUEUE_HPP
 
-#include "../../api/request.hpp"
 #include "admission.hpp"
-#include "time_slice.hpp"
+#include "call_line.hpp"
 
 namespace little_raft::node::detail {
 
 template <class Host>
 class ReadQueue {
  public:
-    std::size_t size() const { return waiting_.size() + in_round_.size() + ready_count(); }
-    bool has_ready() const { return ready_count() > 0; }
+    std::size_t size() const {
+        return waiting_.size() + in_round_.size() + ready_.size() + own_ready_.size() + is_serving_;
+    }
+    /// Whether serve() would begin something.
+    bool has_ready() const { return (ready_.size() > 0 && !is_serving_) || !own_ready_.empty(); }
     /// For how long a new read would wait behind the others. Zero if that is short or unknown.
     Duration expected_wait() const { return admission_.time_for(size()); }
     bool admits(Time deadline, Time now) {
@@ -21,7 +23,16 @@ class ReadQueue {
 
     /// A local read needs no round.
     void add(Call call) {
-        (call.kind == Call::read_local ? ready_ : waiting_).push_back(std::move(call));
+        call.kind == Call::read_local ? add_ready(std::move(call))
+                                      : waiting_.push_back(std::move(call));
+    }
+
+    /// For the node itself: `ended` is called on the loop, and does not look at the machine.
+    void add_own(Time deadline, CallEnd ended) {
+        waiting_.push_back({.kind = Call::read,
+                            .deadline = deadline,
+                            .ended = std::move(ended),
+                            .needs_no_machine = true});
     }
 
     /// Called while a leader is known. True: the replica has a new round to take.
@@ -40,7 +51,7 @@ class ReadQueue {
     /// Its reads may see the present state, or any later state.
     void confirm_round() {
         round_ = Round::none;
-        move_all(in_round_, ready_);
+        for (Call& call : std::exchange(in_round_, {})) add_ready(std::move(call));
     }
     /// Its reads go into the next one.
     void abandon_round() { round_ = Round::none; }
@@ -48,30 +59,30 @@ class ReadQueue {
     /// Liveness: after long work on commands, the next slice is longer, so that reads get a share.
     void on_apply_step(Duration took) { apply_time_ += took; }
 
-    /// Serves the reads that are ready, for one slice of time. `keep_watching(call)` takes those
-    /// whose condition does not hold.
-    void serve(const auto& keep_watching) {
+    /// Has the reads that are ready served, for one slice of time. `keep_watching(call)` takes
+    /// those whose condition does not hold, on the executor.
+    template <class Keep>
+    void serve(MachineExecutor& executor, Keep keep_watching) {
+        if (is_serving_ && own_ready_.empty()) return;
         const Duration share = std::exchange(apply_time_, {}) / 3;
         if (!has_ready()) return;
-        TimeSlice<Host> slice(std::clamp<Duration>(share, slice_time, slice_time_max));
-        const std::size_t first = served_;
-        do {
-            Call& call = ready_[served_++];
-            call.holds() ? call.succeed() : keep_watching(std::move(call));
-        } while (has_ready() && !slice.is_over());
-        if (!has_ready()) return forget_served();
-        admission_.on_done(served_ - first);
-        admission_.on_backlog(Host::now());
+        for (Call& call : std::exchange(own_ready_, {})) call.succeed();
+        if (!has_ready()) return;
+        const Duration length = std::clamp<Duration>(share, slice_time, slice_time_max);
+        is_serving_ = true;
+        ready_.begin_pass();
+        executor.look([=, this] { return ready_.try_for<Host>(length, keep_watching); },
+                      [this](CallLine::Slice slice) { on_served(slice.tried); });
     }
 
     void expire(Time now, const std::string& why) {
         if (size() == 0) return;
-        forget_served();
-        for (auto* calls : {&ready_, &in_round_, &waiting_}) {
+        ready_.expire(now, why);
+        for (auto* calls : {&own_ready_, &in_round_, &waiting_}) {
             fail_overdue(*calls, now, NodeError::not_done, "not done: " + why);
             std::erase_if(*calls, std::mem_fn(&Call::has_ended));
         }
-        forget_served();
+        if (ready_.size() == 0) admission_.reset();
     }
 
  private:
@@ -83,20 +94,22 @@ class ReadQueue {
         for (Call& call : std::exchange(from, {})) to.push_back(std::move(call));
     }
 
-    std::size_t ready_count() const { return ready_.size() - served_; }
+    void add_ready(Call call) {
+        call.needs_no_machine ? own_ready_.push_back(std::move(call)) : ready_.add(std::move(call));
+    }
 
-    void forget_served() {
-        ready_.erase(ready_.begin(), ready_.begin() + static_cast<std::ptrdiff_t>(served_));
-        served_ = 0;
-        if (!ready_.empty()) return;
-        ready_ = std::vector<Call>();  // The memory of a burst is given back.
-        admission_.reset();
+    void on_served(std::size_t count) {
+        is_serving_ = false;
+        if (ready_.size() == 0) return admission_.reset();
+        admission_.on_done(count);
+        admission_.on_backlog(Host::now());
     }
 
     // Safety: a read joins no round that began before it came.
     std::vector<Call> waiting_, in_round_;
-    std::vector<Call> ready_;
-    std::size_t served_ = 0;  // At the front of ready_.
+    CallLine ready_;
+    std::vector<Call> own_ready_;  // Those that need no machine.
+    bool is_serving_ = false;
     Round round_ = Round::none;
     Duration apply_time_ = {};  // Since the last slice.
     Admission admission_;

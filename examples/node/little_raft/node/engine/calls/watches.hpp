@@ -2,76 +2,69 @@
 #ifndef LITTLE_RAFT_NODE_WATCHES_HPP
 #define LITTLE_RAFT_NODE_WATCHES_HPP
 
-#include <deque>
-
-#include "../../api/request.hpp"
-#include "time_slice.hpp"
+#include "call_line.hpp"
 
 namespace little_raft::node::detail {
 
 /// Conditions are opaque, so a pass tries them all again after a change. A pass begins at most
-/// every 10 ms. It runs in slices, and takes at most a fifth of the loop's time.
+/// every 10 ms. It runs in slices. Watches that go on waiting take at most a fifth of the
+/// machine's time.
 template <class Host>
 class Watches {
  public:
     static constexpr std::size_t count_max = 100'000;
 
     bool is_full() const { return waiting_.size() >= count_max; }
-    Time first_deadline() const { return first_deadline_; }
+    Time first_deadline() const { return waiting_.first_deadline(); }
 
-    /// Its condition does not hold in the present state.
-    void add(Call call) {
-        first_deadline_ = std::min(first_deadline_, call.deadline);
-        waiting_.push_back(std::move(call));
-    }
+    /// Its condition does not hold in the present state. It may be called on the executor.
+    void add(Call call) { waiting_.add(std::move(call)); }
 
     /// Called while the state may be read. `applied` is its last entry. Returns when it wants to be
     /// called again.
-    Time advance(Index applied) {
-        if (waiting_.empty() || (untried_ == 0 && applied == tried_at_)) return never;
-        TimeSlice<Host> slice;
-        if (slice.began < next_try_) return next_try_;
-        if (untried_ == 0) {
-            untried_ = waiting_.size();
+    Time advance(MachineExecutor& executor, Index applied) {
+        if (rests(applied)) return never;
+        if (Host::now() < next_try_) return next_try_;
+        if (!waiting_.is_in_pass()) {
+            waiting_.begin_pass();
             tried_at_ = applied;
         }
-        do try_first();
-        while (untried_ > 0 && !slice.is_over());
-        const Time ended = Host::now();
-        const Duration pause = 4 * (ended - slice.began);
-        next_try_ = ended + (untried_ > 0 ? pause : std::max<Duration>(pause_min, pause));
-        return untried_ == 0 && applied == tried_at_ ? never : next_try_;
+        is_trying_ = true;
+        executor.look([this] { return try_slice(); }, [this](Duration took) { on_tried(took); });
+        return rests(applied) ? never : next_try_;
     }
 
-    void expire(Time now, const std::string& why) {
-        if (now < first_deadline_) return;
-        first_deadline_ = never;
-        for (std::size_t place = 0, untried = untried_; place < waiting_.size(); ++place) {
-            Call& call = waiting_[place];
-            if (call.deadline > now) {
-                first_deadline_ = std::min(first_deadline_, call.deadline);
-                continue;
-            }
-            call.fail(NodeError::not_done, "not done: " + why);
-            if (place < untried) --untried_;
-        }
-        std::erase_if(waiting_, std::mem_fn(&Call::has_ended));
-    }
+    void expire(Time now, const std::string& why) { waiting_.expire(now, why); }
+    void close(const std::string& why) { waiting_.close(why); }
 
  private:
     static constexpr std::chrono::milliseconds pause_min{10};
 
-    /// A watch that goes on waiting moves to the end.
-    void try_first() {
-        Call& call = waiting_.front();
-        call.holds() ? call.succeed() : waiting_.push_back(std::move(call));
-        waiting_.pop_front();
-        --untried_;
+    bool rests(Index applied) const {
+        return is_trying_ || waiting_.size() == 0 ||
+               (!waiting_.is_in_pass() && applied == tried_at_);
     }
 
-    std::deque<Call> waiting_;
-    std::size_t untried_ = 0;      // At the front of waiting_, in the pass that is under way.
-    Time first_deadline_ = never;  // That watch may have ended since.
+    /// A watch that goes on waiting moves to the end. Returns how long the slice took. A slice in
+    /// which all watches end counts as no time, because it did no work in vain.
+    Duration try_slice() {
+        bool has_kept = false;
+        const auto slice = waiting_.try_for<Host>(slice_time, [&](Call call) {
+            has_kept = true;
+            add(std::move(call));
+        });
+        return has_kept ? Host::now() - slice.began : Duration{};
+    }
+
+    void on_tried(Duration took) {
+        is_trying_ = false;
+        const Duration pause = 4 * took;
+        next_try_ =
+            Host::now() + (waiting_.is_in_pass() ? pause : std::max<Duration>(pause_min, pause));
+    }
+
+    CallLine waiting_;
+    bool is_trying_ = false;
     Time next_try_ = {};
     Index tried_at_;  // When the last pass began.
 };

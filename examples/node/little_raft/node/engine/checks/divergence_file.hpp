@@ -61,7 +61,7 @@ class DivergenceFile {
     Logger log_;
     std::uint64_t written_ = 0, being_written_ = 0;  // See Divergences::changes.
     Time retry_at_ = {};
-    std::future<void> job_;
+    typename Disk::Job job_;
 };
 
 }  // namespace little_raft::node::detail

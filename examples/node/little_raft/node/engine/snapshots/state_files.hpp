@@ -40,7 +40,10 @@ class StateFiles {
         if (service_.on_timer) database_->track_timers();
         answers_.emplace(storage.directory(), state.runner().keys, log_);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
-        state.discard_database = [this] { discard_database(); };
+        state.discard_database = [this] {
+            begin_to_discard();
+            state_.executor().change([this] { database_->discard(); });
+        };
     }
     ~StateFiles() {
         if (!scratch_) return;
@@ -52,7 +55,8 @@ class StateFiles {
 
     /// For a recovery, which also applies what was not committed, and may be given up. It works on
     /// a copy of the database.
-    void use_scratch_database() {
+    void use_scratch_database(std::uint64_t cluster_version_max = latest_cluster_version) {
+        recovery_version_max_ = cluster_version_max;
         if (!database_) return;
         scratch_ = storage_.snapshots().reserve_checkpoint();
         database_.emplace(*service_.database, path_of(scratch_));
@@ -88,6 +92,15 @@ class StateFiles {
                         save_database(own, target, draft, on_bytes, release);
                     }};
         if (service_.write_state && !service_.streams_off_loop) return encode_now(own, limits);
+        if (!service_.write_state && state_.executor().has_thread())
+            return {true, [this, own = std::move(own), limits](Draft& draft, auto& on_bytes,
+                                                               auto& release) {
+                        const SavedState saved = service_.save();
+                        release();
+                        StreamWriter out(draft.writer(on_bytes), limits);
+                        out.bytes(own).raw(saved());
+                        out.flush();
+                    }};
         auto write_users = service_.write_state;
         if (!write_users)
             write_users = [saved = service_.save()](StreamWriter& out) { out.raw(saved()); };
@@ -121,7 +134,8 @@ class StateFiles {
             storage_.save_empty_database_version(unknown_version);
         const Load load = load_users_part(snapshot, checkpoint, begin);
         const auto losses = std::make_shared<TypeGuard::Losses>();
-        return {[=](const OnBytes& on_bytes) {
+        return {[=, this](const OnBytes& on_bytes) {
+                    state_.executor().await_earlier_work();
                     *losses = check_types(on_bytes);
                     load.read(on_bytes);
                 },
@@ -185,9 +199,11 @@ class StateFiles {
         const bool is_stored =
             database_->run_timer(context, [&] { answer = service_.on_timer(context); });
         if (!is_stored && !std::exchange(has_warned_of_timer_, true))
-            log_.warn(
-                "on_timer has not stored context.position(), as it must in a database. Until it "
-                "does, each start rebuilds the database from the snapshot and the log");
+            state_.executor().tell_loop([this] {
+                log_.warn(
+                    "on_timer has not stored context.position(), as it must in a database. Until "
+                    "it does, each start rebuilds the database from the snapshot and the log");
+            });
         return answer;
     }
 
@@ -213,6 +229,7 @@ class StateFiles {
         front.own = own;
         front.files =
             seal_checkpoint<Disk>(path_of(name), storage_.snapshots().latest().get(), on_bytes);
+        if (has_subdirectories(front.files)) require_subdirectories(front.own, target);
         // Safety: a recovery replaces what may be the last copy of the state.
         if (scratch_) confirm_checkpoint<Disk>(path_of(name), front.files);
         if (target == Target::snapshot) draft.set_checkpoint(name, front.files);
@@ -220,6 +237,20 @@ class StateFiles {
         out.bytes(to_bytes(front).append(checkpoint_suffix));
         if (target == Target::backup) pack_checkpoint<Disk>(path_of(name), front.files, out);
         out.flush();
+    }
+
+    /// Safety: version 0.3.0 takes a name with a slash for damage. A backup or a recovery begins
+    /// a new cluster, so it names the version that it needs. A running cluster must have it.
+    void require_subdirectories(std::string& own, Target target) {
+        if (!ReplicatedState::raise_version_in(own, version_of_subdirectories)) return;
+        if (target == Target::backup) return;
+        if (!scratch_)
+            throw std::runtime_error(
+                fmt::format("a checkpoint with subdirectories needs cluster version {}, which "
+                            "comes once all members are up and run a program that knows it",
+                            version_of_subdirectories));
+        storage_.require_version(version_of_subdirectories, recovery_version_max_);
+        storage_.raise_cluster_version(version_of_subdirectories);
     }
 
     /// Of a leader's snapshot. That part starts at `begin`.
@@ -279,7 +310,10 @@ class StateFiles {
         database_->open(to_hex(storage_.identity()));
         skip_up_to(database_->position(), {});
         if (!changes_version || database_->position().number > 0) return;
-        if (existed) discard_database();
+        if (existed) {
+            begin_to_discard();
+            database_->discard();
+        }
         record_database_version(service_.version_min);
     }
 
@@ -298,12 +332,11 @@ class StateFiles {
     }
 
     /// For a database that holds no command.
-    void discard_database() {
+    void begin_to_discard() {
         log_.warn(
             "the database in {}/state is replaced by an empty database: it holds no command, and "
             "may be of another version than this program's node_version_min {}",
             storage_.directory(), service_.version_min);
-        database_->discard();
         skip_up_to({}, {});
     }
 
@@ -340,6 +373,7 @@ class StateFiles {
     Storage& storage_;
     Logger log_;
     typename Storage::Snapshots::Reservation scratch_;
+    std::uint64_t recovery_version_max_ = latest_cluster_version;
     std::optional<Database<Disk>> database_;
     std::optional<AnswerFile<Disk>> answers_;
     bool has_warned_of_timer_ = false, awaits_type_check_ = false;

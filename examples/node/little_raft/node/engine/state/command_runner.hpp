@@ -10,6 +10,7 @@
 #include "../../codec/answer_signature.hpp"
 #include "database.hpp"
 #include "key_table.hpp"
+#include "machine_executor.hpp"
 #include "proposal.hpp"
 #include "shared_answers.hpp"
 #include "type_guard.hpp"
@@ -25,6 +26,19 @@ inline std::string describe_needed_version(std::uint64_t needed, std::uint64_t i
         "the command needs version {} of the state machine, and version {} is in force", needed,
         in_force);
 }
+
+/// A command on its way through CommandRunner: decide(), execute() if it needs the machine, and
+/// record().
+struct PlannedCommand {
+    PlannedCommand(const CommandId& its_id, std::string_view its_bytes)
+        : id(its_id), bytes(its_bytes) {}
+
+    CommandId id;
+    std::string_view bytes;
+    std::string key = {};  ///< A new key, which gets the answer.
+    bool needs_machine = true;
+    Answer answer = {};
+};
 
 class CommandRunner {
  public:
@@ -50,7 +64,10 @@ class CommandRunner {
 
     /// In hex.
     const std::string& cluster() const { return cluster_; }
-    void set_cluster(std::string identity) { cluster_ = std::move(identity); }
+    /// Safety: a command in the machine's thread may look at it, so an equal text is not written.
+    void set_cluster(const std::string& identity) {
+        if (identity != cluster_) cluster_ = identity;
+    }
     /// The version of the user's machine that is in force.
     void set_version(std::uint64_t version) { version_ = version; }
     /// The user's database has these commands already.
@@ -109,12 +126,60 @@ class CommandRunner {
         shared_answers.clear();
     }
 
+    /// All three steps at once.
     Answer run(const CommandId& id, const BatchItem& item) {
-        return item.has_conditions ? run_if_they_hold(id, item.bytes) : apply(id, item.bytes);
+        if (!item.has_conditions && !has_checks_) return run_unchecked(id, item.bytes);
+        PlannedCommand command{id, item.bytes};
+        decide(command, item.has_conditions, {});
+        execute(command, context_of(0));
+        record(command);
+        return std::move(command.answer);
+    }
+
+    /// Conditions do not depend on answers, so many commands can be decided before the first is
+    /// executed. `promised` are the new keys of those. False: they must be recorded first.
+    bool decide(PlannedCommand& command, bool has_conditions,
+                const std::set<std::string>& promised) {
+        std::optional<Answer> answer;
+        if (has_conditions) {
+            Conditions conditions = take_conditions(command.bytes);
+            const std::string& key = conditions.key;
+            if (!key.empty() && (promised.contains(key) || !keys.can_promise(promised.size())))
+                return false;
+            answer = answer_by(conditions, promised.size());
+            if (!answer) command.key = std::move(conditions.key);
+        }
+        if (!answer && has_checks_) answer = answer_without_applying(command.id, command.bytes);
+        command.needs_machine = !answer;
+        if (answer) command.answer = std::move(*answer);
+        return true;
+    }
+
+    /// Work for the executor. `entry` is context_of(0).
+    void execute(PlannedCommand& command, const NodeApplyContext& entry) {
+        if (!command.needs_machine) return;
+        command.answer = call(command.id, command.bytes, [&] {
+            NodeApplyContext context = entry;
+            context.number += command.id.offset;
+            return context;
+        });
+    }
+
+    /// Afterwards the command has the answer for its caller.
+    void record(PlannedCommand& command) {
+        if (command.needs_machine) add_to_history(command.answer);
+        if (command.key.empty()) return;
+        keys.add(command.key, command.answer);
+        if (command.answer.is_gone) command.answer = keys.answer_to_retry(command.key);
+    }
+
+    NodeApplyContext context_of(std::uint64_t offset) const {
+        return {position_.index.value * numbers_per_entry + offset, position_.term, cluster_,
+                WallTime(time_), version_};
     }
 
     /// The leader found the timer due, but commands before this entry may have moved it.
-    Answer run_timer() {
+    void run_timer(MachineExecutor& executor, std::function<void(const Answer&)> then) {
         const NodeApplyContext context = context_of(1);
         // Safety: if it skipped the entry, its state would differ from the others' for ever.
         if (!service_.on_timer)
@@ -124,35 +189,23 @@ class CommandRunner {
         const CommandId id = CommandId::of_timer(position_.index.value);
         const bool is_skipped = before_command && !before_command(id);
         if (is_skipped) require_skippable(id, context.number);
-        if (is_in_database(context.number)) return {};
-        try {
-            return fire_if_due(context, is_skipped);
-        } catch (const std::exception& wrong) {
-            throw_failure(id, wrong);
-        }
+        if (is_in_database(context.number)) return then({});
+        executor.change([=, this] { return fire_if_due(id, context, is_skipped); },
+                        [this, then = std::move(then)](const Firing& firing) {
+                            digest_.add_number(firing.is_due);
+                            if (firing.answer) add_to_history(*firing.answer);
+                            then(firing.answer.value_or(Answer{}));
+                        });
     }
 
     /// Calls the hook for the version that was just set. `offset` is as for a command.
-    void run_upgrade(std::uint64_t offset) {
+    void run_upgrade(MachineExecutor& executor, std::uint64_t offset) {
         const NodeApplyContext context = context_of(offset);
         const CommandId id = CommandId::of_upgrade(version_);
         const bool is_skipped = before_command && !before_command(id);
         if (is_skipped) require_skippable(id, context.number);
         if (is_in_database(context.number) || is_skipped || !service_.on_upgrade) return;
-        try {
-            service_.on_upgrade(context);
-        } catch (const std::exception& wrong) {
-            throw_failure(id, wrong);
-        } catch (...) {
-            throw_failure(id, ReplicaFault("on_node_upgrade threw what is no std::exception"));
-        }
-        // Safety: the next start would migrate the database again.
-        if (service_.database && service_.database->position() != context.position())
-            throw std::runtime_error(
-                fmt::format("on_node_upgrade must store context.position(), and has not for "
-                            "version {}. Correct the program, and remove the directory `state`, "
-                            "which is then rebuilt",
-                            version_));
+        executor.change([=, this] { call_upgrade(id, context); });
     }
 
     /// What it throws on one replica it throws on all, so that counts as no timer.
@@ -170,47 +223,40 @@ class CommandRunner {
     }
 
  private:
-    NodeApplyContext context_of(std::uint64_t offset) const {
-        return {position_.index.value * numbers_per_entry + offset, position_.term, cluster_,
-                WallTime(time_), version_};
+    struct Firing {
+        bool is_due;
+        std::optional<Answer> answer = {};  ///< If on_timer was called.
+    };
+
+    /// The usual case, in which the answer is never moved.
+    Answer run_unchecked(const CommandId& id, std::string_view bytes) {
+        Answer answer = call(id, bytes, [&] { return context_of(id.offset); });
+        add_to_history(answer);
+        return answer;
     }
 
-    /// A retry gets the first answer even if its term is over by now.
-    Answer run_if_they_hold(const CommandId& id, std::string_view bytes) {
+    static Conditions take_conditions(std::string_view& bytes) {
         Reader in(bytes);
         Conditions conditions;
         codec::take(in, conditions, 0);
         if (in.failed())
             throw std::runtime_error("this program cannot read the conditions of a command");
+        bytes.remove_prefix(bytes.size() - in.remaining());
+        return conditions;
+    }
+
+    /// Nothing: they hold. A retry gets the first answer even if its term is over by now.
+    std::optional<Answer> answer_by(const Conditions& conditions, std::size_t promised_keys) {
         const auto& [key, in_term, needs_version] = conditions;
         if (!key.empty() && keys.find(key)) return keys.answer_to_retry(key);
         if (in_term && (in_term->term != position_.term || in_term->cluster != cluster_))
-            return {.bytes = {}, .refusal = Answer::term_is_over};
+            return Answer{.bytes = {}, .refusal = Answer::term_is_over};
         if (needs_version > version_)
-            return {.bytes = describe_needed_version(needs_version, version_),
-                    .refusal = Answer::version_is_too_low};
-        if (!key.empty() && !keys.make_room(time_))
-            return {.bytes = {}, .refusal = Answer::too_many_keys};
-        Answer answer = apply(id, bytes.substr(bytes.size() - in.remaining()));
-        if (key.empty()) return answer;
-        keys.add(key, answer);
-        return answer.is_gone ? keys.answer_to_retry(key) : answer;
-    }
-
-    Answer apply(const CommandId& id, std::string_view bytes) {
-        if (has_checks_)
-            if (std::optional<Answer> answer = answer_without_applying(id, bytes))
-                return std::move(*answer);
-        try {
-            Answer answer = call(bytes, id.offset);
-            if (service_.database && !std::exchange(has_checked_position_, true))
-                require_position();
-            return answer;
-        } catch (const Unreadable& wrong) {
-            throw_not_applied(id, wrong);
-        } catch (const std::exception& wrong) {
-            throw_failure(id, wrong);
-        }
+            return Answer{.bytes = describe_needed_version(needs_version, version_),
+                          .refusal = Answer::version_is_too_low};
+        if (!key.empty() && !keys.make_room(time_, promised_keys))
+            return Answer{.bytes = {}, .refusal = Answer::too_many_keys};
+        return std::nullopt;
     }
 
     /// Nothing: the command is to be applied.
@@ -237,19 +283,6 @@ class CommandRunner {
             id.text(), wrong.what()));
     }
 
-    /// A timer that was left out stays due, so later entries leave it out too.
-    Answer fire_if_due(const NodeApplyContext& context, bool is_skipped) {
-        const std::optional<WallTime> due = next_timer();
-        const bool fires = due && *due <= context.time;
-        digest_.add_number(fires);
-        if (!fires) return {};
-        if (is_skipped) skipped_timers_.insert(*due);
-        if (skipped_timers_.contains(*due)) return {};
-        Answer answer = call_timer(context);
-        add_to_history(answer);
-        return answer;
-    }
-
     [[noreturn]] static void throw_failure(const CommandId& id, const std::exception& wrong) {
         const char* advice = id.is_upgrade()
                                  ? "correct on_node_upgrade, and start that program; as a last "
@@ -266,12 +299,54 @@ class CommandRunner {
                 "{} cannot be skipped: this replica's snapshot has it", id.kind_and_text()));
     }
 
-    Answer call(std::string_view bytes, std::uint64_t offset) {
-        Answer answer = service_.apply_in_context
-                            ? service_.apply_in_context(bytes, context_of(offset))
-                            : service_.apply(bytes);
-        add_to_history(answer);
+    // ----- On the executor -----------------------------------------------------------------------
+
+    Answer call(const CommandId& id, std::string_view bytes, const auto& make_context) {
+        try {
+            return call_apply(bytes, make_context);
+        } catch (const Unreadable& wrong) {
+            throw_not_applied(id, wrong);
+        } catch (const std::exception& wrong) {
+            throw_failure(id, wrong);
+        }
+    }
+
+    Answer call_apply(std::string_view bytes, const auto& make_context) {
+        Answer answer = service_.apply_in_context ? service_.apply_in_context(bytes, make_context())
+                                                  : service_.apply(bytes);
+        if (service_.database && !std::exchange(has_checked_position_, true)) require_position();
         return answer;
+    }
+
+    /// A timer that was left out stays due, so later entries leave it out too. Only a recovery
+    /// leaves timers out, and that has no thread.
+    Firing fire_if_due(const CommandId& id, const NodeApplyContext& context, bool is_skipped) {
+        try {
+            const std::optional<WallTime> due = next_timer();
+            if (!due || *due > context.time) return {false};
+            if (is_skipped) skipped_timers_.insert(*due);
+            if (skipped_timers_.contains(*due)) return {true};
+            return {true, call_timer(context)};
+        } catch (const std::exception& wrong) {
+            throw_failure(id, wrong);
+        }
+    }
+
+    void call_upgrade(const CommandId& id, const NodeApplyContext& context) const {
+        try {
+            service_.on_upgrade(context);
+        } catch (const std::exception& wrong) {
+            throw_failure(id, wrong);
+        } catch (...) {
+            throw_failure(id, ReplicaFault("on_node_upgrade threw what is no std::exception"));
+        }
+        // Safety: the next start would migrate the database again.
+        if (service_.database && service_.database->position() != context.position())
+            throw std::runtime_error(
+                fmt::format("on_node_upgrade must store context.position(), and has not for "
+                            "version {}. Correct the program, and remove the directory `state`, "
+                            "which is then rebuilt",
+                            context.version));
     }
 
     /// Safety: without one, each start would apply the log to the database again.
@@ -279,6 +354,8 @@ class CommandRunner {
         if (service_.database->position().empty())
             throw std::runtime_error("position() is empty: apply must store context.position()");
     }
+
+    // ---------------------------------------------------------------------------------------------
 
     /// The text of an exception may differ, so it counts only that there was one.
     void add_to_history(const Answer& answer) {
@@ -297,7 +374,7 @@ class CommandRunner {
     std::uint64_t version_;
     std::string cluster_;
     DatabasePosition in_database_;
-    bool has_checked_position_ = false;
+    bool has_checked_position_ = false;  // Of the executor.
     std::set<WallTime> skipped_timers_;
 
     // Of the entry that is being applied.

@@ -89,12 +89,16 @@ class KeyTable {
         return std::nullopt;
     }
 
+    bool can_promise(std::size_t promised) const { return promised < keys_max_; }
+
     /// `time` is the entry's. False: the table is full of keys that are too young to go.
-    bool make_room(Microseconds time) {
+    /// `promised` keys of the same entry have their room, and are yet to be added.
+    bool make_room(Microseconds time, std::size_t promised = 0) {
+        LITTLE_RAFT_ASSERT(can_promise(promised), "no promised key has to go");
         // The table's own clock never steps back, so a leader's that was ahead blocks nothing.
         if (!empty()) stored_.clock += std::max(time - stored_.last_time, Microseconds{});
         stored_.last_time = time;
-        if (stored_.entries.size() < keys_max_) return true;
+        if (stored_.entries.size() + promised < keys_max_) return true;
         const Entry& oldest = stored_.entries.front();
         if (stored_.clock - oldest.added < age_min_) return false;
         answer_bytes_ -= oldest.answer.bytes.size();

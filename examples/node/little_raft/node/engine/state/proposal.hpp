@@ -22,7 +22,9 @@ inline constexpr std::uint64_t version_of_ordered_batches = 2;
 inline constexpr std::uint64_t version_of_services = 3;
 /// Versions of the user's program, the register of programs, and the second format of the log.
 inline constexpr std::uint64_t version_of_programs = 4;
-inline constexpr std::uint64_t latest_cluster_version = version_of_programs;
+/// Checkpoints with subdirectories.
+inline constexpr std::uint64_t version_of_subdirectories = 5;
+inline constexpr std::uint64_t latest_cluster_version = version_of_subdirectories;
 
 struct RaiseClusterVersion {
     std::uint64_t to = 0;

@@ -35,8 +35,10 @@ class ReplicatedState {
  public:
     using OnReply = std::function<void(const SessionReply&)>;
 
-    ReplicatedState(Service service, OnReply on_reply, const Tuning& tuning = {}, Logger log = {})
-        : service_(std::move(service)),
+    ReplicatedState(Service service, OnReply on_reply, const Tuning& tuning = {}, Logger log = {},
+                    std::optional<MachineExecutor::Thread> thread = {})
+        : executor_(std::move(thread)),
+          service_(executor_.bind(std::move(service))),
           on_reply_(std::move(on_reply)),
           kept_answer_bytes_max_(tuning.kept_answer_bytes_max),
           runner_(service_, tuning, log),
@@ -51,6 +53,11 @@ class ReplicatedState {
     /// Replaces the user's database with an empty database.
     std::function<void()> discard_database = [] {};
 
+    /// Called after each slice in the machine's thread, with its commands and their time.
+    std::function<void(std::uint64_t, Duration)> on_thread_step = [](std::uint64_t, Duration) {};
+
+    MachineExecutor& executor() { return executor_; }
+    const MachineExecutor& executor() const { return executor_; }
     const Service& service() const { return service_; }
     CommandRunner& runner() { return runner_; }
     /// Earlier programs cannot read them. They have no part in a cluster that a recovery begins.
@@ -61,29 +68,24 @@ class ReplicatedState {
     std::size_t kept_answer_bytes() const {
         return sessions_.answer_bytes() + (batch_ ? bytes_in(batch_->answers) : 0);
     }
-    bool is_inside_entry() const { return batch_.has_value(); }
+    bool is_inside_entry() const { return batch_ || is_unfinished_; }
+    /// `cluster` has the new version already, but its migration has yet to return.
+    bool is_migrating() const { return is_unfinished_ && upgraded_at_ == position_.index; }
 
     /// Of the entry that is applied next.
     LogPosition position() const { return position_; }
     void set_position(LogPosition position) { position_ = position; }
 
-    /// Asks `should_pause()` between two commands. False: it has paused, and must be called with
-    /// the same entry again.
+    /// False: it must be called with the same entry again, once the executor is not changing the
+    /// state. Without a thread, it asks `should_pause()` between two commands.
     bool apply(const Proposal& entry, const auto& should_pause) {
-        if (!batch_ && !begin(entry)) return true;
-        const std::string_view commands = entry.commands();
-        for (std::string_view rest = commands.substr(batch_->bytes_applied); !rest.empty();) {
-            const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
-            batch_->answers.push_back(runner_.run(id, BatchItem::take_first(rest)));
-            batch_->answer_bytes += batch_->answers.back().bytes.size();
-            if (batch_->answer_bytes > kept_answer_bytes_max_) drop_answers_so_far(entry);
-            if (!rest.empty() && should_pause()) {
-                batch_->bytes_applied = commands.size() - rest.size();
-                return false;
-            }
-        }
-        end_batch(entry);
-        return true;
+        LITTLE_RAFT_ASSERT(!executor_.is_changing(), "the last step has ended");
+        if (!is_inside_entry()) begin(entry);
+        if (batch_ && !executor_.is_changing())
+            if (executor_.has_thread() ? apply_in_thread(entry) : apply_here(entry, should_pause))
+                end_batch(entry);
+        is_unfinished_ = executor_.is_changing();
+        return !is_inside_entry();
     }
 
     /// The lowest that can hold the state, so that a backup leads back to an earlier program.
@@ -131,8 +133,20 @@ class ReplicatedState {
         return save_with(saved);
     }
 
+    /// Changes what one of those two has returned. False: it has that cluster version already.
+    static bool raise_version_in(std::string& own, std::uint64_t version) {
+        Reader in(own);
+        ClusterState saved;
+        codec::take(in, saved, 0);
+        if (std::exchange(saved.version, version) >= version) return false;
+        own.replace(0, own.size() - in.remaining(), to_bytes(saved));
+        return true;
+    }
+
     void load_own(std::string_view own) {
         batch_.reset();
+        is_unfinished_ = false;
+        executor_.abandon_changes();
         if (!sessions_.load(own)) throw std::runtime_error("the snapshot is of another program");
         Reader in(own);
         cluster = {};
@@ -148,11 +162,92 @@ class ReplicatedState {
     }
 
  private:
+    /// Commands that are decided, and go to the machine's thread in slices.
+    struct Plan {
+        Proposal entry;  // It keeps the bytes.
+        std::vector<PlannedCommand> commands = {};
+        std::size_t executed = 0, recorded = 0;
+    };
     struct BatchUnderWay {
-        std::size_t bytes_applied = 0;
+        std::size_t bytes_decided = 0;
         Answers answers = {};
         std::size_t answer_bytes = 0;  // Since they were last dropped.
+        std::shared_ptr<Plan> plan = {};
     };
+
+    /// After each slice, the loop hears of the progress, and can end the work.
+    static constexpr std::chrono::milliseconds thread_slice{10};
+
+    /// True: all commands are applied, as for the next.
+    bool apply_here(const Proposal& entry, const auto& should_pause) {
+        const std::string_view commands = entry.commands();
+        for (std::string_view rest = commands.substr(batch_->bytes_decided); !rest.empty();) {
+            const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
+            add_answer(entry, runner_.run(id, BatchItem::take_first(rest)));
+            if (!rest.empty() && should_pause()) {
+                batch_->bytes_decided = commands.size() - rest.size();
+                return false;
+            }
+        }
+        return true;
+    }
+
+    bool apply_in_thread(const Proposal& entry) {
+        std::shared_ptr<Plan>& plan = batch_->plan;
+        while (plan && plan->recorded < plan->executed) {
+            PlannedCommand& command = plan->commands[plan->recorded++];
+            runner_.record(command);
+            add_answer(entry, std::move(command.answer));
+        }
+        if (!plan || plan->recorded == plan->commands.size()) {
+            if (batch_->bytes_decided == entry.commands().size()) return true;
+            plan = decide_commands(entry);
+        }
+        executor_.change(
+            [this, plan, context = runner_.context_of(0)] { return execute_slice(*plan, context); },
+            [this, plan](Duration took) { on_thread_step(plan->executed - plan->recorded, took); });
+        return false;
+    }
+
+    std::shared_ptr<Plan> decide_commands(const Proposal& entry) {
+        auto plan = std::make_shared<Plan>(Plan{entry});
+        const std::string_view commands = plan->entry.commands();
+        std::string_view rest = commands.substr(batch_->bytes_decided);
+        plan->commands.reserve(estimate_count(rest));
+        for (std::set<std::string> keys; !rest.empty();) {
+            const CommandId id{entry.client.value, entry.sequence,
+                               batch_->answers.size() + plan->commands.size() + 1};
+            const BatchItem item = BatchItem::take_first(rest);
+            PlannedCommand& command = plan->commands.emplace_back(id, item.bytes);
+            if (!runner_.decide(command, item.has_conditions, keys)) {
+                plan->commands.pop_back();
+                break;
+            }
+            if (!command.key.empty()) keys.insert(command.key);
+            batch_->bytes_decided = commands.size() - rest.size();
+        }
+        return plan;
+    }
+
+    /// In the machine's thread. Returns how long it took.
+    Duration execute_slice(Plan& plan, const NodeApplyContext& context) {
+        const Time began = executor_.now();
+        Duration took = {};
+        for (std::size_t bytes = 0; plan.executed < plan.commands.size();) {
+            PlannedCommand& command = plan.commands[plan.executed++];
+            runner_.execute(command, context);
+            bytes += command.answer.bytes.size();
+            took = executor_.now() - began;
+            if (took >= thread_slice || bytes > kept_answer_bytes_max_) break;
+        }
+        return took;
+    }
+
+    void add_answer(const Proposal& entry, Answer&& answer) {
+        batch_->answer_bytes += answer.bytes.size();
+        batch_->answers.push_back(std::move(answer));
+        if (batch_->answer_bytes > kept_answer_bytes_max_) drop_answers_so_far(entry);
+    }
 
     static void require_known(std::uint64_t version) {
         if (version > latest_cluster_version)
@@ -182,8 +277,8 @@ class ReplicatedState {
         return std::min(count_max, commands.size() / (commands.size() - rest.size()));
     }
 
-    /// Does all but the entry's commands. True: those are to be applied.
-    bool begin(const Proposal& entry) {
+    /// Does all but the entry's commands. If those are to be applied, it sets batch_.
+    void begin(const Proposal& entry) {
         if (const auto* open = std::get_if<OpenSession>(&entry.command)) {
             on_reply_({sessions_.open(*open), entry.sequence, SessionOutcome::opened});
         } else if (std::holds_alternative<CloseSession>(entry.command)) {
@@ -202,10 +297,9 @@ class ReplicatedState {
         } else {
             batch_.emplace(BatchUnderWay{});
         }
-        if (!batch_) return false;
+        if (!batch_) return;
         batch_->answers.reserve(estimate_count(entry.commands()));
         runner_.begin_entry(position_, entry.time());
-        return true;
     }
 
     void end_batch(const Proposal& entry) {
@@ -234,20 +328,24 @@ class ReplicatedState {
 
     void run_timer(std::chrono::microseconds time) {
         runner_.begin_entry(position_, time);
-        const Answer answer = runner_.run_timer();
-        if (answer.threw && !timer_has_thrown_)
-            log_.error("on_timer threw, and is called again while next_timer() is due: {}",
-                       answer.bytes);
-        timer_has_thrown_ = answer.threw;
-        runner_.end_entry();
+        runner_.run_timer(executor_, [this](const Answer& answer) {
+            if (answer.threw && !timer_has_thrown_)
+                log_.error("on_timer threw, and is called again while next_timer() is due: {}",
+                           answer.bytes);
+            timer_has_thrown_ = answer.threw;
+            runner_.end_entry();
+        });
         if (!cluster.skipped_timers.empty()) forget_removed_timers();
     }
 
     /// A skipped timer is gone once the next timer is later. An earlier timer only hides it.
     void forget_removed_timers() {
-        const auto due = service_.next_timer ? runner_.next_timer() : std::nullopt;
-        std::erase_if(cluster.skipped_timers,
-                      [&](WallTime skipped) { return !due || *due > skipped; });
+        executor_.change(
+            [this] { return service_.next_timer ? runner_.next_timer() : std::nullopt; },
+            [this](std::optional<WallTime> due) {
+                std::erase_if(cluster.skipped_timers,
+                              [&](WallTime skipped) { return !due || *due > skipped; });
+            });
     }
 
     void apply_to_cluster(const Proposal& entry) {
@@ -285,10 +383,11 @@ class ReplicatedState {
 
     void upgrade(std::uint64_t version, std::chrono::microseconds time) {
         require_node_version(version, "the cluster");
+        upgraded_at_ = position_.index;
         runner_.begin_entry(position_, time);
         while (cluster.node_version < version) {
             runner_.set_version(++cluster.node_version);
-            runner_.run_upgrade(offset_of_hook(cluster.node_version, version));
+            runner_.run_upgrade(executor_, offset_of_hook(cluster.node_version, version));
         }
         if (!cluster.skipped_timers.empty()) forget_removed_timers();
         cluster.shape_in_force.clear();
@@ -305,6 +404,7 @@ class ReplicatedState {
         on_programs();
     }
 
+    MachineExecutor executor_;
     Service service_;
     OnReply on_reply_;
     std::size_t kept_answer_bytes_max_;
@@ -312,7 +412,9 @@ class ReplicatedState {
     Logger log_;
     SessionTable sessions_;
     std::optional<BatchUnderWay> batch_;
+    bool is_unfinished_ = false;  // The last step of the entry has gone to the thread.
     LogPosition position_;
+    Index upgraded_at_;
     bool is_recovered_ = false;
     bool timer_has_thrown_ = false;  // The last time, which was logged.
 };

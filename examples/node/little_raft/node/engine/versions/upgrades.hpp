@@ -54,6 +54,7 @@ class Upgrades {
         if (own_ != ProgramVersions{})
             peers_.announce_program(
                 {own_, storage_.identity().empty() ? 0 : storage_.node_version()});
+        if (context_.keeper.state().is_migrating()) return false;
         const VersionSurvey survey(cluster_, context_.view, peers_);
         if (survey != published_) publish(survey);
         if (!admits_calls_) admits_calls_ = has_waited_for_upgrades(survey, now);

@@ -1,0 +1,216 @@
+// Where the user's machine runs: on the loop, or in a thread of its own.
+//
+// The rest of the engine gives all its work for that machine to this one queue, and gets the
+// results on the loop. Without a thread, the work is done before the call returns.
+#ifndef LITTLE_RAFT_NODE_MACHINE_EXECUTOR_HPP
+#define LITTLE_RAFT_NODE_MACHINE_EXECUTOR_HPP
+
+#include <atomic>
+#include <mutex>
+
+#include "../../api/callbacks.hpp"
+#include "../../api/service.hpp"
+#include "../../util/threads.hpp"
+
+namespace little_raft::node::detail {
+
+class MachineExecutor {
+ public:
+    struct Thread {
+        std::function<void(std::function<void()>)> post;
+        std::function<void()> drain;  ///< Waits for all that was posted.
+        std::function<void()> wake_loop;
+        Time (*now)();
+    };
+
+    explicit MachineExecutor(std::optional<Thread> thread = {}) : thread_(std::move(thread)) {}
+    MachineExecutor(const MachineExecutor&) = delete;
+
+    bool has_thread() const { return thread_.has_value(); }
+    Time now() const { return thread_->now(); }
+
+    /// Returns a service whose functions that save, load and digest run in the thread. They wait
+    /// for it, so only jobs, and the start and end of a replica, may call them.
+    Service bind(Service service) {
+        if (!thread_) return service;
+        if (!service.read_state)
+            service.read_state = [load = service.load](StreamReader& in) {
+                load(in.raw(in.remaining()));
+            };
+        service.streams_off_loop = service.digests_off_loop = true;
+        bind_each(service.save, service.write_state, service.read_state, service.digest_state);
+        if (auto& database = service.database)
+            bind_each(database->open, database->checkpoint, database->position, database->close);
+        return service;
+    }
+
+    /// For a job. Waits for the work that the loop has given, which may have been abandoned.
+    void await_earlier_work() {
+        if (thread_) call_and_wait([] {});
+    }
+
+    // ----- On the loop ---------------------------------------------------------------------------
+
+    /// Runs `work()` on the machine, and afterwards `then(result)` on the loop. If the work throws,
+    /// nobody knows the state: no later work runs, and advance() throws.
+    template <class Work, class Then>
+    void look(Work work, Then then) {
+        if (!thread_) return then(work());
+        struct Task {
+            Work work;
+            Then then;
+            std::optional<std::invoke_result_t<Work&>> result = {};
+        };
+        const auto task = std::make_shared<Task>(Task{std::move(work), std::move(then)});
+        post([task] { task->result.emplace(task->work()); },
+             [task] { task->then(std::move(*task->result)); });
+    }
+
+    /// As look(), for work that belongs to the entry that is being applied.
+    template <class Work, class Then>
+    void change(Work work, Then then) {
+        if (!thread_) return then(work());
+        ++changes_;
+        look(std::move(work),
+             [this, generation = generation_, then = std::move(then)](auto result) mutable {
+                 if (generation != generation_) return;
+                 --changes_;
+                 then(std::move(result));
+             });
+    }
+    void change(std::function<void()> work) {
+        change([work = std::move(work)] { return work(), true; }, [](bool) {});
+    }
+    bool is_changing() const { return changes_ > 0; }
+    /// A snapshot replaces the state. The changes still run, but their results are dropped.
+    void abandon_changes() {
+        ++generation_;
+        changes_ = 0;
+    }
+
+    /// Takes the results and the callbacks that have come from the thread.
+    void advance() {
+        if (!thread_) return;
+        std::unique_lock lock(mutex_);
+        auto callbacks = std::exchange(callbacks_, {});
+        const auto results = std::exchange(results_, {});
+        const std::exception_ptr failure = failure_;
+        lock.unlock();
+        for (Callback& callback : callbacks) CallbackNesting::call(std::move(callback));
+        if (failure) std::rethrow_exception(failure);
+        if (!results.empty()) progressed_at_ = now();
+        tasks_ -= results.size();
+        for (const auto& then : results) then();
+    }
+    /// For how long the thread has had work, and has finished none.
+    Duration waited() const { return tasks_ > 0 ? now() - progressed_at_ : Duration{}; }
+
+    /// The loop ends. Work that has not begun never runs, and no result is taken any more. A read
+    /// that is running calls back in the thread.
+    void close() {
+        std::unique_lock lock(mutex_);
+        is_closed_ = true;
+        auto callbacks = std::exchange(callbacks_, {});
+        lock.unlock();
+        for (Callback& callback : callbacks) CallbackNesting::call(std::move(callback));
+    }
+
+    // ----- Within work ---------------------------------------------------------------------------
+
+    /// Work that has several steps ends early then.
+    bool is_closed() const { return is_closed_; }
+
+    /// For a line in the log. It is dropped if the loop has ended.
+    void tell_loop(std::function<void()> tell) {
+        if (current_ != this) return tell();
+        const std::lock_guard lock(mutex_);
+        if (!is_closed_) callbacks_.emplace_back(std::move(tell));
+    }
+
+ private:
+    using Callback = UniqueFunction<void()>;
+
+    void post(std::function<void()> work, std::function<void()> then) {
+        if (tasks_++ == 0) progressed_at_ = now();
+        thread_->post([this, work = std::move(work), then = std::move(then)]() mutable {
+            if (is_closed_ || has_failed_) return;
+            const std::exception_ptr failure = run_in_thread(work);
+            work = nullptr;
+            has_failed_ = failure != nullptr;
+            hand_to_loop([&] {
+                failure_ = failure;
+                results_.push_back(std::move(then));
+            });
+        });
+    }
+
+    std::exception_ptr run_in_thread(const std::function<void()>& work) {
+        const CallbackNesting::Diversion diversion([this](Callback& callback) {
+            return hand_to_loop([&] { callbacks_.push_back(std::move(callback)); });
+        });
+        std::exception_ptr failure;
+        current_ = this;
+        try {
+            work();
+        } catch (...) {
+            failure = std::current_exception();
+        }
+        current_ = nullptr;
+        WorksFor::on_job_end();
+        return failure;
+    }
+
+    /// False: the loop has ended.
+    bool hand_to_loop(const auto& store) {
+        std::unique_lock lock(mutex_);
+        if (is_closed_) return false;
+        store();
+        lock.unlock();
+        thread_->wake_loop();
+        return true;
+    }
+
+    void call_and_wait(const std::function<void()>& work) {
+        if (current_ == this) return work();
+        std::exception_ptr failure;
+        thread_->post([&] { failure = run_in_thread(work); });
+        thread_->drain();
+        if (failure) std::rethrow_exception(failure);
+    }
+
+    template <class Result, class... Arguments>
+    void bind_one(std::function<Result(Arguments...)>& function) {
+        if (!function) return;
+        function = [this, plain = std::move(function)](Arguments... arguments) {
+            if constexpr (std::is_void_v<Result>) {
+                call_and_wait([&] { plain(arguments...); });
+            } else {
+                Result result;
+                call_and_wait([&] { result = plain(arguments...); });
+                return result;
+            }
+        };
+    }
+    void bind_each(auto&... functions) { (bind_one(functions), ...); }
+
+    static inline thread_local const MachineExecutor* current_ = nullptr;  // Whose work runs.
+
+    const std::optional<Thread> thread_;
+
+    // Of the loop.
+    std::size_t tasks_ = 0, changes_ = 0;  // Whose results are yet to be taken.
+    std::uint64_t generation_ = 0;
+    Time progressed_at_ = {};
+
+    bool has_failed_ = false;  // Of the thread.
+
+    std::mutex mutex_;  // Of those below.
+    std::atomic<bool> is_closed_ = false;
+    std::vector<Callback> callbacks_;
+    std::vector<std::function<void()>> results_;
+    std::exception_ptr failure_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_MACHINE_EXECUTOR_HPP

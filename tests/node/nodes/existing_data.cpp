@@ -1,0 +1,128 @@
+// Data that a cluster has before its first command, and databases with subdirectories.
+#include "tests/node/fixtures/journal.hpp"
+
+namespace {
+
+using namespace node_tests;
+using Names = std::vector<std::string>;
+
+NodeOptions without_members(const Scratch& scratch, std::uint64_t id) {
+    NodeOptions made = joining(scratch, id);
+    made.join = false;
+    return made;
+}
+
+/// Its checkpoints have these subdirectories, of which one is empty.
+Journal nested_journal() {
+    Journal machine;
+    machine.after_checkpoint = [](const Journal&, const fs::path& directory) {
+        fs::create_directories(directory / "index/empty");
+        std::ofstream(directory / "index/table") << "rows";
+    };
+    return machine;
+}
+
+void check_nested(Node<Journal>& node, const NodeOptions& options, const std::string& words) {
+    CHECK(node.read(&Journal::words).get() == words);
+    CHECK(fs::file_size(options.directory + "/state/index/table") == 4);
+    CHECK(fs::is_directory(options.directory + "/state/index/empty"));
+}
+
+}  // namespace
+
+TEST_CASE("added_replica_gets_the_initial_state") {
+    Scratch scratch;
+    NodeOptions founder = sole_voter(scratch);
+    founder.snapshot_every = NodeOptions().snapshot_every;
+    Node<Rows> first(founder, Rows{{"old"}}), second(joining(scratch, 2));
+    first.submit("new").get();
+    first.add({{2}, own_address(2)}).get();
+    CHECK(second.read(&Rows::rows).get() == Names{"old", "new"});
+}
+
+TEST_CASE("addition_saves_nothing_if_snapshots_are_off") {
+    NodeTestCluster<Length> nodes(cluster_of(1, no_snapshots));
+    nodes[0].submit("abc").get();
+    CHECK(sum_of(nodes[nodes.add()]) == 3);
+    CHECK(nodes[0].status().raft.snapshot.index == Index{});
+    CHECK(error_of(nodes[0].snapshot()) == NodeError::refused);
+}
+
+TEST_CASE("import_begins_a_cluster_in_memory") {
+    Scratch scratch;
+    const NodeOptions founder = without_members(scratch, 1);
+    CHECK_THROWS_WITH(
+        Node<Rows>::import_data(founder, [](Rows&) { throw std::runtime_error("no file"); }),
+        "no file");
+    CHECK_THROWS_WITH(Node<Rows>{founder}, doctest::Contains(founder.directory.c_str()));
+    const auto fill = [](Rows& machine) { machine.rows = {"old"}; };
+    CHECK_THROWS_AS(Node<Rows>::import_data(options(scratch, 1, 3), fill), std::invalid_argument);
+    Node<Rows>::import_data(founder, fill);
+    CHECK_THROWS_WITH(Node<Rows>::import_data(founder, fill), doctest::Contains("there is data"));
+    Node<Rows>(founder).submit("new").get();
+    Node<Rows> first(founder), second(joining(scratch, 2));
+    first.add({{2}, own_address(2)}).get();
+    for (Node<Rows>* node : {&first, &second})
+        CHECK(node->read(&Rows::rows).get() == Names{"old", "new"});
+}
+
+TEST_CASE("import_begins_a_cluster_on_disk") {
+    Scratch scratch;
+    NodeOptions founder = without_members(scratch, 1);
+    const auto fill = [](Journal& machine) { std::ofstream(machine.path) << "old:1 old\n"; };
+    founder.cluster_version_max = 4;
+    CHECK_THROWS_WITH(Node<Journal>::import_data(founder, nested_journal(), fill),
+                      doctest::Contains("cluster version 5"));
+    founder.cluster_version_max = UINT64_MAX;
+    Node<Journal>::import_data(founder, nested_journal(), [&](Journal& machine) {
+        fill(machine);
+        machine.open(machine.path.parent_path());
+    });
+    Node<Journal> first(founder), second(joining(scratch, 2));
+    first.submit("new").get();
+    first.add({{2}, own_address(2)}).get();
+    check_nested(second, joining(scratch, 2), "oldnew");
+}
+
+TEST_CASE("subdirectories_reach_new_replicas_and_backups") {
+    Scratch scratch;
+    NodeOptions restore = without_members(scratch, 3);
+    {
+        Node<Journal> first(sole_voter(scratch), nested_journal()), second(joining(scratch, 2));
+        first.submit("a").get();
+        first.add({{2}, own_address(2)}).get();
+        check_nested(second, joining(scratch, 2), "a");
+        first.backup(restore.restore = scratch.path + "/backup").get();
+    }
+    restore.cluster_version_max = 4;
+    CHECK_THROWS_WITH(Node<Journal>::recover(restore, nested_journal()),
+                      doctest::Contains("cluster version 5"));
+    restore.cluster_version_max = UINT64_MAX;
+    Node<Journal>::recover(restore, nested_journal());
+    Node<Journal> restored(without_members(scratch, 3));
+    check_nested(restored, restore, "a");
+}
+
+TEST_CASE("subdirectories_wait_for_their_cluster_version") {
+    Scratch scratch;
+    NodeOptions held = sole_voter(scratch);
+    held.cluster_version_max = 4;
+    Node<Journal> node(held, nested_journal());
+    node.submit("a").get();
+    CHECK_THROWS_WITH(node.snapshot().get(), doctest::Contains("needs cluster version 5"));
+    CHECK(node.status().raft.snapshot.index == Index{});
+}
+
+TEST_CASE("subdirectories_must_have_no_symbolic_links") {
+    for (const char* target : {".", "../journal", "nowhere"}) {
+        Scratch scratch;
+        Journal machine;
+        machine.after_checkpoint = [target](const Journal&, const fs::path& directory) {
+            fs::create_directory(directory / "index");
+            fs::create_symlink(target, directory / "index/link");
+        };
+        Node<Journal> node(sole_voter(scratch), machine);
+        node.submit("a").get();
+        CHECK_THROWS_WITH(node.snapshot().get(), doctest::Contains("has the symbolic link"));
+    }
+}
