@@ -16,6 +16,9 @@ namespace {
 using bench::Clock;
 
 struct Counter {
+#ifdef MACHINE_HAS_THREAD
+    static constexpr bool node_has_thread = true;
+#endif
     struct Command {
         std::string bytes;
     };

@@ -30,15 +30,15 @@ def build(program: Path, sources: list[Path], flags: list[str], libraries: list[
     return program
 
 
-def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = ()) -> Path:
+def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = (), macros: tuple[str, ...] = ()) -> Path:
     """This folder's NAME.cpp with the library of that checkout."""
     checkout = checkout.resolve()
     engine = checkout / "examples/node/little_raft_node/engine.cpp"
     if not engine.is_file():
         sys.exit(f"{checkout} is no checkout of little_raft with a node")
     need(*NODE_PACKAGES)
-    folder = OUT / hashlib.sha256(bytes(checkout)).hexdigest()[:8]
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    folder = OUT / hashlib.sha256(bytes(checkout) + " ".join(macros).encode()).hexdigest()[:8]
+    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node", *macros]
     return build(folder / name, [HERE / f"{name}.cpp", engine], flags, ["-lssl", "-lcrypto", "-lfmt", *libraries])
 
 

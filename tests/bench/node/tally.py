@@ -4,7 +4,7 @@ import statistics
 from dataclasses import dataclass, field
 
 COLUMNS = ["per s", "MiB/s", "p50 us", "p99 us", "CPU us L", "CPU us F", "MiB L", "MiB F"]
-REFERENCES = ["before", "canonical", "limit"]
+REFERENCES = ["before", "canonical", "limit", "node"]
 
 Figures = dict[str, float]
 Round = dict[str, Figures]  # By the name of the subject.
