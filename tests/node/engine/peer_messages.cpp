@@ -28,7 +28,8 @@ TEST_CASE("peer_messages_keep_their_bytes") {
          "08c4150101c410c4040ac4016bc408c40161000000000701"},
         {MemberProgram{{1, 2, 3}, "s"}, "09c408c403010203c40173"},
         {VersionRelease{1}, "0ac40101"},
-        {ShapeNotice{"s", true}, "0bc404c4017301"}};
+        {ShapeNotice{"s", true}, "0bc404c4017301"},
+        {LagReport{1ns, 2ns}, "0cc4020204"}};
     for (const auto& each : messages) CHECK(to_hex(to_bytes(each.first)) == each.second);
 }
 

@@ -38,9 +38,11 @@ auto into(Duration& time, Duration unit) {
 std::vector<Setting> settings_of(Arguments& to) {
     Load& load = to.load;
     Setup& setup = to.scenario.setup;
+    LatencyShift& shift = to.scenario.shift;
     return {{"rate", "calls per second, in all (1000)", into(to.rate)},
             {"seconds", "of the load (6)", into(load.lasts, 1s)},
             {"burst", "so many calls at once, instead of a rate", into(to.burst)},
+            {"pause_ms", "the calls of such a period come at once", into(load.pause, 1ms)},
             {"kind", "0 commands, 1 keyed commands, 2 reads, 3 watches", into(to.kind)},
             {"at", "a replica that gets calls; 0 is the leader; may be repeated (all)",
              [&load](std::uint64_t who) { load.replicas.push_back(testing::as_size(who)); }},
@@ -54,6 +56,13 @@ std::vector<Setting> settings_of(Arguments& to) {
             {"link", "bytes per second (no limit)", into(setup.bandwidths.link)},
             {"disk_ms", "latency", into(setup.disk_latency, 1ms)},
             {"link_ms", "latency, one way", into(setup.link_latency, 1ms)},
+            {"shift_ms", "when the next two are added to those", into(shift.after, 1ms)},
+            {"shift_disk_ms", "latency", into(shift.disk, 1ms)},
+            {"shift_link_ms", "latency, one way", into(shift.link, 1ms)},
+            {"speed", "of the next computer, in percent; may be repeated (100)",
+             [&setup](std::uint64_t percent) {
+                 setup.speeds.push_back(static_cast<double>(percent) / 100);
+             }},
             {"save_ms", "the time of each replica's first save",
              into(to.scenario.first_save_takes, 1ms)},
             {"members", "of the cluster (3)", into(setup.initial_members)},
@@ -65,6 +74,7 @@ std::vector<Setting> settings_of(Arguments& to) {
             {"batch_bytes", "see Tuning", into(setup.tuning.batch_bytes)},
             {"in_flight_max", "see Tuning", into(setup.tuning.in_flight_max)},
             {"in_flight_bytes_max", "see Tuning", into(setup.tuning.in_flight_bytes_max)},
+            {"controls_overload", "see Tuning (1)", into(setup.tuning.controls_overload)},
             {"seed", "of all that is random (1)", into(to.scenario.seed)}};
 }
 

@@ -1,7 +1,8 @@
 // How a simulated cluster copes with a chosen load. node_load prints the figures of other loads.
 #include <doctest/doctest.h>
 
-#include "little_raft/node/testing/scenario.hpp"
+#include "load_shapes.hpp"
+#include "schedule_runs.hpp"
 
 namespace {
 
@@ -196,4 +197,86 @@ TEST_CASE("large_answers_are_not_all_kept") {
     INFO(to_text(figures));
     CHECK(figures.loads[0].answered == burst.calls);
     CHECK(figures.peak_kept_answer_bytes < burst.calls * burst.answer_bytes / 2);
+}
+
+TEST_CASE("a_light_load_is_served_when_the_disks_become_slower") {
+    for (const std::size_t bytes : {0U, 2'000U}) {
+        Scenario scenario = load_shapes::scenario_of({.command_bytes = bytes}, 900);
+        scenario.shift = {.after = 3s, .disk = 300ms};
+        check_all_answered(scenario);
+    }
+}
+
+TEST_CASE("a_distant_cluster_takes_bursts_after_pauses") {
+    for (const auto& [commands, bytes] : {std::pair(100.0, 20'000U), {3'000, 0}})
+        for (const bool has_light_load : {false, true}) {
+            Scenario scenario = load_shapes::scenario_of(
+                {.replicas = {follower}, .command_bytes = bytes, .timeout = 1s, .pause = 3s},
+                commands / 3);
+            scenario.setup.link_latency = 75ms;
+            if (has_light_load) load_shapes::add_light_load(scenario, {follower});
+            check_all_answered(scenario);
+        }
+}
+
+TEST_CASE("a_refused_burst_does_not_harm_the_next") {
+    Scenario scenario = load_shapes::scenario_of(
+        {.replicas = {follower}, .command_bytes = 20'000, .timeout = 1s, .pause = 3s}, 100);
+    scenario.setup.link_latency = 80ms;
+    load_shapes::add_light_load(scenario, {follower});
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].last_failure.value() < 1s);
+}
+
+TEST_CASE("an_import_leaves_no_majority_behind") {
+    Scenario scenario =
+        load_shapes::scenario_of({.replicas = {1}, .cost = 7ms, .timeout = 10s}, 1'000);
+    scenario.setup.speeds = {3, 1, 1};
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].share_of_capacity() >= 0.9);
+    CHECK(figures.read_on_majority < 1s);
+}
+
+TEST_CASE("a_slow_minority_slows_nobody_and_refuses_its_own_calls_early") {
+    Scenario scenario = scenario_of(costly(), 0.8, {}, 9s);
+    scenario.loads[0].replicas = {1};
+    scenario.setup.speeds = {1, 1, 0.1};
+    add_light_load(scenario, Load::commands, {3});
+    add_light_load(scenario, Load::reads, {3});
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].answered == figures.loads[0].calls);
+    for (const LoadFigures& behind : {figures.loads[1], figures.loads[2]}) {
+        CHECK(behind.not_done > behind.calls / 2);
+        CHECK(behind.median_refusal < 100ms);
+    }
+}
+
+TEST_CASE("a_slow_minority_serves_its_calls_while_it_can") {
+    Scenario scenario = scenario_of(costly(), 0.75, {}, 9s);
+    scenario.loads[0].replicas = {1};
+    scenario.setup.speeds = {1, 1, 0.65};
+    add_light_load(scenario, Load::commands, {3});
+    scenario.loads[1].timeout = 10s;
+    check_all_answered(scenario);
+}
+
+TEST_CASE("a_long_save_delays_no_other_replica") {
+    Scenario scenario = load_shapes::scenario_of({.cost = 1ms, .timeout = 60s}, 250);
+    scenario.setup.election_timeout = 2s;
+    load_shapes::add_long_save(scenario, 6s);
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].slowest > 5s);
+    CHECK(figures.loads[0].answered == figures.loads[0].calls);
+    CHECK(figures.loads[1].slowest < 250ms);
+}
+
+TEST_CASE("loads_of_drawn_shapes") {
+    for (std::uint64_t seed = 1; seed <= 30 / schedule_runs::schedules_divisor; ++seed) {
+        const RunResult result = load_shapes::judge(load_shapes::draw(seed));
+        CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+    }
 }

@@ -3,6 +3,7 @@
 //     node_soak [KIND] FIRST_SEED SCHEDULES [SECONDS]
 //
 // It ends after so many schedules or seconds. KIND is one of the flags in take_kind().
+// The kind --load-shapes runs the scenarios of load_shapes.hpp instead of schedules.
 // Without it, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <csignal>
@@ -11,6 +12,7 @@
 
 #include "little_raft/node/testing/further_schedules.hpp"
 #include "little_raft/node/util/numbers.hpp"
+#include "load_shapes.hpp"
 #include "locks.hpp"
 #include "upgrade_schedules.hpp"
 
@@ -24,6 +26,7 @@ static Draw take_kind(int& argc, char**& argv) {
     const std::map<std::string_view, Draw> kinds{
         {"--options", draw_option_schedule},
         {"--load", draw_loaded_schedule},
+        {"--load-shapes", nullptr},
         {"--upgrades", accounts::draw_upgrade_schedule},
         {"--stragglers", accounts::draw_straggler_schedule},
         {"--timer-trials", accounts::draw_timer_trial_schedule},
@@ -35,17 +38,23 @@ static Draw take_kind(int& argc, char**& argv) {
     return kind->second;
 }
 
-/// The schedule that breaks a law, or else the first, with what both have reached.
-static std::pair<Schedule, RunResult> run_seed(const Subject& subject, Draw draw,
-                                               std::uint64_t seed) {
-    const Schedule first = draw(seed);
-    RunResult result = run_schedule(subject, first);
-    if (!result.law.empty() || draw != draw_schedule || seed % 4 != 1) return {first, result};
-    const Schedule second = draw_rollback_schedule(seed);
-    const RunResult with_rollback = run_schedule(subject, second);
-    if (!with_rollback.law.empty()) return {second, with_rollback};
+/// After a failure, the story is that of a shrunk schedule.
+static RunResult run_and_shrink(const Subject& subject, const Schedule& schedule) {
+    RunResult result = run_schedule(subject, schedule);
+    const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
+    if (!result.law.empty())
+        result.story = shrink_and_describe(subject, schedule, result, shrink_time);
+    return result;
+}
+
+/// The result that breaks a law, or else the first, with what both schedules have reached.
+static RunResult run_seed(const Subject& subject, Draw draw, std::uint64_t seed) {
+    RunResult result = run_and_shrink(subject, draw(seed));
+    if (!result.law.empty() || draw != draw_schedule || seed % 4 != 1) return result;
+    RunResult with_rollback = run_and_shrink(subject, draw_rollback_schedule(seed));
+    if (!with_rollback.law.empty()) return with_rollback;
     result.reached.insert(with_rollback.reached.begin(), with_rollback.reached.end());
-    return {first, result};
+    return result;
 }
 
 static std::uint64_t schedules_begun = 0;
@@ -62,8 +71,8 @@ int main(int argc, char** argv) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak [--options | --load | --upgrades | --stragglers | "
-                     "--timer-trials | --paused-rollouts] FIRST_SEED "
+        std::cerr << "Usage: node_soak [--options | --load | --load-shapes | --upgrades | "
+                     "--stragglers | --timer-trials | --paused-rollouts] FIRST_SEED "
                      "SCHEDULES [SECONDS], with numbers from 1 on\n";
         return 2;
     }
@@ -76,11 +85,11 @@ int main(int argc, char** argv) {
     std::signal(SIGABRT, report_abort);
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
         schedules_begun = count + 1;
-        const auto [schedule, result] = run_seed(subject, draw, *argument(1) + count++);
+        const std::uint64_t seed = *argument(1) + count++;
+        const RunResult result =
+            draw ? run_seed(subject, draw, seed) : load_shapes::judge(load_shapes::draw(seed));
         if (!result.law.empty()) {
-            const Duration shrink_time = std::getenv("PLANTED_BUG") ? 0s : 60s;
-            std::cout << shrink_and_describe(subject, schedule, result, shrink_time) << result.law
-                      << '|' << count << "|\n";
+            std::cout << result.story << result.law << '|' << count << "|\n";
             return 1;
         }
         for (const auto& [what, times] : result.reached) ++reached[what];

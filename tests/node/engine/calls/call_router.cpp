@@ -123,22 +123,16 @@ TEST_CASE("calls_are_sent_again_on_each_new_way_to_the_leader") {
     CHECK(!site.has_news);
 }
 
-TEST_CASE("calls_begin_with_a_small_window_only_in_a_new_term") {
-    for (const bool is_new_term : {false, true}) {
-        Calling site;
-        site.open_session();
-        for (int count = 0; count < 15; ++count) site.submit();
-        site.ask_leader();
-        site.apply_sent();
-        site.ask_leader();
-        ++(is_new_term ? site.status.term.value : site.counters.connects);
-        site.replica.text.clear();
-        for (int count = 0; count < 100; ++count) site.submit();
-        site.ask_leader();
-        site.apply_sent();
-        CHECK((is_new_term ? site.replica.text.size() <= Tuning().first_window
-                           : site.replica.text.size() == 100));
+TEST_CASE("calls_are_refused_at_once_while_the_lag_exceeds_their_timeout") {
+    Calling site;
+    site.open_session();
+    for (int step = 0; step <= 21; ++step) {
+        site.status.commit_index = site.status.commit_index + 100;
+        site.calls.on_apply_step({}, 1, 100ms);
+        site.router.follow_lags(site.now += 100ms);
     }
+    CHECK(site.submit("x", 1s).is("not_done", "overloaded"));
+    CHECK(site.submit("x", 3s).is_open());
 }
 
 TEST_CASE("calls_are_screened_from_the_first_proposal_on") {
@@ -249,16 +243,17 @@ TEST_CASE("calls_show_the_wait_of_commands") {
     Calling site;
     site.open_session();
     for (int count = 0; count < 1000; ++count) site.submit();
-    for (int round = 0; round < 12 && site.calls.expected_wait() == Duration{}; ++round) {
+    for (int round = 0; round < 50 && site.calls.expected_wait() == Duration{}; ++round) {
         site.ask_leader();
         site.replica.text.clear();
         site.apply_sent();
-        site.now += 10ms * static_cast<int>(site.replica.text.size());
+        const std::size_t applied = site.replica.text.size();
+        const Duration took = 10ms * static_cast<int>(applied);
+        site.calls.on_apply_step({}, applied, took);
+        site.now += took;
     }
     CHECK(site.calls.expected_wait() > 2s);
-    site.calls.proposer().set_held_by_save(false);
-    CHECK(site.calls.expected_wait() > 2s);
-    SUBCASE("a save holds the state") { site.calls.proposer().set_held_by_save(true); }
+    SUBCASE("a save holds the state") { site.calls.proposer().on_held_by_save(site.now); }
     SUBCASE("all have expired") {
         site.calls.expire(never, "");
         site.submit();

@@ -9,37 +9,38 @@ namespace {
 
 using namespace part_tests;
 
-constexpr int first_window = Tuning().first_window;
-
 /// The test takes the place of the Proposer. Most commands are empty.
 struct Flow {
     explicit Flow(const Tuning& tuning = {}, std::size_t waiting_bytes_max = 1 << 20)
-        : control(waiting_bytes_max, 500ms, tuning) {}
+        : control(waiting_bytes_max, 500ms, tuning) {
+        control.pace.on_apply_step(1, 1us, true);
+    }
 
     Ending& add(Duration timeout = 1h, std::size_t size = 0) {
         Ending& ending = endings.emplace_back();
         control.add({now + timeout, ending.of_call(), size}, std::string(size, 'x'), now);
         return ending;
     }
-    void add_many(int count) {
-        while (count-- > 0) add();
+    void add_many(int count, std::size_t size = 0) {
+        while (count-- > 0) add(1h, size);
     }
 
     bool prepare() {
-        control.advance(now);
-        return control.prepare_batch(in_flight.size(), now);
+        control.advance(now, {}, {});
+        return control.prepare_batch(in_flight.size(),
+                                     in_flight.empty() ? now : in_flight[0].mark.sent, now);
     }
     /// Returns the count of commands in the batch, or 0 if none may go.
     std::size_t propose(bool pipelines = false) {
         if (!prepare()) return 0;
-        const CommandGroup group = control.take_batch(++sequence, pipelines, now, [](auto&) {});
-        in_flight.push_back({sequence, group.work(), group.cost});
+        const CommandGroup group = control.take_batch(pipelines);
+        in_flight.push_back(control.on_proposed(++sequence, group, now));
         return group.commands.size();
     }
     void settle_after(Duration latency) {
         now += latency;
         for (const FlowControl::Room& room : std::exchange(in_flight, {})) control.settle(room);
-        control.advance(now);
+        control.advance(now, {}, {});
     }
     void round_trips(int count, Duration latency = 100ms) {
         for (; count > 0; --count) {
@@ -100,55 +101,61 @@ TEST_CASE("flow_refuses_a_command_that_would_wait_for_too_long") {
     }
 }
 
-TEST_CASE("flow_measures_anew_when_the_cluster_is_slower_than_it_seemed") {
-    Flow flow({.batch_bytes = 1});
-    flow.add_many(100);
-    flow.round_trips(4);
-    CHECK(flow.control.expected_wait() > 9s);
-    flow.round_trips(1, 2s);
-    CHECK(flow.control.expected_wait() == Duration{});
-}
-
 TEST_CASE("flow_proposes_no_command_whose_answer_would_come_too_late") {
     Flow flow;
     flow.round_trips(2);
     flow.add(1ms);
     CHECK(flow.propose() == 1);  // With nothing in flight, it corrects a latency that is too high.
+    flow.now += 60ms;
     const auto is_refused = [&](Duration timeout) {
         const Ending& command = flow.add(timeout);
         flow.prepare();
         return command.is("not_done", "overloaded");
     };
+    flow.add(1s);
     CHECK(!is_refused(101ms));
-    CHECK(flow.propose() == 1);
-    SUBCASE("after a refusal, it allows for the longest latency") {
-        flow.add(1h);
+    SUBCASE("after a refusal, it allows for a longer latency") {
         CHECK(is_refused(100ms));
-        CHECK(is_refused(flow.control.window.latency_bound()));
-        CHECK(!is_refused(flow.control.window.latency_bound() + 1ms));
-        CHECK(flow.control.refusals() == 2);
-    }
-    SUBCASE("but for less than the longest timeout") {
-        flow.add(110ms);
-        flow.add(400ms);
-        CHECK(is_refused(100ms));
-        CHECK(is_refused(110ms));
-        CHECK(!is_refused(399ms));
+        CHECK(is_refused(150ms));
+        CHECK(!is_refused(500ms));
         CHECK(flow.control.refusals() == 3);
     }
     SUBCASE("a refusal for lack of memory counts as well") {
-        flow.add(1h);
-        CHECK(!flow.add(1h, 1 << 20).is_open());
-        CHECK(is_refused(flow.control.window.latency_bound()));
+        CHECK(!flow.add(1s, 1 << 20).is_open());
+        CHECK(is_refused(150ms));
     }
-    SUBCASE("no batch is left") {
-        flow.add(100ms);
-        CHECK(!flow.prepare());
+    SUBCASE("the batch in flight is older than the last latency") {
+        flow.propose();
+        flow.now += 500ms;
+        CHECK(is_refused(500ms));
     }
     flow.propose();
-    flow.prepare();
-    flow.add(1h);
-    CHECK(!is_refused(101ms));  // The margin has ended with the backlog.
+    flow.settle_after(2s);
+    flow.round_trips(1);
+    flow.add();
+    flow.propose();
+    flow.now += 60ms;
+    CHECK(!is_refused(101ms));  // The margin has ended.
+}
+
+TEST_CASE("flow_refuses_nothing_for_a_stall_that_is_over") {
+    Flow flow;
+    flow.add(2s);
+    flow.propose();
+    const Ending& held = flow.add(2s);
+    flow.settle_after(1500ms);
+    CHECK(flow.propose() == 1);
+    CHECK(held.is_open());
+}
+
+TEST_CASE("flow_measures_again_after_a_latency_beyond_the_timeout") {
+    Flow flow({}, 2 * sizeof(Call));
+    flow.add(1s);
+    flow.propose();
+    flow.settle_after(5s);
+    for (int count = 0; count < 3; ++count) flow.add(1s);
+    REQUIRE(flow.control.refusals() == 1);
+    CHECK(flow.propose() == 2);
 }
 
 TEST_CASE("flow_refuses_late_commands_of_a_backlog_with_nothing_in_flight") {
@@ -162,24 +169,32 @@ TEST_CASE("flow_refuses_late_commands_of_a_backlog_with_nothing_in_flight") {
 TEST_CASE("flow_sends_a_backlog_in_several_batches") {
     const auto batches = [](int commands, bool pipelines) {
         Flow flow;
-        flow.add_many(commands);
+        flow.add_many(commands, testing::as_size(flow.control.window.size() / 16 - 1));
         int sent = 0;
         while (const std::size_t size = flow.propose(pipelines)) sent += static_cast<int>(size);
-        CHECK(sent <= first_window);
-        CHECK(sent > first_window / 2);
+        CHECK(sent == 16);
         return flow.in_flight.size();
     };
-    CHECK(batches(first_window, true) == 1);
-    CHECK(batches(first_window + 1, true) > 1);
-    CHECK(batches(first_window + 1, false) == 1);
+    CHECK(batches(16, true) == 1);
+    CHECK(batches(17, true) > 1);
+    CHECK(batches(17, false) == 1);
+}
+
+TEST_CASE("flow_makes_a_single_batch_last_for_a_round_trip") {
+    Flow flow;
+    flow.round_trips(1, 500ms);
+    flow.control.pace.on_apply_step(100, 100ms, true);
+    flow.add_many(1000);
+    CHECK(flow.propose(/*pipelines=*/false) >= 500);
 }
 
 TEST_CASE("flow_makes_no_batch_for_a_little_room") {
     const auto second_batch = [](int first, int waiting) {
-        Flow flow({.first_window = 100});
-        flow.add_many(first);
+        Flow flow;
+        const std::size_t size = testing::as_size(flow.control.window.size() / 100 - 1);
+        flow.add_many(first, size);
         flow.propose();
-        flow.add_many(waiting);
+        flow.add_many(waiting, size);
         return flow.propose();
     };
     CHECK(second_batch(50, 100) == 50);
@@ -213,23 +228,24 @@ TEST_CASE("flow_gives_out_the_last_slots_evenly") {
     CHECK(!goes_after(1s));
 }
 
-TEST_CASE("flow_takes_no_room_for_commands_that_are_screened_out") {
+TEST_CASE("flow_has_slots_throughout_a_long_stall") {
     Flow flow;
-    flow.add_many(first_window);
-    REQUIRE(flow.prepare());
-    const auto drop_all = [](CommandGroup& group) { group = {}; };
-    CHECK(flow.control.take_batch(1, true, flow.now, drop_all).commands.empty());
-    CHECK(flow.control.window.is_empty());
+    flow.round_trips(2, 1ms);
+    Time last_batch = {};
+    for (const Time end = flow.now + 5s; flow.now < end; flow.now += 1ms) {
+        flow.add();
+        if (flow.propose(true) > 0) last_batch = flow.now;
+    }
+    CHECK(last_batch > flow.now - 2s);
 }
 
-TEST_CASE("flow_begins_with_a_small_batch_after_a_pause") {
-    for (const Duration pause : {900ms, 1100ms}) {
-        Flow flow;
-        flow.add_many(first_window);
-        flow.round_trips(1, 1ms);
-        flow.now += pause;
-        flow.add_many(10 * first_window);
-        const bool is_small = flow.propose() < 2 * first_window;
-        CHECK(is_small == (pause > 1s));
+TEST_CASE("flow_bounds_the_work_in_flight_while_nothing_is_committed") {
+    Flow flow;
+    flow.control.pace.on_apply_step(100, 1s, true);
+    std::size_t commands = 0;
+    for (int turn = 0; turn < 40; ++turn, flow.now += 20ms) {
+        for (int count = 0; count < 5; ++count) flow.add(1s);
+        commands += flow.propose(true);
     }
+    CHECK(commands < 60);  // Each takes 10 ms.
 }

@@ -14,7 +14,7 @@ struct CommandModel : Model {
     void step() {
         const std::uint64_t choice = random.below(20);
         if (choice < 13) add();
-        if (choice >= 13 && choice < 17 && !list.empty()) take(work_of(random.below(6), 100));
+        if (choice >= 13 && choice < 17 && !list.empty()) take(random.below(6), random.below(200));
         if (choice == 17 || choice == 18) expire();
         if (choice == 19) refuse_conditions();
         compare();
@@ -31,10 +31,11 @@ struct CommandModel : Model {
             is_small ? call.bytes : "");
     }
 
-    void take(std::uint64_t work_max) {
-        CommandGroup group = queue.take_first(work_max);
+    void take(std::uint64_t commands_max, std::uint64_t bytes_max) {
+        CommandGroup group = queue.take_first(commands_max, bytes_max);
         REQUIRE((group.commands.size() == 1 ||
-                 (group.work() <= work_max && group.cost <= group_cost_max)));
+                 (group.commands.size() <= commands_max && group.bytes() <= bytes_max &&
+                  group.cost <= group_cost_max)));
         const SharedBytes batch = group.take_batch();
         std::string_view rest = batch;
         std::size_t cost = 0;
@@ -73,7 +74,7 @@ struct CommandModel : Model {
         }
         REQUIRE(queue.count() == list.size());
         REQUIRE(queue.empty() == list.empty());
-        REQUIRE(queue.work() == work_of(list.size(), bytes));
+        REQUIRE(queue.bytes() == list.size() + bytes);
         if (!list.empty() && list.front()->has_conditions) REQUIRE(queue.first_has_conditions());
     }
 

@@ -172,6 +172,7 @@ class BasicLoop {
             publish_each_tick(now);
             expire_at_ = now + tick;
         }
+        router_.follow_lags(now);
         router_.look_up_answers(now);
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
@@ -277,8 +278,8 @@ class BasicLoop {
     void announce_save(Time now) {
         const SavePhase phase = keeper_.save_phase(machine_.snapshot_failures());
         const auto notice = turns_.maybe_announce(phase, now);
-        calls_.proposer().set_held_by_save(turns_.has_announced() &&
-                                           phase == SavePhase::holds_state);
+        if (turns_.has_announced() && phase == SavePhase::holds_state)
+            calls_.proposer().on_held_by_save(now);
         if (!notice) return;
         for (const auto& [id, address] : view_.members())
             if (id != options_.id) send(id, *notice);

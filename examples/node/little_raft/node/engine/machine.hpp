@@ -114,7 +114,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
             has_applied_in_turn_ = is_done && was_inside;
         } else if (!proposal.commands().empty()) {
             if (proposer_.is_own(proposal)) answered_in_turn_ += commands;
-            calls_.on_apply_step(commands, Env::now() - slice.began);
+            calls_.on_apply_step(proposal.client, commands, Env::now() - slice.began);
         }
         return is_done ? RaftApplyStep::done : RaftApplyStep::partly;
     }

@@ -72,10 +72,16 @@ struct ShapeNotice {
     bool wants_reply = false;
 };
 
+/// See ApplyLags.
+struct LagReport {
+    Duration lag = {};
+    Duration cost = {};  ///< Of applying one command there.
+};
+
 /// A replica ignores the kinds of later versions.
 using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
                                  SaveNotice, MissedEntries, AnswerRequest, AnswerReply,
-                                 MemberProgram, VersionRelease, ShapeNotice>;
+                                 MemberProgram, VersionRelease, ShapeNotice, LagReport>;
 using SendToPeer = std::function<void(ReplicaId, const PeerMessage&)>;
 
 }  // namespace little_raft::node::detail

@@ -146,6 +146,10 @@ class Clients {
              });
     }
 
+    void snapshot(Computer& at, Duration timeout) {
+        if (takes_calls(at)) call(at, {Call::snapshot}, timeout, [](auto...) {});
+    }
+
     void administer(Computer& at, Call::Kind kind, const Member& member, Duration timeout) {
         if (!takes_calls(at)) return;
         Changes* changes = kind == Call::transfer

@@ -7,13 +7,14 @@
 namespace little_raft::node::detail::simulation {
 
 /// A new field of Tuning stops the compilation here. draw_setup() draws six fields, and the
-/// simulated disk sets the last two. Schedules with loads choose kept_answer_bytes_max.
+/// simulated disk sets those of the log. Tests with loads choose kept_answer_bytes_max and
+/// controls_overload.
 inline void draw_tuning(Random& random, Tuning& tuning) {
     [[maybe_unused]] auto& [segment_bytes, sessions_max, batch_bytes, in_flight_max,
                             in_flight_bytes_max, answers_per_turn, queue_bytes_max, block_bytes,
                             chunk_bytes, cached_snapshot_bytes, keys_max, key_age_min,
                             kept_answer_bytes_max, first_window, log_block_bytes,
-                            spare_segments_max] = tuning;
+                            spare_segments_max, controls_overload] = tuning;
     in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
     answers_per_turn = draw_one_of<std::uint64_t>(random, {1, 5, 1'000});
     queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});
@@ -91,6 +92,13 @@ inline Load draw_limited_commands(Random& random, Bandwidths& bandwidths) {
     return load;
 }
 
+/// A minority of the computers is faster, so a load on one of them can leave the majority behind.
+inline void draw_faster_minority(Random& random, Setup& setup) {
+    setup.speeds.assign(setup.initial_members, 1);
+    for (std::size_t count = setup.initial_members / 2; count > 0; --count)
+        setup.speeds[random.index(setup.speeds.size())] = draw_one_of(random, {1.0, 1.4, 3.0});
+}
+
 /// Steady clients call throughout, and a few steps disturb the cluster. See LoadedRun.
 inline Schedule draw_loaded_schedule(std::uint64_t seed) {
     constexpr Duration longer_than_any_run = 10min;
@@ -121,6 +129,10 @@ inline Schedule draw_loaded_schedule(std::uint64_t seed) {
                                   random.index(4), draw_one_of<Duration>(random, {300ms, 1s, 3s}),
                                   1 + random.index(30), random.next()});
     }
+    // Once a slow replica is down, the other slow replica is a minority. It may then fall behind
+    // and refuse its share of the load.
+    if (times_capacity < 1 || !commands.replicas.empty())
+        draw_faster_minority(random, schedule.setup);
     return schedule;
 }
 

@@ -31,6 +31,7 @@ struct Load {
     Duration cost = {};  ///< On the loop: of each apply, or of the function that reads.
     std::size_t command_bytes = 0, answer_bytes = 0;  ///< Besides the few that each has anyway.
     Duration timeout = 2s;
+    Duration pause = {};  ///< The calls of such a period come at once, at its beginning.
 
     bool has_commands() const { return kind <= keyed_commands; }
     const char* name_of_calls() const {
@@ -56,9 +57,10 @@ struct Load {
 };
 
 inline std::string to_text(const Load& load) {
-    return fmt::format("{:.0f} {} per second on {} (cost {} ms, {} bytes, timeout {} ms)",
+    return fmt::format("{:.0f} {} per second on {}{} (cost {} us, {} bytes, timeout {} ms)",
                        load.per_second(), load.name_of_calls(),
-                       load.replicas.empty() ? "all replicas" : "chosen replicas", load.cost / 1ms,
+                       load.replicas.empty() ? "all replicas" : "chosen replicas",
+                       load.pause > Duration{} ? ", in bursts" : "", load.cost / 1us,
                        load.command_bytes, load.timeout / 1ms);
 }
 

@@ -52,8 +52,18 @@ class LoadLaws {
         }
     }
 
+    /// The ledger counts what the fastest computer has applied.
+    double fastest_capacity() const {
+        double speed = 1;
+        for (const double each : world_.setup.speeds) speed = std::max(speed, each);
+        Load load = loads_.front().load;
+        load.cost = share_of(load.cost, 1 / speed);
+        return load.capacity(world_.setup.bandwidths);
+    }
+
     void check_backlog() {
-        const double seconds = static_cast<double>(world_.ledger.peak_backlog()) / capacity_;
+        const double seconds =
+            static_cast<double>(world_.ledger.peak_backlog()) / fastest_capacity();
         const double timeout = to_seconds(loads_.front().load.timeout);
         world_.verdict.require(seconds <= 2 * timeout + 1, "unapplied work is bounded", [&] {
             return fmt::format("a command with a timeout of {} s came after {:.1f} s of work",

@@ -14,11 +14,19 @@ inline Setup default_setup() {
     return setup;
 }
 
+/// From then on, the disks and links take so much longer.
+struct LatencyShift {
+    Duration after = {}, disk = {}, link = {};
+};
+
 struct Scenario {
     std::vector<Load> loads;  ///< They begin together, in a cluster that has a leader.
     Setup setup = default_setup();
     Duration first_save_takes = {};  ///< On each replica.
     std::uint64_t seed = 1;
+    LatencyShift shift = {};
+    /// Only this replica has the long save, after a second. See Load::replicas.
+    std::optional<std::size_t> saver = {};
 };
 
 struct LoadFigures {
@@ -30,6 +38,7 @@ struct LoadFigures {
     std::map<ReplicaId, std::uint64_t> answered_by_replica = {};
     std::vector<std::uint64_t> answered_by_second = {};
     std::vector<Duration> slowest_by_second = {};
+    std::optional<Duration> last_failure = {};  ///< When that call began, since the load began.
 
     double share_of_capacity() const { return answered_per_second / capacity; }
     double share_unknown() const {
@@ -49,6 +58,7 @@ struct Figures {
     std::size_t peak_kept_answer_bytes = 0;
     /// On the slowest replica, 3 s after the loads. Duration::max(): no answer within a minute.
     Duration command_afterwards = {}, read_afterwards = {};
+    Duration read_on_majority = {};  ///< The same, on the fastest majority of the replicas.
 };
 
 LITTLE_RAFT_NODE_TESTING_INLINE Figures run_scenario(const Scenario& scenario);

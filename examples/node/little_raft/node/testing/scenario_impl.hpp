@@ -39,7 +39,10 @@ inline LoadFigures sum_up(const SteadyClients& clients, const Bandwidths& bandwi
         figures.answered_by_replica.try_emplace(call.replica);
         figures.unknown += call.outcome == Record::unknown;
         if (call.outcome == Record::not_done) refusals.push_back(call.ended - call.began);
-        if (call.outcome != Record::answered) continue;
+        if (call.outcome != Record::answered) {
+            figures.last_failure = call.began - clients.began;
+            continue;
+        }
         answers.push_back(call.ended - call.began);
         count_answer(clients, call, figures);
     }
@@ -59,8 +62,8 @@ class ScenarioRun {
 
     Figures run() {
         cluster_.wait_until_begun();
-        for (Computer& computer : cluster_.computers)
-            computer.next_save_takes = scenario_.first_save_takes;
+        slow_down_saves();
+        world_.scheduler.after(scenario_.shift.after, [this] { shift_latencies(); });
         const Term first_term = latest_term();
         figures_.first_leader = cluster_.find(0).id;
         sample();
@@ -74,6 +77,9 @@ class ScenarioRun {
         cluster_.run_until([this] { return has_drained(); }, drain_time_max);
         figures_.elections = latest_term().value - first_term.value;
         figures_.saves = world_.reached["a save"];
+        std::sort(reads_afterwards_.begin(), reads_afterwards_.end());
+        figures_.read_afterwards = reads_afterwards_.back();
+        figures_.read_on_majority = reads_afterwards_[reads_afterwards_.size() / 2];
         figures_.peak_backlog = world_.ledger.peak_backlog();
         for (const SteadyClients& load : loads_)
             figures_.loads.push_back(sum_up(load, scenario_.setup.bandwidths));
@@ -83,6 +89,22 @@ class ScenarioRun {
 
  private:
     static constexpr Duration sample_gap = 50ms, drain_time_max = 300s;
+
+    void slow_down_saves() {
+        if (!scenario_.saver) {
+            for (Computer& at : cluster_.computers) at.next_save_takes = scenario_.first_save_takes;
+            return;
+        }
+        Computer& saver = SteadyClients::find(cluster_, *scenario_.saver);
+        saver.next_save_takes = scenario_.first_save_takes;
+        world_.scheduler.after(1s, [this, &saver] { cluster_.clients.snapshot(saver, 60s); });
+    }
+
+    void shift_latencies() {
+        world_.wires.least_latency += scenario_.shift.link;
+        for (Computer& computer : cluster_.computers)
+            computer.volume.least_latency += scenario_.shift.disk;
+    }
 
     Term latest_term() const {
         Term latest;
@@ -114,10 +136,10 @@ class ScenarioRun {
                                       : Duration::max();
             };
         };
-        for (Computer& computer : cluster_.computers) {
+        for (std::size_t place = 0; Computer & computer : cluster_.computers) {
             cluster_.clients.submit(computer, world_.draw_command(), 60s,
                                     measure(figures_.command_afterwards));
-            cluster_.clients.read(computer, 60s, measure(figures_.read_afterwards));
+            cluster_.clients.read(computer, 60s, measure(reads_afterwards_[place++]));
         }
     }
 
@@ -127,6 +149,7 @@ class ScenarioRun {
     SimulatedCluster cluster_{subject_, {scenario_.seed, scenario_.setup, {}}, false};
     World& world_ = cluster_.world;
     std::deque<SteadyClients> loads_;
+    std::vector<Duration> reads_afterwards_ = std::vector<Duration>(cluster_.computers.size());
 };
 
 inline std::string in_milliseconds(Duration time) {
@@ -166,11 +189,12 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string to_text(const Figures& figures) {
                       "replica {} led at first; {} elections, {} saves\n"
                       "peaks: a backlog of {} commands, {} unapplied entries, {} bytes of kept "
                       "answers\n"
-                      "3 s after the load: a command {}, a read {}\n",
+                      "3 s after the load: a command {}, a read {} ({} on a majority)\n",
                       figures.first_leader.value, figures.elections, figures.saves,
                       figures.peak_backlog, figures.peak_unapplied_entries,
                       figures.peak_kept_answer_bytes, in_milliseconds(figures.command_afterwards),
-                      in_milliseconds(figures.read_afterwards));
+                      in_milliseconds(figures.read_afterwards),
+                      in_milliseconds(figures.read_on_majority));
 }
 // NOLINTEND(misc-definitions-in-headers)
 

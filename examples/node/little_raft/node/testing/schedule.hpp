@@ -201,6 +201,12 @@ struct Setup {
     bool has_thread = false;     ///< The machines have M::node_has_thread.
     bool thread_stalls = false;  ///< Now and then, a command waits in that thread.
     bool may_have_subdirectory = false;
+    /// Of the first computers. With 2, a command takes half of its cost. The others have 1.
+    std::vector<double> speeds = {};
+
+    double speed_of(std::size_t computer) const {
+        return computer <= speeds.size() ? speeds[computer - 1] : 1;
+    }
 
     /// Whether a database keeps its files there. An earlier program would prevent all snapshots.
     bool has_subdirectory() const { return may_have_subdirectory && !begins_with_old_program; }
@@ -325,6 +331,7 @@ inline std::string describe_options(const Setup& setup) {
     add("link bytes per second", setup.bandwidths.link, usual.bandwidths.link);
     add("disk latency in ms", setup.disk_latency / 1ms, usual.disk_latency / 1ms);
     add("link latency in ms", setup.link_latency / 1ms, usual.link_latency / 1ms);
+    for (const double speed : setup.speeds) text += fmt::format(", a speed of {}", speed);
     add("earlier cluster version", setup.old_cluster_version, usual.old_cluster_version);
     if (!setup.rollout) return text;
     for (const Release& release : setup.rollout->releases) text += ", " + release.text();

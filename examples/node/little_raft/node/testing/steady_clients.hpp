@@ -18,11 +18,17 @@ class SteadyClients {
     /// The load begins now. This lives until the cluster runs no more events.
     SteadyClients(SimulatedCluster& cluster, Load its_load)
         : load(std::move(its_load)), began(cluster.world.scheduler.now()), cluster_(cluster) {
-        for (const std::size_t who : load.replicas) computers_.push_back(&find(who));
+        for (const std::size_t who : load.replicas) computers_.push_back(&find(cluster, who));
         if (computers_.empty()) computers_ = cluster.active();
         call_those_due();
     }
     SteadyClients(const SteadyClients&) = delete;
+
+    /// See Load::replicas.
+    static Computer& find(SimulatedCluster& cluster, std::size_t who) {
+        if (who != Load::follower) return cluster.find(who);
+        return cluster.find(testing::as_size(cluster.find(Load::leader).id.value) + 1);
+    }
 
     const Load load;
     const Time began;
@@ -37,14 +43,10 @@ class SteadyClients {
  private:
     static constexpr Duration shortest_gap = 1ms;
 
-    Computer& find(std::size_t who) const {
-        if (who != Load::follower) return cluster_.find(who);
-        return cluster_.find(testing::as_size(cluster_.find(Load::leader).id.value) + 1);
-    }
-
     Time time_of(std::uint64_t call) const {
-        return began + load.lasts * static_cast<Duration::rep>(call) /
-                           static_cast<Duration::rep>(load.calls);
+        const Duration after =
+            load.lasts * static_cast<Duration::rep>(call) / static_cast<Duration::rep>(load.calls);
+        return began + (load.pause > Duration{} ? after - after % load.pause : after);
     }
 
     void call_those_due() {

@@ -100,6 +100,7 @@ class WatchedMachine {
     /// Before a command or timer. In a thread, that may take long at any time.
     void spend(Duration cost) {
         require_own_thread();
+        cost = share_of(cost, 1 / world_.setup.speed_of(Process::current->computer));
         if (!SimulatedMachineThread::is_current()) return world_.scheduler.work(cost);
         ++world_.reached["a command in the machine's thread"];
         if (cost > Duration{}) SimulatedHost::take_time(cost);

@@ -42,12 +42,14 @@ struct Tuning {
     std::chrono::microseconds key_age_min = std::chrono::minutes(1);
     /// Of the answers that one session keeps, and again of the batch that is being applied.
     std::size_t kept_answer_bytes_max = std::size_t{8} << 20;
-    /// The commands that a replica proposes before it has measured anything; see FlightWindow.
-    std::size_t first_window = 16;
+    /// So many commands of unknown cost may be proposed at once; see ApplyPace.
+    std::size_t first_window = 64;
     /// In the log's second format, each batch begins at a multiple of this.
     std::uint64_t log_block_bytes = 4096;
     /// The spare files of the log take at most the room of so many segments.
     std::uint64_t spare_segments_max = 16;
+    /// False: only the fixed limits hold commands back. The simulation compares both settings.
+    bool controls_overload = true;
 };
 
 }  // namespace detail

@@ -23,8 +23,9 @@ class Admission {
     }
 
     /// Called when work was done and more is waiting. It may end a round.
-    void on_backlog(Time now) {
-        if (round_began_ != never && now < round_began_ + round_min) return;
+    void on_backlog(Time now, Duration round_trip = {}) {
+        if (round_began_ != never && now < round_began_ + std::max<Duration>(round_min, round_trip))
+            return;
         if (round_began_ != never) end_round(now - round_began_);
         round_began_ = now;
         done_ = 0;

@@ -1,8 +1,9 @@
-// What calls need from the other members: the way to the leader, the members' types, and answers
-// that this replica lacks.
+// What calls need from the other members: the way to the leader, the members' types and lags, and
+// answers that this replica lacks.
 #ifndef LITTLE_RAFT_NODE_CALL_ROUTER_HPP
 #define LITTLE_RAFT_NODE_CALL_ROUTER_HPP
 
+#include "apply_lags.hpp"
 #include "calls.hpp"
 #include "member_types.hpp"
 
@@ -30,7 +31,7 @@ class CallRouter {
         bool news = calls_.reads().maybe_begin_round();
         if (leader != status_.id && !context_.view.is_connected(leader)) return news;
         const std::pair way(status_.term, context_.counters.connects);
-        if (way.first != way_.first) proposer_.on_new_leader();
+        if (way.first != way_.first) proposer_.on_new_leader(now);
         if (std::exchange(way_, way) != way) {
             proposer_.propose_at_once();
             member_types_.advance();
@@ -55,13 +56,23 @@ class CallRouter {
             context_.send(from, answer_exchange_.reply_to(*request));
         if (auto* reply = std::get_if<AnswerReply>(&message))
             answer_exchange_.on(from, std::move(*reply));
+        if (const auto* report = std::get_if<LagReport>(&message))
+            lags_.on(from, *report, Env::now());
     }
     void on(ReplicaId from, ShapeNotice notice) { member_types_.on(from, std::move(notice)); }
 
     /// Called now and then, and after each change of the ClusterState.
     void follow_members() { member_types_.advance(); }
 
-    /// Called after each poll.
+    /// Called after each poll, like the next.
+    void follow_lags(Time now) {
+        const ApplyPace& pace = proposer_.pace();
+        if (const auto report = lags_.advance(now, pace.worked(), pace.cost()))
+            for (const auto& [id, address] : context_.view.members())
+                if (id != status_.id) context_.send(id, *report);
+        if (Env::tuning().controls_overload)
+            proposer_.set_lags(lags_.own(), lags_.of_majority(now));
+    }
     void look_up_answers(Time now) {
         if (has_database_ &&
             answer_exchange_.advance(now, context_.view, context_.counters.connects))
@@ -83,6 +94,7 @@ class CallRouter {
     const bool has_database_ = state_.service().database.has_value();
     AnswerExchange answer_exchange_{state_.runner().keys, status_.id,
                                     context_.options.election_timeout, context_.send};
+    ApplyLags lags_{status_, context_.options.election_timeout};
     CommandGate gate_{state_.runner().keys};
     MemberTypes<Env> member_types_{context_, gate_};
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.

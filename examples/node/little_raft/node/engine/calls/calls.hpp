@@ -41,26 +41,28 @@ class Calls {
 
     void add_command(PendingCommand& command, std::string_view bytes, Time now) {
         ++commands_taken_;
+        if (is_too_far_behind(command.deadline, now)) return refuse(command, overloaded);
         proposer_.add(std::move(command), bytes, now);
     }
 
     void add_read(Call&& call, Time now) {
         if (reads_.size() * call.size() > read_bytes_max_)
             return refuse(call, "too many reads wait");
-        if (!reads_.admits(call.deadline, now)) return refuse(call, overloaded);
+        const bool is_late = call.kind == Call::read && is_too_far_behind(call.deadline, now);
+        if (is_late || !reads_.admits(call.deadline, now)) return refuse(call, overloaded);
         reads_.add(std::move(call));
     }
 
     /// For a call that comes on top of too much work.
-    void refuse(Call& call, const char* why) {
+    void refuse(auto& call, const char* why) {
         ++refusals_;
-        call.fail(NodeError::not_done, std::string("not done: ") + why);
+        fail(call.ended, NodeError::not_done, std::string("not done: ") + why);
     }
 
     // ----- Their ends ----------------------------------------------------------------------------
 
-    void on_apply_step(std::uint64_t commands, Duration took) {
-        proposer_.on_apply_step(commands, took);
+    void on_apply_step(ClientId client, std::uint64_t commands, Duration took) {
+        proposer_.on_apply_step(client, commands, took);
         reads_.on_apply_step(took);
     }
 
@@ -105,6 +107,11 @@ class Calls {
     }
 
  private:
+    bool is_too_far_behind(Time deadline, Time now) const {
+        const Duration lag = proposer_.own_lag();
+        return lag > Duration{} && deadline <= now + lag;
+    }
+
     std::optional<Proposer> own_proposer_;
     Proposer& proposer_;
     ProposalQueue proposals_;

@@ -1,30 +1,38 @@
 // Which submitted commands wait, which are refused, and when the next batch may go.
+//
+// A proposed command can no longer be refused, and all later commands and reads wait behind it. So
+// a replica proposes just enough to keep the slowest stage busy. The rest waits here.
 #ifndef LITTLE_RAFT_NODE_FLOW_CONTROL_HPP
 #define LITTLE_RAFT_NODE_FLOW_CONTROL_HPP
 
 #include "admission.hpp"
+#include "apply_pace.hpp"
+#include "byte_window.hpp"
 #include "waiting_commands.hpp"
 
 namespace little_raft::node::detail {
 
-/// FlightWindow bounds the work in flight, and Admission refuses what would wait too long.
+/// ApplyPace protects apply, and ByteWindow the disks and links. Admission refuses what would wait
+/// too long.
 class FlowControl {
  public:
     /// What a batch takes while it is in flight.
     struct Room {
-        std::uint64_t sequence, work;
-        std::size_t bytes;
+        std::uint64_t sequence = 0, work = 0;
+        std::size_t commands = 0, cost = 0;
+        ByteWindow::Mark mark = {};
     };
 
     FlowControl(std::size_t waiting_bytes_max, Duration election_timeout, const Tuning& tuning)
         : waiting(tuning.batch_bytes),
-          window(tuning.first_window, election_timeout),
+          pace(tuning.first_window),
+          window(election_timeout),
           waiting_bytes_max_(waiting_bytes_max),
-          in_flight_max_(tuning.in_flight_max),
-          in_flight_bytes_max_(tuning.in_flight_bytes_max) {}
+          tuning_(tuning) {}
 
     WaitingCommands waiting;
-    FlightWindow window;
+    ApplyPace pace;
+    ByteWindow window;
 
     /// The commands that were refused for their load, since the start.
     std::uint64_t refusals() const { return refusals_; }
@@ -38,105 +46,138 @@ class FlowControl {
         if (waiting.empty()) {
             longest_timeout_ = timeout;
         } else if (waiting.cost() + command.cost() > waiting_bytes_max_) {
-            return refuse(command, "too many commands wait");
+            return refuse(command, "too many commands wait", now);
         } else if (admission_.knows_speed() &&
                    !admission_.admits(waiting.work(), timeout - window.latency())) {
-            return refuse(command, overloaded);
+            return refuse(command, overloaded, now);
         }
         longest_timeout_ = std::max(timeout, longest_timeout_);
         waiting.add(std::move(command), small_command);
     }
 
-    /// Called before batches are made.
-    void advance(Time now) {
-        if (window.has_measurement()) {
-            if (window.take_measurement(now, longest_timeout_)) admission_.reset();
-            if (!waiting.empty()) admission_.on_backlog(now);
-        }
+    /// Called before batches are made. See ApplyLags.
+    void advance(Time now, Duration own_lag, LagReport majority) {
+        pace.advance(now, own_lag, majority, in_flight_cost_ == 0);
+        if (own_lag > Duration{}) lagged_at_ = now;
         if (waiting.empty()) forget_backlog();
+        const auto settled = std::exchange(first_settled_, std::nullopt);
+        if (!settled || settled->sent < interrupted_at_) return;
+        window.measure(*settled, now, longest_timeout_, lagged_at_,
+                       std::max(own_lag, majority.lag) - majority.lag);
+        if (waiting.empty() && !is_overloaded(now)) window.remember_load(now);
+        if (!waiting.empty() && tuning_.controls_overload)
+            admission_.on_backlog(now, window.idle_latency());
     }
 
-    /// Nothing is refused until a new backlog has shown its speed.
-    void forget_backlog() {
-        admission_.reset();
-        has_refused_ = false;
-    }
+    /// Nothing is refused at once until a new backlog has shown its speed.
+    void forget_backlog() { admission_.reset(); }
+    /// An election or a long save has delayed the batches in flight. Their latency says nothing.
+    void on_interruption(Time now) { interrupted_at_ = now; }
 
-    /// A little room does not count, or the batches would get ever smaller.
+    /// A little room does not count, or the batches would get ever smaller. While nothing is
+    /// committed, the pace does not slow down, so the work in flight needs a bound of its own.
     bool has_room() const {
-        return in_flight_bytes_ < in_flight_bytes_max_ &&
-               window.room() > std::min(waiting.work(), window.size() / 8);
+        if (in_flight_cost_ >= tuning_.in_flight_bytes_max) return false;
+        if (in_flight_cost_ == 0 || !tuning_.controls_overload) return true;
+        return window.room() > std::min(waiting.bytes(), window.size() / 8) &&
+               in_flight_commands_ <= pace.commands_within(longest_timeout_ / 2);
     }
 
     /// Whether take_batch() may follow. `batches` are in flight, without those that were given up.
-    /// It refuses the commands whose turn has come too late.
-    bool prepare_batch(std::size_t batches, Time now) {
-        if (waiting.empty() || !has_room() || !has_slot(batches, now)) return false;
-        window.prepare(now);
-        // Liveness: a batch goes if no other is in flight, and corrects a latency that is too high.
-        if (admission_.knows_speed() || batches > 0) refuse_late_commands(now);
+    /// The oldest of them left at `first_sent`. This refuses the commands whose turn comes too
+    /// late.
+    bool prepare_batch(std::size_t batches, Time first_sent, Time now) {
+        if (waiting.empty() || !has_room() || !has_slot(batches, now - first_sent, now))
+            return false;
+        if (!tuning_.controls_overload) return true;
+        if (!pace.has_room(waiting.count())) return false;
+        refuse_late_commands(now - std::max(first_sent, interrupted_at_), now);
         return !waiting.empty();
     }
 
     /// Answers come at the end of a batch. So where batches can follow each other, a backlog goes
-    /// in several batches, which keep the cluster busy. `screen(group)` may remove commands. If it
-    /// leaves none, there is no batch.
-    CommandGroup take_batch(std::uint64_t sequence, bool pipelines, Time now, const auto& screen) {
-        const bool has_backlog = waiting.work() > window.room();
-        const std::uint64_t share = has_backlog && pipelines ? window.size() / 4 : UINT64_MAX;
-        CommandGroup group = waiting.take_first(std::min(window.room(), share));
-        screen(group);
-        if (group.commands.empty()) return group;
-        window.on_proposed(sequence, group.work(), group.commands.size(), now);
-        in_flight_bytes_ += group.cost;
+    /// in several batches, which keep the cluster busy. Otherwise one batch must last for a round
+    /// trip.
+    CommandGroup take_batch(bool pipelines) {
+        constexpr std::uint64_t parts = 4;
+        if (!tuning_.controls_overload) return waiting.take_first(UINT64_MAX, UINT64_MAX);
+        if (!pipelines)
+            return waiting.take_first(pace.room() + pace.commands_within(window.latency()),
+                                      window.room());
+        const std::uint64_t part = window.size() / (waiting.bytes() > window.room() ? parts : 1);
+        return waiting.take_first(pace.room(), std::min(window.room(), part));
+    }
+
+    /// The entry that opens a session has an empty group. It gives the first measurement.
+    Room on_proposed(std::uint64_t sequence, const CommandGroup& group, Time now) {
+        pace.on_proposed(group.commands.size());
+        in_flight_commands_ += group.commands.size();
+        in_flight_cost_ += group.cost;
         batch_made_at_ = now;
-        return group;
+        const ByteWindow::Mark mark = window.on_proposed(group.bytes(), is_overloaded(now), now);
+        return {sequence, group.work(), group.commands.size(), group.cost, mark};
     }
 
     /// That batch was applied, or is known to be lost.
     void settle(const Room& room) {
-        in_flight_bytes_ -= room.bytes;
-        window.on_settled(room.sequence, room.work);
+        in_flight_commands_ -= room.commands;
+        in_flight_cost_ -= room.cost;
+        window.on_settled(room.mark);
         admission_.on_done(room.work);
+        if (!first_settled_) first_settled_ = room.mark;
     }
 
  private:
-    void refuse(PendingCommand& command, const char* why) {
+    bool is_overloaded(Time now) const {
+        return refused_at_ && now - *refused_at_ < longest_timeout_;
+    }
+
+    void refuse(PendingCommand& command, const char* why, Time now) {
         ++refusals_;
-        has_refused_ = true;
+        refused_at_ = now;
         fail(command.ended, NodeError::not_done, std::string("not done: ") + why);
     }
 
-    /// On a long link, small batches would use up all slots early in each round trip. So the second
-    /// half of the slots is given out evenly.
-    bool has_slot(std::size_t batches, Time now) const {
-        const std::size_t half = (in_flight_max_ + 1) / 2;
-        if (batches >= in_flight_max_) return false;
-        return batches <= half ||
-               now >= batch_made_at_ + window.latency() / static_cast<Duration::rep>(half);
+    /// On a long link or during a save, small batches would use up all slots early. So the second
+    /// half of the slots is given out evenly, and ever more slowly while the oldest batch is late.
+    bool has_slot(std::size_t batches, Duration age, Time now) const {
+        const std::size_t half = (tuning_.in_flight_max + 1) / 2;
+        if (batches >= tuning_.in_flight_max) return false;
+        const Duration gap = std::max(window.latency() / static_cast<Duration::rep>(half),
+                                      (age - window.latency()) / 4);
+        return batches <= half || now >= batch_made_at_ + gap;
     }
 
-    /// A command that would be answered after its deadline could only end as unknown. A burst that
-    /// just fits its timeout must pass, so there is no margin before the first refusal.
-    void refuse_late_commands(Time now) {
-        Duration needed = window.latency();
-        if (has_refused_)
-            needed = std::max(needed, std::min(window.latency_bound(), longest_timeout_ / 4 * 3));
+    /// A command that would be answered after its deadline could only end as unknown. `age` is that
+    /// of the oldest batch in flight.
+    void refuse_late_commands(Duration age, Time now) {
+        Duration latency = window.latency();
+        const Duration spare = std::max(longest_timeout_, latency) - latency;
+        // A burst that just fits its timeout must pass, so only a refusal brings a margin. That
+        // margin leaves some time for new commands.
+        if (is_overloaded(now))
+            latency += std::min({latency, longest_timeout_ / 4, spare / 4 * 3});
+        else if (!admission_.knows_speed())
+            latency = std::min(latency, 2 * age);  // It may be that of a stall which is over.
+        // Liveness: with nothing in flight, a new command goes and measures the latency again.
+        const Duration needed =
+            age > Duration{} ? std::max(age, latency) : std::min(latency, longest_timeout_ / 8 * 7);
         if (!waiting.has_deadline_until(now + needed)) return;
         const std::size_t count = waiting.count();
         waiting.expire(now + needed, std::string("not done: ") + overloaded);
         refusals_ += count - waiting.count();
-        has_refused_ |= count > waiting.count();
+        if (count > waiting.count()) refused_at_ = now;
     }
 
-    std::size_t waiting_bytes_max_, in_flight_max_, in_flight_bytes_max_;
-    std::size_t in_flight_bytes_ = 0;
+    std::size_t waiting_bytes_max_;
+    Tuning tuning_;
+    std::size_t in_flight_commands_ = 0, in_flight_cost_ = 0;
     Admission admission_;
     std::uint64_t refusals_ = 0;
-    Time batch_made_at_ = {};
-    // These two count from when no command waited.
-    Duration longest_timeout_ = Duration::max();
-    bool has_refused_ = false;
+    std::optional<Time> refused_at_;
+    Time batch_made_at_ = {}, interrupted_at_ = {}, lagged_at_ = {};
+    std::optional<ByteWindow::Mark> first_settled_;  // Since the last advance().
+    Duration longest_timeout_ = {};                  // Since no command waited.
 };
 
 }  // namespace little_raft::node::detail

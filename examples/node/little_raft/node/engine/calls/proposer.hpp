@@ -96,7 +96,7 @@ class Proposer {
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
     std::optional<Proposal> next(Time now) {
-        flow_.advance(now);
+        flow_.advance(now, own_lag_, majority_);
         if (!is_idle()) busy_at_ = now;
         if (session_ == ClientId{} || is_idle()) return next_for_session(now);
         if (in_flight_.empty() && !flow_.has_room()) return probe_given_up(now);
@@ -121,11 +121,19 @@ class Proposer {
     }
 
     /// While a long save holds the state, nothing is answered here. That is no sign of overload.
-    void set_held_by_save(bool is_held) {
-        if (is_held) flow_.forget_backlog();
+    void on_held_by_save(Time now) {
+        flow_.forget_backlog();
+        flow_.on_interruption(now);
     }
+    /// See ApplyLags.
+    void set_lags(Duration own, LagReport of_majority) {
+        own_lag_ = own;
+        majority_ = of_majority;
+    }
+    Duration own_lag() const { return own_lag_; }
+    const ApplyPace& pace() const { return flow_.pace; }
 
-    void on_new_leader() { flow_.window.on_new_leader(); }
+    void on_new_leader(Time now) { flow_.on_interruption(now); }
     /// What was proposed is lost, likely: there is another leader, or another connection to it.
     void propose_at_once() {
         proposed_ = 0;
@@ -143,7 +151,7 @@ class Proposer {
         if (reply.outcome == SessionOutcome::opened) {
             if (session_ != ClientId{} || reply.sequence != nonce_) return;
             session_ = reply.client;
-            flow_.window.on_settled(0, 0);
+            flow_.settle(opening_);
             return propose_at_once();
         }
         if (reply.outcome == SessionOutcome::closed) {
@@ -151,9 +159,7 @@ class Proposer {
             to_close_ = {};
             return propose_at_once();
         }
-        if (reply.outcome == SessionOutcome::applied)
-            flow_.window.on_applied(reply.client.value,
-                                    work_of(reply.answers->size(), reply.command_bytes));
+        if (reply.outcome == SessionOutcome::applied) flow_.window.on_applied(reply.command_bytes);
         if (reply.client != session_) return;
         if (!given_up_.empty()) settle_given_up(reply.sequence);
         has_kept_answers_ = reply.keeps_large_answers;
@@ -163,8 +169,8 @@ class Proposer {
         if (reply.answers) on_answers(reply.sequence, *reply.answers);
     }
 
-    void on_apply_step(std::uint64_t commands, Duration took) {
-        flow_.window.on_apply_step(commands, took);
+    void on_apply_step(ClientId client, std::uint64_t commands, Duration took) {
+        flow_.pace.on_apply_step(commands, took, client == session_);
     }
 
     /// The first answers of a batch that is being applied. The state drops them afterwards.
@@ -194,6 +200,7 @@ class Proposer {
         std::uint64_t sequence;
         SharedBytes commands;
         CommandGroup group;
+        FlowControl::Room room;
         bool may_be_applied = false;    // Although this process has not taken its answers.
         LookUp look_up = LookUp::none;  // Of its gone answers.
 
@@ -228,7 +235,7 @@ class Proposer {
         back_off(now);
         if (closes) return Proposal{to_close_, 0, 0, CloseSession{}};
         if (is_idle()) return release_before(sequence_ + 1);
-        flow_.window.on_opening(now);
+        opening_ = flow_.on_proposed(0, {}, now);
         return Proposal{{}, nonce_, 0, OpenSession{sessions_max_, 1}};
     }
 
@@ -263,15 +270,15 @@ class Proposer {
     bool maybe_make_batch(Time now) {
         if (!in_flight_.empty() && !pipelines_) return false;
         const bool screens = gate_ && gate_->is_active();
-        while (flow_.prepare_batch(in_flight_.size(), now)) {
+        const Time first_sent = in_flight_.empty() ? now : in_flight_.front().room.mark.sent;
+        while (flow_.prepare_batch(in_flight_.size(), first_sent, now)) {
             if (!stamps_ && (needs_time_ || flow_.waiting.first_has_conditions())) return false;
-            CommandGroup group =
-                flow_.take_batch(sequence_ + 1, pipelines_, now, [&](CommandGroup& taken) {
-                    if (screens) screen(taken);
-                });
+            CommandGroup group = flow_.take_batch(pipelines_);
+            if (screens) screen(group);
             if (group.commands.empty()) continue;
+            const FlowControl::Room room = flow_.on_proposed(++sequence_, group, now);
             SharedBytes commands = group.take_batch();
-            in_flight_.push_back({++sequence_, std::move(commands), std::move(group)});
+            in_flight_.push_back({sequence_, std::move(commands), std::move(group), room});
             return true;
         }
         return false;
@@ -324,8 +331,7 @@ class Proposer {
     }
 
     FlowControl::Room take_first_batch() {
-        const Flight& flight = in_flight_.front();
-        const FlowControl::Room room{flight.sequence, flight.group.work(), flight.group.cost};
+        const FlowControl::Room room = in_flight_.front().room;
         in_flight_.pop_front();
         if (proposed_ > 0) --proposed_;
         restart_timer();
@@ -353,6 +359,9 @@ class Proposer {
     bool pipelines_ = false, stamps_ = false, needs_time_ = false;
 
     FlowControl flow_;
+    FlowControl::Room opening_;
+    Duration own_lag_ = {};
+    LagReport majority_;
     std::deque<Flight> in_flight_;            // With consecutive sequences, up to sequence_.
     std::deque<FlowControl::Room> given_up_;  // Before those in flight.
     std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.

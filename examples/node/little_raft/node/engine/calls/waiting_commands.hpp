@@ -7,7 +7,6 @@
 
 #include "../../api/request.hpp"
 #include "../state/proposal.hpp"
-#include "flight_window.hpp"
 
 namespace little_raft::node::detail {
 
@@ -22,9 +21,13 @@ struct PendingCommand {
     std::size_t cost() const { return sizeof(Call) + size; }
 };
 
-/// See work_of() and PendingCommand::cost().
+/// About what the commands take in a batch. See PendingCommand::cost().
+inline std::uint64_t bytes_of_cost(std::size_t commands, std::size_t cost) {
+    return cost - commands * sizeof(Call) + commands;
+}
+/// The unit of work is a byte. A command also costs an apply, which counts as a kilobyte.
 inline std::uint64_t work_of_cost(std::size_t commands, std::size_t cost) {
-    return work_of(commands, cost - commands * sizeof(Call));
+    return commands * std::uint64_t{1024} + bytes_of_cost(commands, cost);
 }
 
 struct CommandGroup {
@@ -34,6 +37,7 @@ struct CommandGroup {
     Time first_deadline = never;
     bool has_conditions = false;  ///< One of its commands has.
 
+    std::uint64_t bytes() const { return bytes_of_cost(commands.size(), cost); }
     std::uint64_t work() const { return work_of_cost(commands.size(), cost); }
 
     /// As Batch::commands. Afterwards the group has no bytes.
@@ -60,16 +64,16 @@ struct CommandGroup {
         commands.push_back(std::move(command));
     }
 
-    /// Takes at least one command from the front, and otherwise no more than `work_max`. Both
+    /// Takes at least one command from the front, and otherwise stays within both limits. Both
     /// groups keep first_deadline and has_conditions, although that command is in only one of them.
-    CommandGroup split(std::uint64_t work_max) {
+    CommandGroup split(std::uint64_t commands_max, std::uint64_t bytes_max) {
         CommandGroup head{.first_deadline = first_deadline, .has_conditions = has_conditions};
         std::size_t small_bytes = 0;
-        std::uint64_t work = 0;
         auto end = commands.begin();
-        for (; end != commands.end(); ++end) {
-            work += work_of(1, end->size);
-            if (work > work_max && end != commands.begin()) break;
+        for (std::size_t count = 1; end != commands.end(); ++end, ++count) {
+            const bool fits =
+                count <= commands_max && bytes_of_cost(count, head.cost + end->cost()) <= bytes_max;
+            if (!fits && count > 1) break;
             head.cost += end->cost();
             if (!end->own_bytes) small_bytes += end->size;
         }
@@ -115,6 +119,7 @@ class WaitingCommands {
     bool empty() const { return groups_.empty(); }
     std::size_t cost() const { return cost_; }
     std::size_t count() const { return count_; }
+    std::uint64_t bytes() const { return bytes_of_cost(count_, cost_); }
     std::uint64_t work() const { return work_of_cost(count_, cost_); }
 
     void add(PendingCommand&& command, std::string_view small_command) {
@@ -132,12 +137,12 @@ class WaitingCommands {
         LITTLE_RAFT_ASSERT(!empty(), "a command waits");
         return groups_.front().has_conditions;
     }
-    /// Takes at least one command, and otherwise no more than `work_max`.
-    CommandGroup take_first(std::uint64_t work_max) {
+    /// Takes at least one command, and otherwise stays within both limits.
+    CommandGroup take_first(std::uint64_t commands_max, std::uint64_t bytes_max) {
         LITTLE_RAFT_ASSERT(!empty(), "a command waits");
         CommandGroup& first = groups_.front();
-        CommandGroup group =
-            first.work() > work_max ? first.split(work_max) : std::exchange(first, {});
+        const bool fits = first.commands.size() <= commands_max && first.bytes() <= bytes_max;
+        CommandGroup group = fits ? std::exchange(first, {}) : first.split(commands_max, bytes_max);
         if (first.commands.empty()) groups_.pop_front();
         cost_ -= group.cost;
         count_ -= group.commands.size();

@@ -53,8 +53,9 @@ class ReplicatedState {
     /// Replaces the user's database with an empty database.
     std::function<void()> discard_database = [] {};
 
-    /// Called after each slice in the machine's thread, with its commands and their time.
-    std::function<void(std::uint64_t, Duration)> on_thread_step = [](std::uint64_t, Duration) {};
+    /// Called after each slice in the machine's thread, with the batch's session, the slice's
+    /// commands and their time.
+    std::function<void(ClientId, std::uint64_t, Duration)> on_thread_step = [](auto...) {};
 
     MachineExecutor& executor() { return executor_; }
     const MachineExecutor& executor() const { return executor_; }
@@ -205,7 +206,9 @@ class ReplicatedState {
         }
         executor_.change(
             [this, plan, context = runner_.context_of(0)] { return execute_slice(*plan, context); },
-            [this, plan](Duration took) { on_thread_step(plan->executed - plan->recorded, took); });
+            [this, plan](Duration took) {
+                on_thread_step(plan->entry.client, plan->executed - plan->recorded, took);
+            });
         return false;
     }
 

@@ -1,0 +1,92 @@
+// For how long committed entries have waited behind the apply of earlier entries, here and on the
+// other voters. The time in which nothing is applied, as during a long save, does not count.
+//
+// A replica with a lag tells the others. Submitters follow the fastest majority, so a slow or hung
+// minority stops nobody. A voter that reports nothing, such as an earlier program, has no lag.
+#ifndef LITTLE_RAFT_NODE_APPLY_LAGS_HPP
+#define LITTLE_RAFT_NODE_APPLY_LAGS_HPP
+
+#include <algorithm>
+#include <deque>
+#include <map>
+
+#include "../peer_messages.hpp"
+
+namespace little_raft::node::detail {
+
+class ApplyLags {
+ public:
+    /// The status outlives this. A report counts for `report_lasts`.
+    ApplyLags(const Status& status, Duration report_lasts)
+        : status_(status), report_lasts_(report_lasts) {}
+
+    /// Called after each poll. The result is for all other members. See ApplyPace for `worked` and
+    /// `cost`.
+    std::optional<LagReport> advance(Time now, Duration worked, Duration cost) {
+        const bool has_lagged = own_.lag > Duration{};
+        const Duration lag = measure(worked);
+        own_ = {lag < resolution ? Duration{} : lag, cost};
+        if (lag < resolution ? !has_lagged : now < reported_at_ + resolution) return std::nullopt;
+        reported_at_ = now;
+        return own_;
+    }
+
+    void on(ReplicaId from, LagReport report, Time now) {
+        if (report.lag > Duration{})
+            reports_[from] = {report, now};
+        else
+            reports_.erase(from);
+    }
+
+    Duration own() const { return own_.lag; }
+    /// Of the slowest voter in the fastest majority.
+    LagReport of_majority(Time now) {
+        if (reports_.empty() && own_.lag == Duration{}) return {};
+        std::erase_if(reports_,
+                      [&](const auto& one) { return now > one.second.at + report_lasts_; });
+        std::vector<LagReport> voters;
+        for (const Progress& member : status_.progress)
+            if (member.votes) voters.push_back(report_of(member.id));
+        std::sort(voters.begin(), voters.end(), [](auto a, auto b) { return a.lag < b.lag; });
+        return voters.empty() ? LagReport{} : voters[voters.size() / 2];
+    }
+
+ private:
+    struct Commit {
+        Index index;
+        Duration worked;  // Until then.
+    };
+    struct Heard {
+        LagReport report;
+        Time at;
+    };
+
+    /// A shorter lag counts as none. Reports are this far apart.
+    static constexpr std::chrono::milliseconds resolution{20};
+
+    Duration measure(Duration worked) {
+        const Index applied = status_.last_applied;
+        while (!commits_.empty() && commits_.front().index <= applied) commits_.pop_front();
+        if (status_.commit_index > (commits_.empty() ? applied : commits_.back().index))
+            commits_.push_back({status_.commit_index, worked});
+        // A slow sync commits many entries at once. They are late only when further entries follow.
+        return commits_.size() < 2 ? Duration{} : worked - commits_[1].worked;
+    }
+
+    LagReport report_of(ReplicaId member) const {
+        if (member == status_.id) return own_;
+        const auto heard = reports_.find(member);
+        return heard == reports_.end() ? LagReport{} : heard->second.report;
+    }
+
+    const Status& status_;
+    Duration report_lasts_;
+    std::deque<Commit> commits_;  // Each advance of the commit index that is not applied yet.
+    Time reported_at_ = {};
+    LagReport own_;
+    std::map<ReplicaId, Heard> reports_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_APPLY_LAGS_HPP

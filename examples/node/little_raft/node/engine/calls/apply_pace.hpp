@@ -1,0 +1,89 @@
+// How fast a replica proposes commands: about as fast as they can be applied.
+//
+// The replica earns the time that apply does not spend on other replicas' commands. Each command
+// that it proposes costs the measured time of an apply. The replica earns less while committed
+// entries wait to be applied. The latency of disks and links has no influence.
+#ifndef LITTLE_RAFT_NODE_APPLY_PACE_HPP
+#define LITTLE_RAFT_NODE_APPLY_PACE_HPP
+
+#include <algorithm>
+#include <utility>
+
+#include "../peer_messages.hpp"
+
+namespace little_raft::node::detail {
+
+class ApplyPace {
+ public:
+    /// A burst of commands of which nothing is known has `first_commands`.
+    explicit ApplyPace(std::size_t first_commands)
+        : unknown_cost_(burst / static_cast<double>(first_commands)) {}
+
+    /// After each part of a batch of any replica.
+    void on_apply_step(std::uint64_t commands, Duration took, bool is_own) {
+        worked_ += std::min<Duration>(took, stall);
+        // A tenth is left, so that a busy replica starves no other replica.
+        if (!is_own) spent_on_others_ += took * 0.9;
+        if (commands == 0) return;
+        // A few cheap commands say little about a flood. So they allow only eight times their rate.
+        const auto count = static_cast<double>(commands);
+        const Seconds assumed = std::min(std::exchange(since_step_, {}) / 8, count * unknown_cost_);
+        cost_ = (cost_ * weight_ + std::max<Seconds>(took, assumed)) / (weight_ + count);
+        cost_ = std::max<Seconds>(cost_, Duration{1});
+        // The mean follows within milliseconds when commands become costlier or cheaper.
+        weight_ = std::min({weight_ + count, 256.0, 2 * burst / cost_});
+    }
+
+    /// The time of all steps so far.
+    Duration worked() const { return worked_; }
+    /// Of one command.
+    Duration cost() const { return std::chrono::duration_cast<Duration>(cost_); }
+    std::uint64_t commands_within(Duration time) const {
+        return static_cast<std::uint64_t>(time / cost_);
+    }
+
+    /// See ApplyLags.
+    void advance(Time now, Duration own_lag, LagReport majority, bool has_none_in_flight) {
+        const Seconds passed = now - std::exchange(earned_at_, now);
+        const Seconds taken = std::min(spent_on_others_, passed);
+        spent_on_others_ -= taken;
+        since_step_ += passed;
+        // A replica that is slower than the majority cannot cure its lag alone, so it only halves
+        // its pace.
+        const Seconds lag =
+            std::max<Seconds>(majority.lag, std::min<Seconds>(own_lag, halving_lag));
+        const double lateness = lag / halving_lag;
+        const double speed = cost_ / std::max<Seconds>(majority.cost, cost_);
+        const double rate = headroom * speed / (1 + lateness * lateness);
+        const bool is_apply_idle = has_none_in_flight && lag == Duration{};
+        earned_ = is_apply_idle ? burst : std::min(earned_ + (passed - taken) * rate, burst);
+    }
+
+    /// A little time does not count, or the batches would be tiny.
+    bool has_room(std::size_t waiting_commands) const {
+        return earned_ >= std::min(cost_ * static_cast<double>(waiting_commands), burst / 4);
+    }
+    /// In commands, if there is room. The last command may cost more than is left.
+    std::uint64_t room() const { return static_cast<std::uint64_t>(earned_ / cost_) + 1; }
+    void on_proposed(std::size_t commands) { earned_ -= cost_ * static_cast<double>(commands); }
+
+ private:
+    using Seconds = std::chrono::duration<double>;
+    /// So much work may be proposed at once. It outlasts the wait for the loop's next turn.
+    static constexpr Seconds burst{0.032};
+    static constexpr Seconds halving_lag{0.1};
+    /// The rest of a longer step is a stall, and no work.
+    static constexpr std::chrono::milliseconds stall{500};
+    /// An error in the cost then wastes no capacity. The lag corrects the excess.
+    static constexpr double headroom = 1.125;
+
+    Seconds unknown_cost_, cost_ = unknown_cost_;  // Of one command.
+    double weight_ = 0;                            // The commands behind that mean.
+    Seconds earned_ = burst, since_step_ = {}, spent_on_others_ = {};
+    Duration worked_ = {};
+    Time earned_at_ = {};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_APPLY_PACE_HPP

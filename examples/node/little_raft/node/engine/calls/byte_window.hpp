@@ -1,0 +1,91 @@
+// How many bytes of commands a replica may have in flight, so that disks and links carry them in
+// time.
+//
+// Each batch shows how long the bytes in flight have taken. The window is what would take a third
+// of the calls' timeout at that speed. That is generous, because a slower sync looks like a queue.
+// For the same reason, a replica that refuses nothing may go on with any load that it had before.
+#ifndef LITTLE_RAFT_NODE_BYTE_WINDOW_HPP
+#define LITTLE_RAFT_NODE_BYTE_WINDOW_HPP
+
+#include <algorithm>
+
+#include "little_raft.hpp"
+
+namespace little_raft::node::detail {
+
+class ByteWindow {
+ public:
+    /// A batch, and what was true when it left.
+    struct Mark {
+        Time sent = {};
+        std::uint64_t bytes = 0, settled = 0, applied = 0;
+        bool is_overloaded = false;  ///< The replica had just refused commands.
+    };
+
+    /// However long the timeouts are, batches queue for little more than an election timeout.
+    explicit ByteWindow(Duration election_timeout) : queueing_max_(election_timeout * 3 / 2) {}
+
+    std::uint64_t size() const { return std::max(fitting_, 2 * carried_); }
+    std::uint64_t room() const { return std::max(size(), in_flight_) - in_flight_; }
+    /// Of the last measured batch.
+    Duration latency() const { return latency_; }
+    /// Of the last batch that had nothing to wait behind, or of a quicker batch since.
+    Duration idle_latency() const { return idle_latency_; }
+
+    Mark on_proposed(std::uint64_t bytes, bool is_overloaded, Time now) {
+        in_flight_ += bytes;
+        return {now, bytes, settled_, applied_, is_overloaded};
+    }
+    /// After a batch of any replica.
+    void on_applied(std::uint64_t bytes) { applied_ += bytes; }
+    void on_settled(const Mark& batch) {
+        in_flight_ -= batch.bytes;
+        settled_ += batch.bytes;
+    }
+
+    /// The batch is the oldest that was settled in this turn. `timeout` is that of the present
+    /// calls. Apply had a lag until `lagged_at`, and `own_delay` more of it than on a majority.
+    void measure(const Mark& batch, Time now, Duration timeout, Time lagged_at,
+                 Duration own_delay) {
+        const std::uint64_t own = settled_ - batch.settled;
+        const std::uint64_t all = std::max(applied_ - batch.applied, own);
+        latency_ = now - batch.sent;
+        if (latency_ < idle_latency_ || (all <= few_bytes && lagged_at < batch.sent))
+            idle_latency_ = latency_;
+        const Duration queued = std::max(latency_ - idle_latency_ - own_delay, Duration{1});
+        const Duration allowed =
+            std::min((timeout - std::min(idle_latency_, timeout / 2)) / 3, queueing_max_);
+        // A queue shows only once the link is full, so growth can overshoot.
+        const double factor =
+            std::min(Seconds(allowed) / queued, batch.is_overloaded ? 2 : growth_max);
+        // With a part of the others' bytes, a small share grows beside a busy replica.
+        const std::uint64_t fits =
+            static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
+        // A batch that has hardly queued shows no limit.
+        fitting_ = queued < allowed / growth_max ? std::max(fitting_, fits) : fits;
+        period_length_ = idle_latency_ + allowed;
+        if (now - period_.sent > period_length_) period_ = batch;
+        if (batch.is_overloaded) carried_ = 0;
+    }
+    /// Called after a measurement, if no command waits or was refused.
+    void remember_load(Time now) {
+        if (now - period_.sent <= period_length_)
+            carried_ = std::max(carried_, settled_ - period_.settled);
+    }
+
+ private:
+    using Seconds = std::chrono::duration<double>;
+    static constexpr double growth_max = 8;
+    /// They delay no usual disk or link.
+    static constexpr std::uint64_t few_bytes = 24 << 10;
+
+    Duration queueing_max_, latency_ = {}, idle_latency_ = {};
+    std::uint64_t in_flight_ = 0, settled_ = 0, applied_ = 0, fitting_ = 2 * few_bytes;
+    std::uint64_t carried_ = 0;  // The most that was settled within a period.
+    Mark period_;                // Its first batch.
+    Duration period_length_ = {};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_BYTE_WINDOW_HPP
