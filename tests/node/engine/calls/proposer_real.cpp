@@ -69,7 +69,7 @@ struct Opened : Side {
 struct Pipelined : Opened {
     Pipelined() {
         apply({.command = node::detail::RaiseClusterVersion{2}});
-        batches.push_back(next());
+        batches.push_back(commands.next(now).value());
         for (const char* command : {"b", "c"}) {
             submit(command);
             batches.push_back(commands.next(now).value());
@@ -168,13 +168,13 @@ TEST_CASE("pipeline_passes_a_batch_that_was_given_up") {
     Pipelined side;
     side.commands.expire(never, "");
     Call brief = side.call(Call::submit, "d");
-    brief.deadline = side.now;
+    brief.deadline = side.now + 1ms;
     side.commands.add(std::move(brief));
     const Proposal lost = side.commands.next(side.now).value();
     side.submit("e");
     side.apply(side.commands.next(side.now).value());
     CHECK(side.state.empty());
-    side.commands.expire(side.now, "");
+    side.commands.expire(side.now + 1ms, "");
     side.propose_and_apply();
     for (const Proposal& late : {lost, side.batches[0]}) side.apply(late);
     CHECK(side.heard == "maybe;maybe;maybe;maybe;e;");
