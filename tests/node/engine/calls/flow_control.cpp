@@ -138,6 +138,14 @@ TEST_CASE("flow_proposes_no_command_whose_answer_would_come_too_late") {
     CHECK(!is_refused(101ms));  // The margin has ended.
 }
 
+TEST_CASE("flow_takes_a_passed_deadline_for_a_timeout") {
+    Flow flow;
+    const Ending& late = flow.add(0s);
+    CHECK(flow.propose() == 0);
+    CHECK(late.is("not_done", "the time is over"));
+    CHECK(flow.control.refusals() == 0);
+}
+
 TEST_CASE("flow_refuses_nothing_for_a_stall_that_is_over") {
     Flow flow;
     flow.add(2s);

@@ -19,6 +19,11 @@ struct EngineContext {
     StateKeeper<Env>& keeper;
     Logger log;
     SendToPeer send;
+
+    void send_to_other_members(const PeerMessage& message) const {
+        for (const auto& [id, address] : view.members())
+            if (id != status.id) send(id, message);
+    }
 };
 
 }  // namespace little_raft::node::detail

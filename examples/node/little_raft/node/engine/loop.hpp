@@ -280,9 +280,7 @@ class BasicLoop {
         const auto notice = turns_.maybe_announce(phase, now);
         if (turns_.has_announced() && phase == SavePhase::holds_state)
             calls_.proposer().on_held_by_save(now);
-        if (!notice) return;
-        for (const auto& [id, address] : view_.members())
-            if (id != options_.id) send(id, *notice);
+        if (notice) context_.send_to_other_members(*notice);
     }
 
     void on_peer_message(ReplicaId from, std::string_view bytes) {

@@ -50,8 +50,9 @@ class ByteWindow {
         const std::uint64_t own = settled_ - batch.settled;
         const std::uint64_t all = std::max(applied_ - batch.applied, own);
         latency_ = now - batch.sent;
-        if (latency_ < idle_latency_ || (all <= few_bytes && lagged_at < batch.sent))
-            idle_latency_ = latency_;
+        // Later batches may have shared the sync.
+        const bool was_idle = all + in_flight_ <= few_bytes && lagged_at < batch.sent;
+        if (was_idle || latency_ < idle_latency_) idle_latency_ = latency_;
         const Duration queued = std::max(latency_ - idle_latency_ - own_delay, Duration{1});
         const Duration allowed =
             std::min((timeout - std::min(idle_latency_, timeout / 2)) / 3, queueing_max_);

@@ -68,8 +68,7 @@ class CallRouter {
     void follow_lags(Time now) {
         const ApplyPace& pace = proposer_.pace();
         if (const auto report = lags_.advance(now, pace.worked(), pace.cost()))
-            for (const auto& [id, address] : context_.view.members())
-                if (id != status_.id) context_.send(id, *report);
+            context_.send_to_other_members(*report);
         if (Env::tuning().controls_overload)
             proposer_.set_lags(lags_.own(), lags_.of_majority(now));
     }

@@ -163,6 +163,7 @@ class FlowControl {
         const Duration needed =
             age > Duration{} ? std::max(age, latency) : std::min(latency, longest_timeout_ / 8 * 7);
         if (!waiting.has_deadline_until(now + needed)) return;
+        waiting.expire(now, "not done: the time is over");  // That is no sign of overload.
         const std::size_t count = waiting.count();
         waiting.expire(now + needed, std::string("not done: ") + overloaded);
         refusals_ += count - waiting.count();
