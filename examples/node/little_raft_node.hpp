@@ -463,6 +463,7 @@ class Node {
             return call.fail(NodeError::refused,
                              "needs_version is above this program's node_version");
         if (!encode(call, command)) return;
+        call.frees_room = how.frees_room;
         call.has_conditions = !how.key.empty() || how.in_term || how.needs_version > 1;
         if (call.has_conditions)
             call.bytes.insert(0, node::to_bytes(node::detail::Conditions{how.key, how.in_term,

@@ -233,8 +233,7 @@ TEST_CASE("disk_fills") {
     Wire wire(3, settings.seed);
     auto mount_small = [](Cluster& created) {
         for (std::size_t i = 0; i < created.size(); ++i) {
-            // Sizes that no two of them reach at once.
-            std::string size = "size=" + std::to_string(2 << (5 * i)) + "m";
+            std::string size = i == 0 ? "size=12m" : "size=128m";
             if (mount("tmpfs", created.directory(i).c_str(), "tmpfs", 0, size.c_str()) != 0) {
                 throw Skip("cannot mount a tmpfs: " + std::string(strerror(errno)));
             }
@@ -243,19 +242,36 @@ TEST_CASE("disk_fills") {
     Cluster cluster({.wire = &wire, .arguments = many_snapshots, .prepare = mount_small});
     cluster.wait_for_leader();
     Workload workload(cluster, settings.seed);
-    auto fill = [&] {
-        // Under the keys of nobody else, and never the same bytes, until the smallest disk is full.
-        std::string value(50'000, 'x');
-        for (int i = 0; i < 2'000 && cluster.process(0).is_running(); ++i) {
-            std::size_t leader = cluster.wait_for_leader();
-            Client(cluster.client_address(leader)).call({"SET", "fill" + std::to_string(i), value});
-        }
+    auto resize = [&](std::size_t replica, const char* size) {
+        REQUIRE(mount("tmpfs", cluster.directory(replica).c_str(), "tmpfs", MS_REMOUNT, size) == 0);
     };
-    auto give_space = [&] {
-        const char* target = cluster.directory(0).c_str();
-        REQUIRE(mount("tmpfs", target, "tmpfs", MS_REMOUNT, "size=512m") == 0);
-    };
-    break_and_mend(cluster, workload, 0, fill, give_space, {"full", "No space left"});
+    // Under the keys of nobody else, until the state outgrows the smallest disk.
+    const std::string value(100'000, 'x');
+    for (int i = 0; i < 150; ++i)
+        REQUIRE(wait_until([&] {
+            return write(cluster, {"SET", "fill" + std::to_string(i), value}).is("+OK");
+        }));
+    CHECK(log_says(cluster, 0, "the disk is full"));
+    REQUIRE_MESSAGE(workload.writes_go_on(), "the others do not go on", cluster.logs());
+
+    // Without a majority that has room, only writes that free room are taken.
+    const std::filesystem::path filler = cluster.directory(1) / "filler";
+    REQUIRE(wait_until([&] {
+        const std::uintmax_t free = std::filesystem::space(cluster.directory(1)).available;
+        if (free > (6 << 20))
+            std::ofstream(filler, std::ios::app)
+                << std::string(std::min<std::uintmax_t>(free - (6 << 20), 64 << 20), 'x');
+        return ask(cluster, cluster.wait_for_leader(), {"SET", "more", "1"})
+                   .show()
+                   .find("NOSPACE") != std::string::npos;
+    }));
+    CHECK(write(cluster, {"DEL", "fill0"}).is(":1"));
+
+    resize(0, "size=512m");
+    std::filesystem::remove(filler);
+    REQUIRE(workload.writes_go_on());
+    CHECK(wait_until([&] { return ask(cluster, 0, {"GET", "fill0"}).is("nil"); }));
+    for (std::size_t i = 0; i < cluster.size(); ++i) CHECK(cluster.process(i).is_running());
     workload.finish_and_check();
 }
 

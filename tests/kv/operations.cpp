@@ -157,6 +157,18 @@ TEST_CASE("clock_set_right") {
     CHECK(ask(cluster, 0, {"GET", "before"}).is("$1"));
 }
 
+TEST_CASE("clock_of_leader_steps") {
+    TemporaryDirectory files;
+    Cluster cluster(
+        {.environment = {"LD_PRELOAD=" + test_paths::in_build("tests/kv/libwrong_clock.so"),
+                         "KV_AHEAD=" + (files.path() / "ahead").string()}});
+    REQUIRE(write(cluster, {"SET", "lease", "1", "EX", "600"}).is("+OK"));
+    const std::size_t wrong = cluster.wait_for_leader();
+    std::ofstream(files.path() / fmt::format("ahead.{}", cluster.process(wrong).pid())) << 3600;
+    REQUIRE(wait_until([&] { return cluster.wait_for_leader() != wrong; }));
+    CHECK(write(cluster, {"PERSIST", "lease"}).is(":1"));
+}
+
 TEST_CASE("elections_differ") {
     std::vector<std::unique_ptr<Cluster>> clusters;
     for (int i = 0; i < 10; ++i) clusters.push_back(std::make_unique<Cluster>(ClusterOptions{}));

@@ -18,6 +18,9 @@ struct ServerContext {
     Storage& storage;
     const little_raft::Status& status;
     std::function<Time()> now;
+    /// See node::detail::Vitals, also for the next.
+    std::function<std::optional<std::chrono::system_clock::time_point>()> time_to_stamp;
+    const node::detail::CommandRoom& disk_room;
     ServerFigures figures = {};
     bool needs_poll = false;  ///< The replica has new work, so the loop must not sleep.
 

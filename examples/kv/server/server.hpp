@@ -275,7 +275,8 @@ class Server {
                     .members_option = "--bootstrap",
                     .leads_at_once = true,
                     .auto_join = options_.auto_join,
-                    .priority = options_.priority}};
+                    .priority = options_.priority,
+                    .uses_time = true}};
     Storage& storage_ = driver_.storage();
     PeerConnections& peers_ = driver_.connections();
     Machine& machine_ = driver_.machine();
@@ -292,7 +293,9 @@ class Server {
                            machine_,
                            storage_,
                            driver_.status(),
-                           [this] { return driver_.now(); }};
+                           [this] { return driver_.now(); },
+                           [this] { return driver_.time_to_stamp(); },
+                           driver_.vitals().command_room()};
     Connections connections_{io_, options_, context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);

@@ -103,6 +103,7 @@ class ShellCommands {
         const node::detail::SnapshotHead<Membership> head{
             {server_.status.term, server_.status.last_applied}, server_.view.membership()};
         auto draft = std::make_shared<Saver::Draft>(file, head);
+        draft->set_replica_directory(server_.options.directory);
         draft->create_exclusively();
         server_.machine.begin_backup(saver_, std::move(draft));
     }

@@ -12,6 +12,8 @@ namespace kv {
 
 inline constexpr std::string_view overloaded_reply =
     "-TRYAGAIN too many writes wait; nothing was written, try again\r\n";
+inline constexpr std::string_view no_room_reply =
+    "-NOSPACE the disk has no room for this write; nothing was written\r\n";
 inline constexpr std::string_view unknown_reply =
     "-UNKNOWN the outcome of this write is unknown: it may have been carried out, or may be yet, "
     "or never\r\n";
@@ -128,12 +130,14 @@ class Writes {
     std::chrono::milliseconds longest_pause() const {
         std::uint64_t pause = 100;
         if (auto next = server_.machine.store().next_expiry(); next && may_propose_time())
-            pause = std::min(pause, *next - std::min(*next, wall_clock()));
+            if (const auto wall = wall_clock())
+                pause = std::min(pause, *next - std::min(*next, *wall));
         return std::chrono::milliseconds(pause);
     }
 
     void propose_time_if_due() {
-        if (server_.machine.store().next_expiry()) propose_time(wall_clock());
+        if (!server_.machine.store().next_expiry()) return;
+        if (const auto wall = wall_clock()) propose_time(*wall);
     }
 
  private:
@@ -162,21 +166,28 @@ class Writes {
         if (server_.is_leader() && has_to_wait(client.get(), needs)) return {Verdict::later};
         if (std::string refusal = refusal_of(needs); !refusal.empty())
             return {Verdict::refused, 0, std::move(refusal)};
+        const std::uint64_t bytes = bytes_of(request.words);
+        const bool frees_room = !needs.grows && !needs.runs_script();
+        if (!server_.disk_room.takes(bytes, frees_room))
+            return {Verdict::refused, 0, std::string(no_room_reply)};
+        if (!server_.disk_room.takes(writes_.bytes + bytes, frees_room)) return {Verdict::later};
         const Growth growth(server_.machine.store(), request);
         if (memory_.has_to_wait(needs, growth)) return {Verdict::later};
         if (needs.grows && memory_.refuses(growth))
             return {Verdict::refused, 0, error_reply(commands::out_of_memory)};
-        std::uint64_t wall = wall_clock();
-        if (is_ahead(wall)) propose_time(wall);  // What this write says of time counts from there.
+        const std::optional<std::uint64_t> wall = wall_clock();
+        if (!wall) return {Verdict::later};
+        // What this write says of time counts from there.
+        if (is_ahead(*wall)) propose_time(*wall);
         const std::uint64_t ticket =
             writes_.add({.client = client,
                          .slot = client ? client->open_slot() : 0,
                          .key_slot = needs.key_slot,
-                         .bytes = bytes_of(request.words) + growth.total,
+                         .bytes = bytes + growth.total,
                          .deadline = server_.now() + server_.options.write_timeout,
                          .script_weight = script_weight(needs),
                          .memory = memory_.claim(request, needs, growth)});
-        propose(id.value_or(CommandId{server_.machine.process(), ticket}), wall, request);
+        propose(id.value_or(CommandId{server_.machine.process(), ticket}), *wall, request);
         return {Verdict::taken, ticket};
     }
 
@@ -194,11 +205,11 @@ class Writes {
         }
     }
 
-    /// The leader's clock, as commands carry it.
-    static std::uint64_t wall_clock() {
-        using namespace std::chrono;
-        auto now = system_clock::now().time_since_epoch();
-        return static_cast<std::uint64_t>(duration_cast<milliseconds>(now).count());
+    /// The leader's clock, as commands carry it. Nothing while that clock is wrong or in doubt.
+    std::optional<std::uint64_t> wall_clock() const {
+        const auto now = server_.time_to_stamp();
+        if (!now) return std::nullopt;
+        return static_cast<std::uint64_t>(now->time_since_epoch() / std::chrono::milliseconds(1));
     }
 
     bool may_propose_time() const {

@@ -76,8 +76,8 @@ TEST_CASE("status_json_shows_each_field") {
          R"("members_change":false,"members":[{"id":1,"address":"a:1",)",
          R"("connected":true,"lag":0,"priority":9,"node_version":4,"hold_version":3,)",
          R"({"id":2,"address":"b:1","role":"leader","state":"not connected","connected":false,)",
-         R"("lag":25,"priority":0,"node_version":null,"hold_version":null,"holds_back":""})",
-         R"("holds_back":"is old"}])",
+         R"("lag":25,"priority":0,"node_version":null,"hold_version":null,"holds_back":"",)",
+         R"("holds_back":"is old","clock_lead":null}])",
          R"([{"activity":"sending","bytes_done":100000,"bytes_total":200000,"to":2,)",
          R"("events":[{"time":1.500000,"level":"warning","text":"~ \u007f"}]})"});
 
@@ -110,6 +110,21 @@ TEST_CASE("report_shows_overload") {
     CHECK(shows(R"("overload":{"refusals":7,"expected_wait":1.500000})"));
     CHECK(shows("expected wait 1500 ms, refused for overload since the start 7\n"));
     CHECK(why_not_ready(report).empty());
+}
+
+TEST_CASE("report_shows_room_and_clocks") {
+    Report report = busy_leader();
+    report.room = {5'000'000, 20'000'000, /*is_full=*/true, /*holds_up_log=*/true};
+    report.sync_wait = 1min;
+    report.members[1].clock_lead = -120s;
+    std::string text = metrics_text(report, "x_") + status_json(report).text();
+    for (const std::string& line : status_table(report)) text += line + "\n";
+    check_parts(text, {"\nx_disk_free_bytes 5000000\n", "\nx_disk_wanted_bytes 20000000\n",
+                       "\nx_disk_full 1\n", "\nx_member_clock_lead_seconds{member=\"2\"} -120\n",
+                       R"("disk":{"free_bytes":5000000,"wanted_bytes":20000000,"full":true})",
+                       R"("clock_lead":-120.0)", "not ready: the log waits for room",
+                       "5.0 MB free, and 20.0 MB are wanted; it is too full",
+                       "the clock of replica 2 is 120.0 s behind"});
 }
 
 TEST_CASE("report_is_not_ready_before_a_read") {

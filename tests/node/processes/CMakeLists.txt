@@ -17,6 +17,7 @@ else()
 endif()
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     list(FILTER scripts EXCLUDE REGEX "/(containers|deployment).py$") # They add many starts, and no thread.
+    list(FILTER scripts EXCLUDE REGEX "/sizing.py$") # Sanitizers take memory.
 endif()
 if(NOT LITTLE_RAFT_EXTENDED_TESTS)
     list(FILTER scripts EXCLUDE REGEX "/monitoring.py$") # It needs Chromium and promtool.

@@ -32,6 +32,7 @@ CLIENT_EXPIRY = "kv_client_certificate_expiry_timestamp_seconds"
 # The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
+           "disk_free_bytes": "900x20", "disk_wanted_bytes": "100x20", "disk_full": "0x20", "member_clock_lead_seconds": "0x20",
            "overload_refusals_total": "0x20", CLIENT_EXPIRY: f"{8 * 86400}x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
@@ -50,6 +51,10 @@ SITUATIONS = {
     "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
     "overload": ([{"overload_refusals_total": "0x3 100+100x16"}, {}, {}], ["ReplicaOverloaded"]),
     "one burst is refused": ([{"overload_refusals_total": "0x8 5000x11"}, {}, {}], []),
+    "a snapshot frees room": ([{"disk_free_bytes": "900x10 50 50 900x7"}, {}, {}], []),
+    "little room": ([{"disk_free_bytes": "900x3 50x16"}, {}, {}], ["DiskNearlyFull"]),
+    "no room": ([{"disk_free_bytes": "900x9 5x10", "disk_full": "0x9 1x10"}, {}, {}], ["DiskFull"]),
+    "a clock is behind": ([{"member_clock_lead_seconds": "0x5 -120x14"}, {}, {}], ["ClocksDiffer"]),
     "certificate": ([{"certificate_expiry_timestamp_seconds": f"{6 * 86400}x20"}, {}, {}], ["CertificateExpires"]),
     "certificate for clients": ([{CLIENT_EXPIRY: f"{6 * 86400}x20"}, {}, {}], ["ClientCertificateExpires"]),
 }

@@ -2,7 +2,9 @@
 // which its answer repeats, so that many can be under way.
 //
 //     TAG append WORD   the length of the list then; apply fails for too-large and crash,
-//                       and differs between replicas for process-id
+//                       and differs between replicas for process-id; it drops padding...
+//     TAG append-freeing WORD
+//                       the same, as a command that frees room
 //     TAG append-patiently WORD
 //                       the same, with a timeout that outlasts the stalls of a busy machine
 //     TAG block         waits for the node on its loop
@@ -37,6 +39,7 @@ struct Words {
         if (word == "too-large") throw std::bad_alloc();
         if (word == "crash") std::raise(SIGKILL);
         if (word == "slow") std::this_thread::sleep_for(slow_call_takes);
+        if (word.starts_with("padding")) return length();
         words.push_back(word == "process-id" ? std::to_string(getpid()) : word);
         return length();
     }
@@ -109,6 +112,8 @@ void carry_out(little_raft::Node<Words>& node, const std::string& tag, const std
         node.submit(line.substr(7), answer);
     } else if (line.starts_with("append-patiently ")) {
         node.submit(line.substr(line.find(' ') + 1), answer, patience);
+    } else if (line.starts_with("append-freeing ")) {
+        node.submit(line.substr(line.find(' ') + 1), answer, {.frees_room = true});
     } else if (line == "length" || line == "list") {
         node.read(line == "list" ? &Words::list : &Words::length, answer);
     } else if (line == "block") {

@@ -328,15 +328,15 @@ TEST_CASE("spare_files_take_a_bounded_room") {
 }
 
 TEST_CASE("spare_files_all_go_when_the_disk_is_nearly_full") {
-    for (const std::uint64_t free_bytes : {200U, 199U}) {
+    for (const bool has_room : {true, false}) {
         DataProcess process;
         SpareSegments<SimulatedDisk> spares("/data", 100);
         for (const char* path : {"/data/a", "/data/b"}) put_file(process.volume, path, "x");
         spares.keep("/data/a", 1);
-        process.volume.faults.capacity = process.volume.bytes_used() + free_bytes;
+        CHECK(spares.allow(has_room) == !has_room);
         spares.keep("/data/b", 2);
-        CHECK(names_in_data(process.volume) == (free_bytes == 200 ? "spare.1 spare.2" : ""));
-        CHECK(spares.reuse_as("/data/next") == (free_bytes == 200));
+        CHECK(names_in_data(process.volume) == (has_room ? "spare.1 spare.2" : ""));
+        CHECK(spares.reuse_as("/data/next") == has_room);
     }
 }
 

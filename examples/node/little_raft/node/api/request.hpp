@@ -85,6 +85,12 @@ struct NodeStatus {
     bool uses_direct_appends = false;
     /// Where a divergence would not be found.
     std::vector<NodeComparisonGap> comparison_gaps = {};
+    /// In the file system of the directory. Empty if that does not tell.
+    std::optional<std::uint64_t> free_disk_bytes = {};
+    /// This replica refuses commands, because its disk is full or no majority has room.
+    bool lacks_room = false;
+    /// The largest known difference between this replica's wall clock and that of another member.
+    Duration clock_difference = {};
 };
 
 namespace node {
@@ -133,6 +139,7 @@ struct Call {
     std::unique_ptr<std::function<bool()>> condition = {};
     /// Of a read: `ended` does not look at the machine, and belongs on the loop.
     bool needs_no_machine = false;
+    bool frees_room = false;  ///< See NodeSubmitOptions.
 
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
     void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }

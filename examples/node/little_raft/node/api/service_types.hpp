@@ -28,6 +28,8 @@ struct NodeSubmitOptions {
     std::optional<Duration> timeout = {};  ///< Empty: as in NodeOptions.
     /// The command is not done while a lower version of the machine is in force.
     std::uint64_t needs_version = 0;
+    /// The command makes the state smaller. So it is still accepted when the disks are nearly full.
+    bool frees_room = false;
 };
 
 /// This replica and another one have applied the same commands, and have come to different results.

@@ -20,6 +20,7 @@
 #include "rollback_guard.hpp"
 #include "snapshot_schedule.hpp"
 #include "version_gate.hpp"
+#include "vitals.hpp"
 
 namespace little_raft::node::detail {
 
@@ -35,6 +36,7 @@ struct DriverOptions {
     std::uint64_t priority = 0;  ///< See LeaderPlacement.
     /// The founders' machines may have had data before the first entry.
     bool may_begin_with_data = false;
+    bool uses_time = false;  ///< The machine depends on the leader's wall clock.
 };
 
 /// Program has:
@@ -110,6 +112,13 @@ class Driver {
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     SnapshotSchedule& snapshot_schedule() { return snapshot_schedule_; }
     const Status& status() const { return replica_.status(); }
+    const DiskRoom<typename Env::Disk>& room() const { return room_; }
+    const Vitals<Transport, typename Env::Disk>& vitals() const { return vitals_; }
+
+    /// See Vitals. Only a leader's entries wait.
+    std::optional<std::chrono::system_clock::time_point> time_to_stamp() {
+        return status().role == Role::leader ? vitals_.time_to_stamp() : Env::wall_time();
+    }
 
     static Time now() { return Env::now(); }
     bool takes_part() const { return bootstrap_.takes_part() && !rollback_.keeps_replica_out(); }
@@ -140,8 +149,9 @@ class Driver {
         const Time began = now();
         rollback_.advance();
         const bool polls = !rollback_.keeps_replica_out() && bootstrap_.advance(began);
+        watch_vitals(began);
         program_.before_poll(began);
-        stalls_.watch_sync(storage_.waited(), log_);
+        stalls_.watch_sync(room_.holds_up_log() ? Duration{} : storage_.waited(), log_);
         if (stalls_.watch_snapshots(machine_.snapshot_failures(), began, log_)) give_way();
         if (stalls_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
@@ -240,6 +250,21 @@ class Driver {
             if (!campaigns && may_lead_at_once()) continue;
             if (due > at || now() - began >= repeat_within) return due;
         }
+    }
+
+    void watch_vitals(Time at) {
+        SnapshotRoom needed = snapshot_schedule_.room_needed(status(), machine_.snapshot_facts());
+        if (machine_.snapshot_failures().in_a_row() > 0) needed.claimed = 0;
+        room_.expect(needed);
+        storage_.maybe_measure_room(at);
+        snapshot_schedule_.set_room(room_.level(), RoomNeeds(Env::Disk::tuning()).floor);
+        vitals_.advance(at, room_.usable());
+        room_log_.watch(room_.report(), vitals_.command_room().usual == 0, at, log_);
+        const char* why = vitals_.reason_to_hand_over();
+        if (!why || !leads() || at < gives_way_at_) return;
+        gives_way_at_ = at + options_.raft.election_timeout_range.max;
+        if (handed_over_in_ != status().term) log_.warn("this leader gives way, because {}", why);
+        give_way();
     }
 
     bool maybe_request_snapshot(Time at) {
@@ -350,7 +375,8 @@ class Driver {
         const SnapshotFailures& saves = machine_.snapshot_failures();
         const bool saves_work = saves.in_a_row() == 0 && !saves.hangs(now());
         const std::optional<ReplicaId> target = placement_.check(
-            {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority(),
+            {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority() &&
+                         vitals_.is_fit_to_lead(options_.id),
              .is_state_busy = machine_.is_raft_state_busy(),
              .sync_wait = storage_.waited(),
              .has_requests = !administration_.is_idle(),
@@ -371,7 +397,7 @@ class Driver {
         return count;
     }
 
-    /// For a leader whose snapshots fail.
+    /// For a leader whose snapshots fail, whose disk is full, or whose clock is wrong.
     void give_way() {
         if (hand_over()) placement_.on_giving_way(now());
     }
@@ -384,7 +410,8 @@ class Driver {
         const Time at = now();
         const auto successor = administration_.transfer.best_target(at, [&](const Progress& peer) {
             const bool counts = can_wait || peer.match_index >= status().last_log_index;
-            return counts ? placement_.rank_as_successor(peer.id, at) : 0;
+            const std::uint64_t fitness = vitals_.is_fit_to_lead(peer.id) ? priority_max + 1 : 0;
+            return counts ? fitness + placement_.rank_as_successor(peer.id, at) : 0;
         });
         if (!successor) return false;
         if (little_raft::detail::find_peer(status().progress, *successor)->last_contact < since)
@@ -409,6 +436,9 @@ class Driver {
     void publish_report(bool has_fault = false) {
         Report report = make_report(status(), transport_, storage_);
         report.snapshot_failures = machine_.snapshot_failures().in_a_row();
+        report.room = room_.report();
+        for (MemberReport& member : report.members)
+            member.clock_lead = vitals_.clocks().lead_of(member.id);
         report.takes_part = takes_part();
         report.is_stopping = is_stopping();
         report.has_stopped = has_ended();
@@ -433,6 +463,7 @@ class Driver {
     std::string fault_;  // Of the machine.
 
     Storage storage_;
+    DiskRoom<typename Env::Disk>& room_ = storage_.manage_room();
     AppendWatcher<typename Env::Disk::DirectWriter> append_watcher_;
     const std::vector<Member> initial_members_ =
         storage_.start().members.value_or(std::vector<Member>());
@@ -467,6 +498,10 @@ class Driver {
     bool holds_back_ = false;  // The last turn has not flushed.
     SnapshotSchedule snapshot_schedule_{options_.raft};
     StallWatch stalls_;
+    RoomLog room_log_;
+    Vitals<Transport, typename Env::Disk> vitals_{
+        options_.id, transport_, options_.raft.election_timeout_range.max, options_.uses_time};
+    Time gives_way_at_ = {};
     LeaderPlacement placement_{status(), options_.priority, options_.raft.election_timeout_range,
                                log_};
     Monitor* monitor_ = nullptr;

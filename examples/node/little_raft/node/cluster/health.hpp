@@ -1,9 +1,10 @@
-// What a replica does about a disk that hangs, and about snapshots that fail or hang.
+// What a replica does about a disk that hangs or fills up, and about snapshots that fail or hang.
 #ifndef LITTLE_RAFT_NODE_HEALTH_HPP
 #define LITTLE_RAFT_NODE_HEALTH_HPP
 
 #include "../storage/disk_error.hpp"
 #include "../util/logger.hpp"
+#include "../util/room.hpp"
 #include "little_raft.hpp"
 #include "loop_signals.hpp"
 
@@ -81,6 +82,38 @@ class StallWatch {
     std::uint64_t failures_ = 0;
     std::int64_t minutes_ = 0;
     Time hands_over_from_ = {};
+};
+
+/// Warns of a disk that fills up. Snapshots may free room again and again, so a warning is repeated
+/// only after a minute.
+class RoomLog {
+ public:
+    /// `refuses`: this replica refuses commands, maybe because of other replicas' disks.
+    void watch(const RoomReport& room, bool refuses, Time now, const Logger& log) {
+        const double free = static_cast<double>(room.free.value_or(0)) / 1e6;
+        if (room.free && *room.free < room.wanted && check_due(little_at_, now))
+            log.warn("the disk has little room: {:.1f} MB are free, and {:.1f} MB are wanted", free,
+                     static_cast<double>(room.wanted) / 1e6);
+        if (refuses && check_due(refusal_at_, now)) {
+            has_warned_ = true;
+            if (room.is_full)
+                log.warn("the disk is full, so commands are refused: {:.1f} MB are free", free);
+            else
+                log.warn("the disks of other replicas are full, so commands are refused");
+        }
+        if (!refuses && std::exchange(has_warned_, false))
+            log.info("there is room again, so commands are accepted");
+    }
+
+ private:
+    static bool check_due(Time& due, Time now) {
+        if (now < due) return false;
+        due = now + std::chrono::minutes(1);
+        return true;
+    }
+
+    Time little_at_ = {}, refusal_at_ = {};
+    bool has_warned_ = false;
 };
 
 }  // namespace little_raft::node::detail

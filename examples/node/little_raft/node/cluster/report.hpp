@@ -8,6 +8,7 @@
 #include "../util/comparison_gap.hpp"
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
+#include "../util/room.hpp"
 #include "timings.hpp"
 
 namespace little_raft::node::detail {
@@ -29,6 +30,7 @@ struct MemberReport {
     std::uint64_t priority = 0;             ///< 0 also for a member that is not connected.
     ProgramReport program = {};             ///< From the program.
     bool is_contradicted = false;
+    std::optional<Seconds> clock_lead = {};  ///< See ClockCheck::lead_of.
 };
 
 struct SnapshotReport {
@@ -81,6 +83,7 @@ struct Report {
     Duration machine_wait = {};  ///< For how long the machine's thread has been in one function.
     Duration usual_sync = {};
     bool uses_direct_appends = false;
+    RoomReport room = {};
     Timings timings = {};
     std::uint64_t snapshot_failures = 0;                               ///< In a row.
     std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.

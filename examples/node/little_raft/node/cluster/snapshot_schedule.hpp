@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "../util/room.hpp"
 #include "snapshot_turns.hpp"
 
 namespace little_raft::node::detail {
@@ -61,6 +62,23 @@ class SnapshotSchedule {
     /// A snapshot is due as soon as that entry is applied, and waits for no turn.
     void demand(Index index, const char* why) { demands_.emplace(index, why); }
 
+    /// The state may have grown by the log since the last snapshot. The log may grow by as much
+    /// again during the save.
+    SnapshotRoom room_needed(const Status& status, const SnapshotFacts& facts) const {
+        if (!is_on()) return {};
+        const std::uint64_t growth =
+            status.log_bytes_since_snapshot * 100 / little_raft::detail::staggered_percent(status);
+        const bool has_news = status.last_applied > status.snapshot.index;
+        return {cost_of_saving(facts) + 2 * growth, has_news ? cost_of_saving(facts) : 0};
+    }
+
+    /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due
+    /// in any case, because a few commands may have made the state much smaller.
+    void set_room(RoomLevel level, std::uint64_t worthwhile) {
+        room_ = level;
+        worthwhile_ = worthwhile;
+    }
+
     /// Null: no snapshot is to be requested now. Otherwise the Driver requests a snapshot of all
     /// that is applied. The Replica repeats a snapshot that fails, so a request lasts until it is
     /// met.
@@ -68,12 +86,16 @@ class SnapshotSchedule {
         if (!is_on() || status.snapshot.index < requested_) return nullptr;
         while (!demands_.empty() && demands_.begin()->first <= status.snapshot.index)
             demands_.erase(demands_.begin());
+        if (room_ >= RoomLevel::tight && now >= requested_at_ + pause_without_room &&
+            status.last_applied > status.snapshot.index)
+            demand(status.last_applied, lacks_room);
         const bool is_demanded =
             !demands_.empty() && demands_.begin()->first <= status.last_applied;
         const char* why = is_demanded ? demands_.begin()->second : why_due(status, facts);
         if (!why || (!is_demanded && turns_.must_wait(now) && !is_overdue(status, facts)))
             return nullptr;
         requested_ = status.last_applied;
+        requested_at_ = now;
         return why;
     }
 
@@ -82,6 +104,8 @@ class SnapshotSchedule {
     static constexpr std::uint64_t saved_bytes_per_step = 4;
     static constexpr std::uint64_t growth_while_waiting = 3;
     static constexpr std::uint64_t gap_percent_min = 90;
+    static constexpr std::chrono::seconds pause_without_room{1};
+    static constexpr const char* lacks_room = "the disk has little room";
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
         if (status.last_applied == status.snapshot.index) return nullptr;
@@ -92,6 +116,7 @@ class SnapshotSchedule {
             if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
                 return "snapshot_delta is reached";
         if (bytes > log_limit(facts)) return "log_bytes_max is reached";
+        if (room_ >= RoomLevel::little && bytes >= worthwhile_) return lacks_room;
         const std::uint64_t steps = facts.replay_steps * 100 / percent;
         if (steps > std::max(replay_steps_max, cost_of_saving(facts) / saved_bytes_per_step))
             return "a restart would repeat too much work";
@@ -140,6 +165,9 @@ class SnapshotSchedule {
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
+    Time requested_at_ = {};
+    RoomLevel room_ = RoomLevel::plenty;
+    std::uint64_t worthwhile_ = 0;
     std::map<Index, const char*> demands_;
 };
 

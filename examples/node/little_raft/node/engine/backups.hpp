@@ -80,6 +80,7 @@ class BasicBackups {
         const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
         auto backup = std::make_shared<typename Keeper::Storage::Draft>(call_.bytes, head);
         backup->create_exclusively();
+        backup->set_replica_directory(directory_);
         job_ = keeper_.jobs().save(Keeper::Files::Target::backup, std::move(backup),
                                    [path = call_.bytes, shape = shape_](auto& draft) {
                                        draft.replace_target();

@@ -43,6 +43,7 @@ class BasicLoop {
             on_peer_message(from, note);
         };
         keeper_.on_cluster_change = [this] { expire_at_ = {}; };
+        machine_.time_to_stamp = [this] { return driver_.time_to_stamp(); };
         upgrades_.advance(Env::now());
         driver_.start();
         types_->record();
@@ -146,6 +147,7 @@ class BasicLoop {
         watchdog_.on_turn();
         machine_.advance();
         announce_save(now);
+        calls_.proposer().set_disk_room(driver_.vitals().command_room(), view_.members().size());
         inbox_.take_each(
             [&](PendingCommand& command, std::string_view bytes) { take(command, bytes, now); },
             [&](Call& call) { take(std::move(call), now); });
@@ -373,6 +375,9 @@ class BasicLoop {
         published_.expected_wait = present.expected_wait;
         published_.uses_direct_appends = storage_.uses_direct_appends();
         published_.comparison_gaps = checks_.gaps();
+        published_.free_disk_bytes = driver_.room().report().free;
+        published_.lacks_room = driver_.vitals().command_room().usual == 0;
+        published_.clock_difference = driver_.vitals().clocks().largest_difference();
     }
 
     void complete(Report& report) const {
@@ -422,7 +427,7 @@ class BasicLoop {
         {options_.id, raft_options<Env, Machine>(options_, service_.database.has_value()),
          AdminRequests<Env>::attempt_time, options_.program, "--members",
          /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority,
-         /*may_begin_with_data=*/true}};
+         /*may_begin_with_data=*/true, service_.needs_time()}};
     Storage& storage_ = driver_.storage();
     ClusterView<Address>& view_ = driver_.view();
     Connections& connections_ = driver_.connections();

@@ -45,6 +45,8 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     // ----- What the driver and its program call --------------------------------------------------
 
     Keeper& keeper() { return keeper_; }
+    /// While it returns nothing, the proposals wait.
+    std::function<std::optional<WallTime>()> time_to_stamp = [] { return Env::wall_time(); };
 
     /// The constructor of Replica has returned: the next snapshot is a leader's. Throws what
     /// prevents a start.
@@ -87,8 +89,10 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     // ----- What the library calls ----------------------------------------------------------------
 
     std::vector<Proposal> get_pending_transitions() {
+        const auto now = calls_.proposals().has_waiting() ? time_to_stamp() : std::nullopt;
+        if (!now) return {};
         std::vector<Proposal> taken = calls_.proposals().take();
-        for (Proposal& proposal : taken) proposal.stamp(time_for(proposal));
+        for (Proposal& proposal : taken) proposal.stamp(time_for(proposal, *now));
         return taken;
     }
     void register_raft_position(LogPosition position) { state_.set_position(position); }
@@ -154,8 +158,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
 
     /// The entry of a timer stays before all timers that a recovery has skipped. So it fires none
     /// of those, whatever the commands before that entry do.
-    WallTime time_for(const Proposal& proposal) const {
-        const WallTime now = Env::wall_time();
+    WallTime time_for(const Proposal& proposal, WallTime now) const {
         if (cluster_.skipped_timers.empty() || !proposal.holds<TimerTick>()) return now;
         return std::min(now, *cluster_.skipped_timers.begin() - std::chrono::microseconds(1));
     }

@@ -50,6 +50,8 @@ inline std::string why_not_ready(const Report& report) {
     for (const SnapshotReport& snapshot : report.snapshots)
         if (snapshot.activity == "receiving" || snapshot.activity == "loading")
             return "this replica is " + describe(snapshot);
+    if (report.sync_wait > wait_max && report.room.holds_up_log)
+        return "the log waits for room on the disk";
     if (report.sync_wait > wait_max)
         return fmt::format("a sync has not ended after {} s", whole_seconds(report.sync_wait));
     if (report.apply_wait > wait_max)

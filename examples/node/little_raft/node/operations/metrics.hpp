@@ -71,11 +71,12 @@ inline void write_raft_metrics(MetricsText& out, const Report& report) {
 }
 
 inline void write_member_metrics(MetricsText& out, const Report& report) {
-    MetricsText::Labels connected, votes, matches, refusals;
+    MetricsText::Labels connected, votes, matches, clocks, refusals;
     for (const MemberReport& member : report.members) {
         const std::string label = fmt::format("member=\"{}\"", member.id.value);
         connected.push_back({label, member.is_connected});
         votes.push_back({label, member.votes});
+        if (member.clock_lead) clocks.push_back({label, member.clock_lead->count()});
         if (member.match_index)
             matches.push_back({label, static_cast<double>(member.match_index->value)});
     }
@@ -87,6 +88,8 @@ inline void write_member_metrics(MetricsText& out, const Report& report) {
     out.family("member_votes", "gauge", "Whether the member is a voter.", votes);
     out.family("member_match_index", "gauge", "How much of the leader's log the member has.",
                matches);
+    out.family("member_clock_lead_seconds", "gauge",
+               "How far the member's clock is ahead of this replica's.", clocks);
     out.family("peers_refused_total", "counter", "Connections of replicas that were refused.",
                refusals);
 }
@@ -148,6 +151,12 @@ inline void write_time_metrics(MetricsText& out, const Report& report) {
                   report.timings.apply);
 }
 
+inline void write_room_metrics(MetricsText& out, const RoomReport& room) {
+    if (room.free) out.gauge("disk_free_bytes", "Free space for the data directory.", *room.free);
+    out.gauge("disk_wanted_bytes", "With less free space, snapshots come early.", room.wanted);
+    out.gauge("disk_full", "Whether the disk is too full for commands.", room.is_full);
+}
+
 inline void write_overload_metrics(MetricsText& out, const OverloadReport& overload) {
     out.counter("overload_refusals_total", "Calls that were refused because of too much load.",
                 overload.refusals);
@@ -163,6 +172,7 @@ inline std::string metrics_text(const Report& report, std::string prefix) {
     if (report.node_version) write_version_metrics(out, report, *report.node_version);
     write_snapshot_metrics(out, report);
     write_time_metrics(out, report);
+    write_room_metrics(out, report.room);
     if (report.overload) write_overload_metrics(out, *report.overload);
     if (report.certificate_expiry)
         out.gauge("certificate_expiry_timestamp_seconds",

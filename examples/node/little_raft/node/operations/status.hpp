@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_STATUS_HPP
 #define LITTLE_RAFT_NODE_STATUS_HPP
 
+#include "../cluster/clock_check.hpp"
 #include "diagnosis.hpp"
 #include "json.hpp"
 
@@ -41,6 +42,18 @@ inline void add_version_lines(const Report& report, std::vector<std::string>& li
         if (!member.program.holds_back.empty())
             lines.push_back(fmt::format("the upgrade waits for replica {}, which {}",
                                         member.id.value, member.program.holds_back));
+}
+
+inline void add_room_and_clock_lines(const Report& report, std::vector<std::string>& lines) {
+    if (const RoomReport& room = report.room; room.free)
+        lines.push_back(fmt::format("the disk has {:.1f} MB free, and {:.1f} MB are wanted{}",
+                                    static_cast<double>(*room.free) / 1e6,
+                                    static_cast<double>(room.wanted) / 1e6,
+                                    room.is_full ? "; it is too full for commands" : ""));
+    for (const MemberReport& member : report.members)
+        if (const Seconds lead = member.clock_lead.value_or(Seconds{});
+            abs(lead) > ClockCheck::tolerance)
+            lines.push_back(ClockCheck::describe(member.id, lead));
 }
 
 /// Priorities and versions get a column only in a cluster that has some.
@@ -85,6 +98,7 @@ inline std::vector<std::string> status_table(const Report& report) {
                     raft.last_log_index.value, raft.commit_index.value, raft.last_applied.value,
                     raft.snapshot.index.value),
         fmt::format("direct appends are {}", report.uses_direct_appends ? "on" : "off")};
+    add_room_and_clock_lines(report, lines);
     if (!report.diverged_from.empty())
         lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
     if (report.comparison_gaps)
@@ -109,6 +123,8 @@ inline Json time_json(std::chrono::system_clock::time_point time) {
 }
 
 inline Json member_json(const MemberReport& member, const Report& report) {
+    const auto clock_lead =
+        member.clock_lead ? std::optional(member.clock_lead->count()) : std::nullopt;
     return Json::object({{"id", member.id.value},
                          {"address", member.address},
                          {"role", role_of(member, report)},
@@ -118,7 +134,8 @@ inline Json member_json(const MemberReport& member, const Report& report) {
                          {"priority", member.priority},
                          {"node_version", version_of(member)},
                          {"hold_version", member.program.hold},
-                         {"holds_back", member.program.holds_back}});
+                         {"holds_back", member.program.holds_back},
+                         {"clock_lead", clock_lead}});
 }
 
 inline Json snapshot_json(const SnapshotReport& snapshot) {
@@ -139,6 +156,11 @@ inline std::optional<Json> overload_json(const std::optional<OverloadReport>& ov
     if (!overload) return std::nullopt;
     return Json::object({{"refusals", overload->refusals},
                          {"expected_wait", Seconds(overload->expected_wait).count()}});
+}
+
+inline Json room_json(const RoomReport& room) {
+    return Json::object(
+        {{"free_bytes", room.free}, {"wanted_bytes", room.wanted}, {"full", room.is_full}});
 }
 
 inline std::optional<Json> gaps_json(const std::optional<std::vector<NodeComparisonGap>>& gaps) {
@@ -172,6 +194,7 @@ inline Json status_json(const Report& report) {
                          {"diverged_from", Json::array(report.diverged_from, id_json)},
                          {"not_compared", gaps_json(report.comparison_gaps)},
                          {"overload", overload_json(report.overload)},
+                         {"disk", room_json(report.room)},
                          {"members_change", report.changes_members},
                          {"members", Json::array(report.members, member_of_report)},
                          {"snapshots", Json::array(report.snapshots, snapshot_json)},

@@ -104,7 +104,8 @@ a { margin-left: .6rem; color: var(--first); }
 inline constexpr std::string_view script = R"js("use strict";
 /**
  * @typedef {{id: number, address: string, role: string, state: string, connected: boolean,
- *            lag: number | null, node_version: number | null, holds_back: string}} Member
+ *            lag: number | null, node_version: number | null, holds_back: string,
+ *            clock_lead: number | null}} Member
  * @typedef {{text: string}} Snapshot
  * @typedef {{time: number, level: string, text: string}} LoggedEvent
  * @typedef {{id: number, cluster: string, identity: string, cluster_version: number,
@@ -113,6 +114,7 @@ inline constexpr std::string_view script = R"js("use strict";
  *            applied_index: number, snapshot_index: number, members_change: boolean,
  *            diverged_from: number[], members: Member[], snapshots: Snapshot[],
  *            overload: {refusals: number, expected_wait: number} | null,
+ *            disk: {free_bytes: number | null, full: boolean},
  *            node_version: number | null, events: LoggedEvent[]}} Status
  * @typedef {"commands" | "entries" | "refusals" | "sync" | "commit" | "apply"} Quantity
  * @typedef {{time: number} & Record<Quantity, number | null>} Sample
@@ -184,6 +186,8 @@ function showFigures(status) {
     ["Snapshot", status.snapshot_index ? whole(status.snapshot_index) : "none"],
   ];
   if (hasVersions(status)) figures.push(["Version in force", String(status.node_version)]);
+  if (status.disk.free_bytes !== null)
+    figures.push(["Free disk space", `${whole(Math.round(status.disk.free_bytes / 1e6))} MB`]);
   if (status.overload)
     figures.push(["Refused calls", whole(status.overload.refusals)],
                  ["Expected wait", `${whole(Math.round(1000 * status.overload.expected_wait))} ms`]);
@@ -205,6 +209,10 @@ function showMembers(status) {
   if (status.members_change) notes.push("A change of the members is under way.");
   for (const member of status.members.filter(one => one.holds_back))
     notes.push(`The upgrade waits for replica ${member.id}, which ${member.holds_back}.`);
+  if (status.disk.full) notes.push("The disk is too full for commands.");
+  for (const {id, clock_lead} of status.members)
+    if (clock_lead !== null && Math.abs(clock_lead) > 1)
+      notes.push(`The clock of replica ${id} differs by ${Math.abs(clock_lead).toFixed(1)} s.`);
   const items = notes.map(note => element("li", "warning", note));
   if (status.leader !== null && status.leader !== status.id)
     items.push(element("li", "", `Only the leader, replica ${status.leader}, knows the lag.`));

@@ -49,16 +49,6 @@ std::string hash_file(typename Disk::File& file, const std::string& path, std::u
     return hash.finish();
 }
 
-/// Call it before `more` bytes are added to a file of this size. A file that filled the disk, if
-/// only for a moment, could make a write of the log fail. So the longer it takes to write, the more
-/// room it leaves.
-template <class Disk>
-void require_room(const std::string& path, std::uint64_t size, std::uint64_t more) {
-    const std::uint64_t needed = more + std::min(size, 2 * Disk::tuning().segment_bytes);
-    if (Disk::free_bytes(directory_of<Disk>(path)).value_or(needed) < needed)
-        throw DiskError::of_code("cannot write " + path, ENOSPC);
-}
-
 }  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_BLOCKS_HPP

@@ -7,6 +7,7 @@
 #define LITTLE_RAFT_NODE_CHECKPOINT_FILES_HPP
 
 #include "../util/printable.hpp"
+#include "disk_room.hpp"
 #include "permissions.hpp"
 #include "snapshot_reader.hpp"
 
@@ -159,6 +160,7 @@ void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk
     }
     SnapshotReader<Membership, Disk> reader(snapshot);
     std::vector<std::string> directories{directory};
+    const std::string replica_directory = directory_of<Disk>(directory);
     for (const CheckpointFile& file : files) {
         const std::string path = directory + "/" + file.name;
         if (is_subdirectory(file)) {
@@ -169,7 +171,8 @@ void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk
         copy_checked<Disk>(file, file.name + " of " + snapshot->path(), on_bytes,
                            [&](std::uint64_t at, std::string& block) {
                                reader.read(offset + at, block);
-                               require_room<Disk>(path, offset + at, block.size());
+                               require_room<Disk>(path, offset + at, block.size(),
+                                                  replica_directory);
                                copy.write(block);
                                copy.write_back(at, block.size());
                            });

@@ -33,9 +33,8 @@ struct DiskError : std::runtime_error {
     }
 
     bool lacks_descriptors() const { return code == EMFILE || code == ENFILE; }
-    bool is_shortage() const {
-        return lacks_descriptors() || code == ENOSPC || code == EDQUOT || code == EFBIG;
-    }
+    bool lacks_room() const { return code == ENOSPC || code == EDQUOT; }
+    bool is_shortage() const { return lacks_descriptors() || lacks_room() || code == EFBIG; }
 
     int code = 0;  ///< As in errno; 0 if nobody should act on it.
 

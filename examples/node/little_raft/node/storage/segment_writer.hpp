@@ -52,10 +52,10 @@ class SegmentWriter {
     }
 
     /// The staged batch is durable when this returns.
-    void write_staged() {
+    void write_staged(bool may_add_zeros = true) {
         const std::uint64_t end = size() + staged_size_;
         // To sync a file that grew costs several times as much, so small batches find zeros ready.
-        const bool adds_zeros = end > file_size_ && staged_size_ < zeros_max / 4;
+        const bool adds_zeros = may_add_zeros && end > file_size_ && staged_size_ < zeros_max / 4;
         const std::uint64_t bytes = staged_size_ + (adds_zeros ? std::min(size(), zeros_max) : 0);
         buffer_.pad_to(bytes);
         file_->seek(size());

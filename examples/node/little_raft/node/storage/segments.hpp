@@ -23,6 +23,7 @@
 
 #include "../util/logger.hpp"
 #include "../util/numbers.hpp"
+#include "../util/room.hpp"
 #include "segment_index.hpp"
 #include "segment_writer.hpp"
 #include "spare_segments.hpp"
@@ -73,6 +74,19 @@ class BasicSegments {
     /// afterwards.
     void use_second_format() { uses_second_format_ = true; }
 
+    /// True: it has removed files.
+    bool adapt_to(RoomLevel level) {
+        has_little_room_ = level >= RoomLevel::little;
+        return spares_.allow(level == RoomLevel::plenty);
+    }
+
+    /// Only whole segments can be freed, so they are smaller while there is little room.
+    bool is_segment_due() const {
+        const SegmentRecord& segment = index_.segments.back();
+        return segment.size >= segment_bytes_ / (has_little_room_ ? 8 : 1) ||
+               segment.has_second_format() != uses_second_format_;
+    }
+
     /// The batch is durable when this returns.
     void append(const WriteContent& write) {
         begin_segment_if_due();
@@ -89,7 +103,7 @@ class BasicSegments {
     }
     void stage(const WriteContent& write) { writer_->stage(write); }
     void write_staged() {
-        writer_->write_staged();
+        writer_->write_staged(/*may_add_zeros=*/!has_little_room_);
         const std::uint64_t before = std::exchange(index_.segments.back().size, writer_->size());
         unless_short_of_descriptors([&] { synced_.write(marker(), last(), before); });
     }
@@ -129,14 +143,19 @@ class BasicSegments {
         for (const SegmentRecord& old : removed) retire(old);
     }
 
-    /// Records that all batches are whole, so that damage to the last one is noticed, too.
+    /// Records that all batches are whole, so that damage to the last one is noticed, too. On a
+    /// full disk the records stay as they are, and only tell less.
     void seal() {
+        spares_.remove_all();  // The next steps may need their room.
         writer_->trim();
         writer_->sync();
         writer_->require_in_place();
-        spares_.remove_all();  // The index may need their room.
-        index_.write_to<Disk>(directory_);
-        synced_.remove();
+        try {
+            index_.write_to<Disk>(directory_);
+            synced_.remove();
+        } catch (const DiskError& error) {
+            if (!error.lacks_room()) throw;
+        }
     }
 
     /// Throws if a file of the log is gone.
@@ -158,7 +177,7 @@ class BasicSegments {
         Disk::remove(directory + "/raft.index");
         for (const std::string& name : Disk::list(directory))
             if (is_segment(name)) Disk::remove(directory + "/" + name);
-        SpareSegments<Disk>(directory, 0).remove_all();
+        remove_spare_files<Disk>(directory);
     }
 
  private:
@@ -184,11 +203,6 @@ class BasicSegments {
     void replace_index(SegmentIndex next) {
         next.write_to<Disk>(directory_);
         index_ = std::move(next);
-    }
-
-    bool is_segment_due() const {
-        const SegmentRecord& segment = index_.segments.back();
-        return segment.size >= segment_bytes_ || segment.has_second_format() != uses_second_format_;
     }
 
     void begin_segment(std::uint64_t number) {
@@ -286,6 +300,7 @@ class BasicSegments {
         if (chain.shows_torn_write(rest))
             log.warn("{}: the last write was torn, and is cut off at byte {}", path, whole);
         if (access_ == LogAccess::read_only || segment.number != last()) return;
+        spares_.remove_all();  // With copy-on-write, even an overwrite needs room.
         const std::uint64_t durable = std::max(segment.size, last_begins);
         auto file = std::make_unique<File>(path, O_RDWR);
         make_durable(*file, durable, std::string_view(bytes).substr(durable, whole - durable));
@@ -309,7 +324,7 @@ class BasicSegments {
     std::string directory_;
     std::uint64_t segment_bytes_;
     LogAccess access_;
-    bool uses_second_format_ = false;
+    bool uses_second_format_ = false, has_little_room_ = false;
     SyncedSize<Disk> synced_{directory_};
     SpareSegments<Disk> spares_{directory_, segment_bytes_};
     SegmentIndex index_;

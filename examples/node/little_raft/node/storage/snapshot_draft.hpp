@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SNAPSHOT_DRAFT_HPP
 #define LITTLE_RAFT_NODE_SNAPSHOT_DRAFT_HPP
 
+#include "disk_room.hpp"
 #include "snapshot_reader.hpp"
 
 namespace little_raft::node::detail {
@@ -32,11 +33,14 @@ class SnapshotDraft {
     /// is not used then, because it would keep its mode and its owner.
     void create_exclusively() { is_exclusive_ = true; }
 
+    /// For a target outside the replica's directory, whose spare files may hold the room.
+    void set_replica_directory(std::string directory) { replica_directory_ = std::move(directory); }
+
     /// The offset counts within the data.
     void write(std::uint64_t offset, std::string_view bytes) {
         const std::uint64_t old_size = head_.data_size;
         const std::uint64_t size = std::max(old_size, offset + bytes.size());
-        require_room<Disk>(path_, old_size, size - old_size);
+        require_room<Disk>(path_, old_size, size - old_size, replica_directory_);
         open().seek(data_at_ + offset);
         if (offset < old_size)
             forget(offset, std::min<std::uint64_t>(bytes.size(), old_size - offset));
@@ -117,6 +121,7 @@ class SnapshotDraft {
     }
 
     std::string target_, path_;
+    std::string replica_directory_ = directory_of<Disk>(target_);
     SnapshotHead<Config> head_;
     std::shared_ptr<const std::string> checkpoint_directory_;
     std::optional<typename Disk::File> file_;

@@ -13,25 +13,39 @@
 
 namespace little_raft::node::detail {
 
+/// Any thread may call this, also while the log is open.
+template <class Disk>
+void remove_spare_files(const std::string& directory) {
+    for (const std::string& name : Disk::list(directory))
+        if (name.starts_with("spare.") && to_positive(name.substr(6)))
+            Disk::remove(directory + "/" + name);
+}
+
 template <class Disk>
 class SpareSegments {
  public:
     SpareSegments(std::string directory, std::uint64_t segment_bytes)
         : directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
 
-    /// Removes the file if there are enough spare files. A nearly full disk needs its room for
-    /// other files, so it keeps no spare files. Safety: no durable index may name the file.
+    /// Removes the file if there are enough spare files. Safety: no durable index may name the
+    /// file.
     void keep(const std::string& path, std::uint64_t number) {
         if (!Disk::exists(path)) return;
         const std::uint64_t bytes = std::max(Disk::size_of(path), segment_bytes_);
         const std::uint64_t bytes_max = Disk::tuning().spare_segments_max * segment_bytes_;
-        const bool is_nearly_full = Disk::free_bytes(directory_).value_or(bytes_max) < bytes_max;
-        while (is_nearly_full && !spares_.empty()) Disk::remove(take_path());
-        if (is_nearly_full || bytes_ + bytes > bytes_max) return Disk::remove(path);
+        if (!are_allowed_ || bytes_ + bytes > bytes_max) return Disk::remove(path);
         Spare spare{directory_ + "/spare." + std::to_string(number), bytes};
         Disk::rename(path, spare.path);
         spares_.push_back(std::move(spare));
         bytes_ += bytes;
+    }
+
+    /// True: it has removed files.
+    bool allow(bool are_allowed) {
+        are_allowed_ = are_allowed;
+        if (are_allowed || spares_.empty()) return false;
+        while (!spares_.empty()) Disk::remove(take_path());
+        return true;
     }
 
     /// Gives this name to a spare file. False: there is none.
@@ -41,7 +55,7 @@ class SpareSegments {
                 Disk::rename(take_path(), path);
                 return true;
             } catch (const DiskError& error) {
-                if (error.code != ENOENT) throw;  // An operator may delete spare files.
+                if (error.code != ENOENT) throw;  // An operator or a snapshot has removed it.
             }
         }
         return false;
@@ -51,9 +65,7 @@ class SpareSegments {
     void remove_all() {
         spares_.clear();
         bytes_ = 0;
-        for (const std::string& name : Disk::list(directory_))
-            if (name.starts_with("spare.") && to_positive(name.substr(6)))
-                Disk::remove(directory_ + "/" + name);
+        remove_spare_files<Disk>(directory_);
     }
 
  private:
@@ -74,6 +86,7 @@ class SpareSegments {
     std::uint64_t segment_bytes_;
     std::vector<Spare> spares_;
     std::uint64_t bytes_ = 0;
+    bool are_allowed_ = true;
 };
 
 }  // namespace little_raft::node::detail

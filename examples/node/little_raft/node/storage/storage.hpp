@@ -12,6 +12,7 @@
 #include <functional>
 #include <mutex>
 
+#include "disk_room.hpp"
 #include "history.hpp"
 #include "replica_file.hpp"
 #include "snapshot_file.hpp"
@@ -224,6 +225,27 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         if (const auto result = direct_->poll()) end_direct_append(*result);
     }
 
+    // ----- The disk's room -----------------------------------------------------------------------
+
+    /// Called before the first sync. From now on a sync waits for room instead of failing, and
+    /// frees segments before the replica compacts its log.
+    detail::DiskRoom<Disk>& manage_room() {
+        make_room();
+        manages_room_ = true;
+        return room_;
+    }
+    /// Called in each turn of the loop. The thread also measures the room before each batch.
+    void maybe_measure_room(Time now) {
+        if (works_ || measures_ || closes_ || !room_.is_outdated(now)) return;
+        measures_ = true;
+        worker_.post([this] {
+            const std::pair before(room_.level(), room_.usable());
+            attempt([this] { make_room(); });
+            measures_ = false;
+            if (before != std::pair(room_.level(), room_.usable())) ended_();
+        });
+    }
+
     // ----- What the loop asks --------------------------------------------------------------------
 
     /// True once a sync has ended of which the replica has not heard yet.
@@ -287,7 +309,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void write_replica_file_soon() {
         ++origin_jobs_;
         worker_.post([this] {
-            attempt([this] { await_descriptors([this] { this->write_changes(); }); });
+            attempt([this] {
+                await_room(0, /*has_commands=*/false);
+                await_descriptors([this] { this->write_changes(); });
+            });
             --origin_jobs_;
             ended_();
         });
@@ -309,11 +334,16 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         if (!direct_ || !direct_->is_available() || has_failed_ || closes_) return false;
         // Safety: a batch must not overtake the file `replica`, or a snapshot.
         if (origin_jobs_ > 0 || job_.snapshot || job_.received || job_.compacted) return false;
+        if (measures_ || room_.level() >= detail::RoomLevel::little) return false;
         if (sync_began_ >= next_file_check_) return false;
         if (!log_->segments().takes_direct_appends()) return false;
-        std::size_t bytes = 0;
+        return bytes_of_job() <= direct_bytes_max;
+    }
+
+    std::uint64_t bytes_of_job() const {
+        std::uint64_t bytes = 0;
         for (const auto& entry : job_.entries) bytes += bytes_of(entry);
-        return bytes <= direct_bytes_max;
+        return bytes;
     }
 
     void begin_direct_append() {
@@ -338,7 +368,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     }
 
     void leave_staged_to_thread() {
-        worker_.post([this] { run_job([this] { log_->write_staged(); }); });
+        worker_.post([this] { run_job([this] { write_staged(); }); });
     }
 
     // ----- In the background ---------------------------------------------------------------------
@@ -380,6 +410,29 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         }
     }
 
+    /// While a batch `is_staged`, no other batch can be written.
+    void make_room(bool is_staged = false) {
+        room_.measure([&](detail::RoomLevel level, bool may_write) {
+            if (log_->segments().adapt_to(level)) return true;
+            if (!manages_room_ || is_staged || !may_write || level < detail::RoomLevel::little)
+                return false;
+            const OpenSnapshot saved = snapshots_.latest();
+            return saved && log_->drop_covered(saved->head().last_included);
+        });
+    }
+
+    /// A write that fails stops the replica, so it must not begin without room.
+    void await_room(std::uint64_t bytes, bool has_commands, bool is_staged = false) {
+        while (true) {
+            make_room(is_staged);
+            if (!manages_room_ || room_.admits(bytes, has_commands)) return;
+            ended_();
+            Disk::sleep_for(std::chrono::milliseconds(100));
+            if (closes_ || has_failed_)
+                throw DiskError::of_code("cannot write to " + directory_, ENOSPC);
+        }
+    }
+
     static detail::SnapshotHead<Config> head_of(const Snapshot& snapshot) {
         return {snapshot.last_included, snapshot.membership};
     }
@@ -398,8 +451,20 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
             });
         if (job_.received) await_descriptors([this] { snapshots_.install(*job_.received); });
         if (job_.uses_log_blocks) log_->segments().use_second_format();
+        await_room(bytes_of_job(),
+                   std::any_of(job_.entries.begin(), job_.entries.end(), has_command));
         log_->write(job_);
         if (Disk::now() >= next_file_check_) require_files();
+    }
+
+    /// The batch is small, and may use the last room. The next job can free segments.
+    void write_staged() {
+        await_room(bytes_of_job(), /*has_commands=*/false, /*is_staged=*/true);
+        log_->write_staged();
+    }
+
+    static bool has_command(const Entry<T, Config>& entry) {
+        return std::holds_alternative<T>(entry.command) && bytes_of(entry) > sizeof(entry);
     }
 
     /// Each sync checks the segment that it wrote to. The other files are checked once a second.
@@ -421,6 +486,9 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     StoredState<T, Config> stored_;                    // Until load() takes it.
     Time next_file_check_ = {};
     bool has_log_ = false;
+    detail::DiskRoom<Disk> room_{directory_};
+    std::atomic<bool> manages_room_ = false;
+    std::atomic<bool> measures_ = false;  // A job does, and may use the log.
 
     Job next_;           // What was told since the last sync began.
     Job job_;            // What the worker writes; it is left alone while works_ is set.

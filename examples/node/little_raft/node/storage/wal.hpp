@@ -77,28 +77,61 @@ class Wal {
         const Index first = changes.first.value_or(last_ + 1);
         if (first <= base_.index || first > last_ + 1)
             throw DiskError("entries were appended that do not continue the log");
-        segments_.stage([&](std::string& batch) {
-            std::size_t bytes = batch.size() + 128;
-            for (const auto& entry : changes.entries) bytes += bytes_of(entry);
-            make_room(batch, bytes);
-            Writer out(batch);
-            out.number(term_.value).number(voted_for_.has_value());
-            if (voted_for_) out.number(voted_for_->value);
-            wire::put(out, base_);
-            put_entries(out.number(first.value), changes.entries);
-        });
         record_terms(first, changes.entries);
-        ends_[segments_.last()] = last_ = first + changes.entries.size() - 1;
+        last_ = first + changes.entries.size() - 1;
+        if (dropped_.index <= base_.index) return encode(base_, first, changes.entries);
+        // Safety: entries that do not follow the snapshot's last entry are of another history.
+        const Index next = std::max(first, dropped_.index + 1);
+        const auto count = static_cast<std::ptrdiff_t>(holds(dropped_) ? last_ + 1 - next : 0);
+        encode(dropped_, holds(dropped_) ? next : dropped_.index + 1,
+               {changes.entries.end() - count, changes.entries.end()});
     }
 
     /// The second half.
     void write_staged() {
         segments_.write_staged();
-        while (ends_.size() > 1 && ends_.begin()->second <= base_.index) ends_.erase(ends_.begin());
+        const Index base = std::max(base_.index, dropped_.index);
+        while (ends_.size() > 1 && ends_.begin()->second <= base) ends_.erase(ends_.begin());
         segments_.remove_before(ends_.begin()->first);
     }
 
+    /// Frees the segments that this durable snapshot covers. Further changes need not know of that:
+    /// they are stored as if a compaction followed them. False: no segment would go.
+    bool drop_covered(LogPosition snapshot) {
+        if (ends_.empty() || ends_.begin()->second > snapshot.index) return false;
+        if (ends_.size() == 1 && (snapshot == dropped_ || !segments_.is_segment_due()))
+            return false;
+        dropped_ = snapshot;
+        write({});
+        return true;
+    }
+
  private:
+    /// The snapshot at the base may be ahead of the stored term. Nobody got a vote in its term
+    /// then.
+    void encode(LogPosition base, Index first, const std::vector<Entry<T, Config>>& entries) {
+        const bool has_vote = voted_for_ && term_ >= dropped_.term;
+        segments_.stage([&](std::string& batch) {
+            std::size_t bytes = batch.size() + 128;
+            for (const auto& entry : entries) bytes += bytes_of(entry);
+            make_room(batch, bytes);
+            Writer out(batch);
+            out.number(std::max(term_, dropped_.term).value).number(has_vote);
+            if (has_vote) out.number(voted_for_->value);
+            wire::put(out, base);
+            put_entries(out.number(first.value), entries);
+        });
+        ends_[segments_.last()] = first + entries.size() - 1;
+    }
+
+    /// For an entry behind the base.
+    bool holds(LogPosition entry) const {
+        Term term;
+        for (const LogPosition& first : terms_)
+            if (first.index <= entry.index) term = first.term;
+        return entry.index <= last_ && term == entry.term;
+    }
+
     bool replay(std::uint64_t segment, std::string_view batch) {
         Reader in(batch);
         term_ = {in.number()};
@@ -139,6 +172,7 @@ class Wal {
     Term term_;
     std::optional<ReplicaId> voted_for_;
     LogPosition base_;
+    LogPosition dropped_;  // On disk, the log begins no earlier; see drop_covered().
     Index last_;
     std::deque<LogPosition> terms_;        // The first entry of each term.
     std::map<std::uint64_t, Index> ends_;  // Where the log ended with each segment's last batch.

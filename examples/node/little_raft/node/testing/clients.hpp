@@ -50,11 +50,12 @@ class Clients {
     }
 
     void submit_only(Computer& at, ObservedCommand command, Duration timeout, const OnError& on_end,
-                     const Conditions& conditions) {
+                     const Conditions& conditions, bool frees_room = false) {
         if (!takes_calls(at)) return;
         command.number =
             world_.ledger.on_submit(at.run()->number, conditions, command.answer_bytes);
         Call submit{Call::submit, at.run()->machine.encode(command)};
+        submit.frees_room = frees_room;
         submit.has_conditions =
             !conditions.key.empty() || conditions.in_term || conditions.needs_version > 1;
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));

@@ -48,6 +48,8 @@ class Computer {
             clock_gain_ = gain_max * draw_one_of(world.random, {0.0, 0.0, 0.3, 1.0, 1.0, 1.0});
         volume.bytes_per_second = world.setup.bandwidths.disk;
         volume.least_latency = world.setup.disk_latency;
+        volume.faults.size = world.setup.disk_bytes;
+        volume.copies_on_write = world.setup.copies_on_write;
     }
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
@@ -101,6 +103,7 @@ class Computer {
     }
 
     WallTime wall_time() const { return wall_time_at(world_.scheduler.now() + wall_offset_); }
+    void set_wall_clock_right() { step_wall_clock(-wall_offset_); }
     void step_wall_clock(Duration by) {
         wall_offset_ += by;
         if (run_) run_->process->wall_offset = wall_offset_;

@@ -30,6 +30,7 @@ class Fiber {
         return std::exchange(wait_, std::nullopt);
     }
 
+    static bool is_current() { return current != nullptr; }
     /// Does nothing outside a fiber. The job must hold no lock.
     static void wait(Duration time) {
         if (!current) return;

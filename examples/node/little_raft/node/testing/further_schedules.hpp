@@ -51,6 +51,11 @@ inline Schedule draw_option_schedule(std::uint64_t seed) {
         setup.uses_auto_join = setup.uses_init = true;
         setup.begins_with_old_program = false;
     }
+    setup.copies_on_write = random.one_in(4);
+    if (random.one_in(4)) {
+        setup.tuning.segment_bytes = 3'000;
+        setup.disk_bytes = draw_one_of<std::uint64_t>(random, {50'000, 70'000, 100'000});
+    }
     return schedule;
 }
 

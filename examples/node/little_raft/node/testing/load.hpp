@@ -32,6 +32,8 @@ struct Load {
     std::size_t command_bytes = 0, answer_bytes = 0;  ///< Besides the few that each has anyway.
     Duration timeout = 2s;
     Duration pause = {};  ///< The calls of such a period come at once, at its beginning.
+    bool frees_room = false;
+    Duration timer = {};  ///< Each command sets a timer for so much later. 0: none.
 
     bool has_commands() const { return kind <= keyed_commands; }
     const char* name_of_calls() const {

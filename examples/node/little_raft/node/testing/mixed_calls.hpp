@@ -28,15 +28,17 @@ class MixedCall {
         if (!at_.run()) return;
         // A new option stops the compilation here. Draw it, and give it laws in the Ledger and in
         // RefusalLaws.
-        auto [key, in_term, timeout, needs_version] = NodeSubmitOptions();
+        auto [key, in_term, timeout, needs_version, frees_room] = NodeSubmitOptions();
         if (random_.one_in(2)) key = draw_key();
         if (random_.one_in(2)) in_term = draw_term();
         if (random_.one_in(2))
             needs_version = 1 + random_.below(release() ? release()->version : 1);
         timeout = its_timeout;
+        frees_room = key.empty();
         Conditions conditions{key, in_term, needs_version};
         if (!release() || !release()->has_new_types || !random_.one_in(8))
-            return cluster_.clients.submit_only(at_, draw_command(), *timeout, on_end, conditions);
+            return cluster_.clients.submit_only(at_, draw_command(), *timeout, on_end, conditions,
+                                                frees_room);
         // The node does not check the types of a retry, so only novelties may share these keys.
         if (!key.empty()) conditions.key.front() = 'n';
         cluster_.clients.submit_novelty(at_, draw_novelty(random_), *timeout, on_end, conditions);

@@ -14,7 +14,9 @@ class PlacementLaws {
 
     /// Called when the faults have ended, and a majority is healthy.
     void check() {
-        if (world_.setup.priorities.empty() || !find_voters()) return;
+        if (world_.setup.priorities.empty()) return;
+        for (Computer* computer : cluster_.active()) computer->set_wall_clock_right();
+        if (!find_voters()) return;
         transfers_before_ = transfers_.size();
         if (!await_preferred_leader(longest_wait, "the preferred voter comes to lead")) return;
         if (!was_just_placed()) restart_preferred_leader();

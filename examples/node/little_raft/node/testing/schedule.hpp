@@ -203,6 +203,8 @@ struct Setup {
     bool may_have_subdirectory = false;
     /// Of the first computers. With 2, a command takes half of its cost. The others have 1.
     std::vector<double> speeds = {};
+    std::optional<std::uint64_t> disk_bytes = {};  ///< Until the faults end.
+    bool copies_on_write = false;
 
     double speed_of(std::size_t computer) const {
         return computer <= speeds.size() ? speeds[computer - 1] : 1;
@@ -332,6 +334,8 @@ inline std::string describe_options(const Setup& setup) {
     add("disk latency in ms", setup.disk_latency / 1ms, usual.disk_latency / 1ms);
     add("link latency in ms", setup.link_latency / 1ms, usual.link_latency / 1ms);
     for (const double speed : setup.speeds) text += fmt::format(", a speed of {}", speed);
+    add("bytes of a disk", setup.disk_bytes.value_or(0), 0U);
+    add("copy-on-write", setup.copies_on_write, false);
     add("earlier cluster version", setup.old_cluster_version, usual.old_cluster_version);
     if (!setup.rollout) return text;
     for (const Release& release : setup.rollout->releases) text += ", " + release.text();

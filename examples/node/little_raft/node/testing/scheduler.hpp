@@ -247,7 +247,7 @@ struct SimulatedClock {
         return bytes;
     }
     static Tuning tuning() { return Process::current->tuning; }
-    /// The storage's job is one event, so nothing else runs meanwhile.
+    /// Only the storage sleeps; see SimulatedDisk.
     static void sleep_for(Duration) {}
 };
 

@@ -35,6 +35,16 @@ class ScriptedCluster {
     void set_distance(ReplicaId id, Duration one_way);
     /// From now on, nothing passes between these two replicas.
     void cut(ReplicaId a, ReplicaId b);
+    /// Another program takes the rest of that disk. Without a value, the program frees all.
+    void leave_room(ReplicaId id, std::optional<std::uint64_t> bytes);
+    void step_wall_clock(ReplicaId id, Duration by);
+
+    struct Endings {
+        std::uint64_t answered = 0, not_done = 0, others = 0;
+    };
+    /// Of the calls of the last load.
+    Endings endings() const;
+    bool has_timer(ReplicaId id) const;
 
     Time now() const;
     NodeStatus status(ReplicaId id) const;

@@ -92,6 +92,30 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::cut(ReplicaId a, ReplicaId
     parts_->world.wires.blocked.emplace(testing::as_size(b.value), testing::as_size(a.value));
 }
 
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::leave_room(
+    ReplicaId id, std::optional<std::uint64_t> bytes) {
+    Volume& volume = parts_->computer(id).volume;
+    volume.faults.capacity = bytes ? std::optional(volume.bytes_used() + *bytes) : std::nullopt;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::step_wall_clock(ReplicaId id, Duration by) {
+    parts_->computer(id).step_wall_clock(by);
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE ScriptedCluster::Endings ScriptedCluster::endings() const {
+    using Record = SteadyClients::Record;
+    Endings counts;
+    for (const Record& record : parts_->loads.back().records())
+        ++(record.outcome == Record::answered   ? counts.answered
+           : record.outcome == Record::not_done ? counts.not_done
+                                                : counts.others);
+    return counts;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE bool ScriptedCluster::has_timer(ReplicaId id) const {
+    return parts_->computer(id).run()->machine.own_timer().has_value();
+}
+
 LITTLE_RAFT_NODE_TESTING_INLINE Time ScriptedCluster::now() const {
     return parts_->world.scheduler.now();
 }

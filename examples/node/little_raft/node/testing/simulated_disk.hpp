@@ -15,7 +15,7 @@ namespace little_raft::node::detail::simulation {
 
 /// A job runs as one event, after the time that the disk takes. The process can still die within
 /// it, before any of its operations. If the disk has a bandwidth, a job also waits within each sync
-/// of the log.
+/// of the log. If the disk is limited, a job may wait for room.
 class SimulatedWorker {
  public:
     /// Without `may_wait`, the bytes of its jobs only delay the syncs of other workers.
@@ -48,7 +48,9 @@ class SimulatedWorker {
             if (!fiber) {
                 Action job = std::move(jobs.front());
                 jobs.pop_front();
-                if (!may_wait || Process::current->volume.bytes_per_second == 0) return job();
+                const Volume& volume = Process::current->volume;
+                if (!may_wait || (volume.bytes_per_second == 0 && !volume.is_limited()))
+                    return job();
                 fiber = std::make_unique<Fiber>(std::move(job));
             }
             if (const std::optional<Duration> waits = fiber->resume()) {
@@ -130,6 +132,7 @@ inline Volume& operate(const std::string& what) {
 
 /// The same for the whole life of a process.
 inline Volume::Appends appends_of(const Process& process) {
+    if (process.volume.copies_on_write) return Volume::Appends::through_cache;
     const auto draw = mix(static_cast<std::uint64_t>(process.clock_offset.count()), 0) % 6;
     return process.volume.appends.value_or(Volume::Appends{std::min(static_cast<int>(draw), 2)});
 }
@@ -166,8 +169,8 @@ class SimulatedFile {
     void write(std::string_view bytes) {
         if (bytes.empty()) return;
         operate("write " + path_);
-        const std::size_t overwritten =
-            inode_->visible.size() - std::min(inode_->visible.size(), offset_);
+        const std::size_t reused = volume_.copies_on_write ? 0 : inode_->visible.size();
+        const std::size_t overwritten = reused - std::min(reused, offset_);
         const std::string_view fitting =
             bytes.substr(0, overwritten + volume_.bytes_free().value_or(bytes.size()));
         Process::current->scheduler.add_to_trace(fitting);
@@ -194,7 +197,8 @@ class SimulatedFile {
         throw DiskError::of_code("cannot sync " + path_, EIO);
     }
     void sync_data() {
-        Fiber::wait(volume_.busy_until - Process::current->scheduler.now());
+        if (volume_.bytes_per_second > 0)
+            Fiber::wait(volume_.busy_until - Process::current->scheduler.now());
         sync();
     }
     void write_back(std::uint64_t, std::uint64_t) { SimulatedHost::let_others_run(40); }
@@ -294,6 +298,12 @@ struct SimulatedDisk : SimulatedHost {
         return lowered;
     }
 
+    /// A job that cannot wait has met the full disk in its middle. The other programs give way
+    /// then.
+    static void sleep_for(Duration time) {
+        Fiber::is_current() ? Fiber::wait(time) : volume().faults.capacity.reset();
+    }
+
     static bool exists(const std::string& path) { return volume().find(path) != nullptr; }
     static std::vector<std::string> list(const std::string& directory) {
         return volume().list(directory);
@@ -309,7 +319,7 @@ struct SimulatedDisk : SimulatedHost {
         return volume().find(file)->visible.size();
     }
     static std::optional<std::uint64_t> free_bytes(const std::string&) {
-        volume().shortages += volume().faults.capacity.has_value();
+        volume().shortages += volume().is_limited();
         return volume().bytes_free();
     }
     static std::string absolute(const std::string& path) { return path; }

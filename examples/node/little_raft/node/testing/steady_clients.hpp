@@ -76,6 +76,7 @@ class SteadyClients {
         command.cost = load.cost;
         command.padding.resize(load.command_bytes);
         command.answer_bytes = load.answer_bytes;
+        if (load.timer > Duration{}) command.timer = load.timer;
         Conditions conditions;
         if (load.kind == Load::keyed_commands)
             conditions.key = std::to_string(world_.random.next());
@@ -83,7 +84,8 @@ class SteadyClients {
             if (!error) return end(place, Record::answered);
             end(place, error->may_have_happened() ? Record::unknown : Record::not_done);
         };
-        cluster_.clients.submit_only(at, std::move(command), load.timeout, on_end, conditions);
+        cluster_.clients.submit_only(at, std::move(command), load.timeout, on_end, conditions,
+                                     load.frees_room);
     }
 
     void end(std::size_t place, Record::Outcome outcome) {

@@ -99,7 +99,8 @@ struct Inode {
 class Volume {
  public:
     struct Faults {
-        std::optional<std::uint64_t> capacity;
+        std::optional<std::uint64_t> size;      ///< Of a small disk.
+        std::optional<std::uint64_t> capacity;  ///< What other programs leave of the disk.
         std::uint64_t operations_until_error = 0, operations_until_crash = 0;  ///< 0: never.
         Action crash;
         std::string counted_paths;  ///< The operations until the crash have this in their path.
@@ -117,6 +118,7 @@ class Volume {
     /// How a process can append to its log. Nothing: each process draws a way.
     enum class Appends { through_cache, direct_in_job, direct_on_loop };
     std::optional<Appends> appends;
+    bool copies_on_write = false;        ///< Also a write to existing bytes needs room.
     std::uint64_t direct_appends = 0;    ///< That have ended on the loop.
     Duration least_latency = {};         ///< Of a job.
     std::uint64_t bytes_per_second = 0;  ///< See Bandwidths::disk.
@@ -161,9 +163,12 @@ class Volume {
         std::set<const Inode*> counted;
         return bytes_in(*root_, counted);
     }
+    bool is_limited() const { return faults.size || faults.capacity; }
     std::optional<std::uint64_t> bytes_free() const {
-        if (!faults.capacity) return std::nullopt;
-        return *faults.capacity - std::min(*faults.capacity, bytes_used());
+        if (!is_limited()) return std::nullopt;
+        const std::uint64_t limit =
+            std::min(faults.size.value_or(UINT64_MAX), faults.capacity.value_or(UINT64_MAX));
+        return limit - std::min(limit, bytes_used());
     }
 
     /// Comes before each operation that changes something. False: that one fails.

@@ -37,6 +37,7 @@ class ClusterView {
     bool votes_alone() const { return roster_.votes_alone(own_); }
 
     bool is_connected(ReplicaId id) const { return reachability_.is_connected(id); }
+    bool is_majority(const auto& counts) const { return roster_.is_majority(counts); }
     /// Whether a majority is connected, this replica included.
     bool has_majority() const {
         return roster_.is_majority([this](ReplicaId id) { return id == own_ || is_connected(id); });

@@ -53,9 +53,12 @@ struct Introduction {
     std::optional<detail::ProgramNotice> program = {};
     /// It takes acknowledgements of entries on the connections that it has dialled.
     bool takes_acknowledgements = false;
-    /// It takes no part; see Contradiction. On the wire, this is the highest bit of `abilities`.
+    /// It takes no part; see Contradiction.
     bool is_contradicted = false;
+    bool takes_vitals = false;  ///< See Vitals.
+    /// On the wire, the last two fields are the highest bits of `abilities`.
     static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
+    static constexpr std::uint64_t vitals_bit = std::uint64_t{1} << 62;
 
     detail::ProgramNotice program_or_default() const {
         return program.value_or(
@@ -82,7 +85,8 @@ struct Introduction {
             .number(starts_tls);
         const bool writes_placement = placement || program;
         const bool writes_flag = takes_acknowledgements || writes_placement;
-        const std::uint64_t bits = abilities | (is_contradicted ? contradicted_bit : 0);
+        const std::uint64_t bits =
+            abilities | (is_contradicted ? contradicted_bit : 0) | (takes_vitals ? vitals_bit : 0);
         if (bits != 0 || you_acknowledged || writes_flag) Writer(out).number(bits);
         if (you_acknowledged || writes_flag) write(you_acknowledged, out);
         if (writes_flag) Writer(out).number(takes_acknowledgements);
@@ -114,7 +118,8 @@ struct Introduction {
         }
         parsed.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         const std::uint64_t bits = reader.remaining() > 0 ? reader.number() : 0;
-        parsed.abilities = bits & ~contradicted_bit;
+        parsed.abilities = bits & ~(contradicted_bit | vitals_bit);
+        parsed.takes_vitals = (bits & vitals_bit) != 0;
         parsed.is_contradicted = (bits & contradicted_bit) != 0;
         if (reader.remaining() > 0) parsed.you_acknowledged = read_acknowledgement(reader);
         parsed.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;

@@ -149,6 +149,16 @@ class PeerConnections {
     }
     std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
 
+    /// As notes, for the Driver. They pass the notes and entries that wait. See
+    /// PeerInfo::takes_vitals.
+    void send_vitals(ReplicaId to, std::string_view vitals) {
+        Link* link = link_with_room(to);
+        if (!link) return;
+        urgency_.on_note();
+        link->channel().send([&](std::string& out) { out.append(vitals_magic).append(vitals); });
+    }
+    std::function<void(ReplicaId from, std::string_view vitals)> on_vitals = [](auto, auto) {};
+
     /// Sends what was queued. Call it after each poll.
     void flush() {
         urgency_.on_flush();
@@ -249,7 +259,7 @@ class PeerConnections {
 
  private:
     static constexpr std::chrono::seconds farewell{2};  // Until whoever was removed is hung up on.
-    static constexpr std::string_view note_magic = "note ";
+    static constexpr std::string_view note_magic = "note ", vitals_magic = "replica vitals ";
 
     /// About the size of a message, if that is large and transitions have a get_size().
     static std::size_t bytes_of_entries(const Message& message) {
@@ -407,6 +417,10 @@ class PeerConnections {
         }
         if (frame.starts_with(note_magic)) {
             on_note(*inbound.from, frame.substr(note_magic.size()));
+            return true;
+        }
+        if (frame.starts_with(vitals_magic)) {
+            on_vitals(*inbound.from, frame.substr(vitals_magic.size()));
             return true;
         }
         std::optional<Message> message = decode_from(*inbound.from, frame);

@@ -93,10 +93,14 @@ class PeerInfo {
         const Introduction* found = introduction_of(id);
         return found ? found->version_max : first_cluster_version;
     }
-    /// These two are false for this replica.
+    /// These three are false for this replica.
     bool has_lost_disk(ReplicaId id) const {
         const Introduction* found = introduction_of_peer(id);
         return found && found->disk == Introduction::lost;
+    }
+    bool takes_vitals(ReplicaId id) const {
+        const Introduction* found = introduction_of_peer(id);
+        return found && found->takes_vitals;
     }
     bool is_contradicted(ReplicaId id) const {
         const Introduction* found = introduction_of_peer(id);
@@ -117,6 +121,7 @@ class PeerInfo {
         Introduction introduction = own_;
         introduction.you_vote = members_.votes(id);
         introduction.takes_acknowledgements = true;
+        introduction.takes_vitals = true;
         if (const auto* theirs = introduction_of_peer(id)) introduction.answer = theirs->question;
         introduction.you_acknowledged = acknowledged_by(id);
         return introduction;

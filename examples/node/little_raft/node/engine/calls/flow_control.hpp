@@ -42,6 +42,8 @@ class FlowControl {
 
     /// The command waits, or ends as not done.
     void add(PendingCommand&& command, std::string_view small_command, Time now) {
+        if (!disk_room_.takes(command.size, command.frees_room))
+            return fail(command.ended, NodeError::not_done, no_room);
         const Duration timeout = std::max(command.deadline, now) - now;
         if (waiting.empty()) {
             longest_timeout_ = timeout;
@@ -69,6 +71,13 @@ class FlowControl {
             admission_.on_backlog(now, window.idle_latency());
     }
 
+    /// So many replicas may fill that room with their batches.
+    void set_disk_room(const CommandRoom& room, std::size_t replicas) {
+        if (std::exchange(disk_room_, room) == room) return;
+        disk_share_ = room.usual / std::max<std::size_t>(replicas, 1);
+        waiting.refuse_beyond(room, no_room);
+    }
+
     /// Nothing is refused at once until a new backlog has shown its speed.
     void forget_backlog() { admission_.reset(); }
     /// An election or a long save has delayed the batches in flight. Their latency says nothing.
@@ -78,6 +87,7 @@ class FlowControl {
     /// committed, the pace does not slow down, so the work in flight needs a bound of its own.
     bool has_room() const {
         if (in_flight_cost_ >= tuning_.in_flight_bytes_max) return false;
+        if (in_flight_cost_ > disk_share_) return false;
         if (in_flight_cost_ == 0 || !tuning_.controls_overload) return true;
         return window.room() > std::min(waiting.bytes(), window.size() / 8) &&
                in_flight_commands_ <= pace.commands_within(longest_timeout_ / 2);
@@ -128,6 +138,8 @@ class FlowControl {
     }
 
  private:
+    static constexpr const char* no_room = "not done: the disk has no room for the command";
+
     bool is_overloaded(Time now) const {
         return refused_at_ && now - *refused_at_ < longest_timeout_;
     }
@@ -173,6 +185,8 @@ class FlowControl {
     std::size_t waiting_bytes_max_;
     Tuning tuning_;
     std::size_t in_flight_commands_ = 0, in_flight_cost_ = 0;
+    CommandRoom disk_room_;
+    std::uint64_t disk_share_ = unlimited_room;
     Admission admission_;
     std::uint64_t refusals_ = 0;
     std::optional<Time> refused_at_;

@@ -111,7 +111,7 @@ class Inbox {
             spare_buffer_ = std::move(call.bytes);
         }
         waiting_.commands.push_back({call.deadline, std::move(call.ended), size,
-                                     std::move(own_bytes), call.has_conditions});
+                                     std::move(own_bytes), call.has_conditions, call.frees_room});
     }
 
     std::size_t bytes_max_;

@@ -26,6 +26,11 @@ class ProposalQueue {
         return true;
     }
 
+    bool has_waiting() const {
+        return std::any_of(waiting_.begin(), waiting_.end(),
+                           [](const auto& entry) { return !entry.second.empty(); });
+    }
+
     /// A slow commit needs no second copy in the log.
     std::vector<Proposal> take() {
         std::vector<Proposal> all;

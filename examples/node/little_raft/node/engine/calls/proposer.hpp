@@ -90,7 +90,12 @@ class Proposer {
         flow_.add(std::move(command), small_command, now);
     }
     void add(Call call) {
-        add({call.deadline, std::move(call.ended), call.bytes.size(), {}, call.has_conditions},
+        add({call.deadline,
+             std::move(call.ended),
+             call.bytes.size(),
+             {},
+             call.has_conditions,
+             call.frees_room},
             call.bytes);
     }
 
@@ -124,6 +129,9 @@ class Proposer {
     void on_held_by_save(Time now) {
         flow_.forget_backlog();
         flow_.on_interruption(now);
+    }
+    void set_disk_room(const CommandRoom& room, std::size_t replicas) {
+        flow_.set_disk_room(room, replicas);
     }
     /// See ApplyLags.
     void set_lags(Duration own, LagReport of_majority) {

@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "../../api/request.hpp"
+#include "../../util/room.hpp"
 #include "../state/proposal.hpp"
 
 namespace little_raft::node::detail {
@@ -16,6 +17,7 @@ struct PendingCommand {
     std::size_t size;
     std::unique_ptr<std::string> own_bytes = {};  ///< Null: they are in a shared buffer.
     bool has_conditions = false;                  ///< See BatchItem.
+    bool frees_room = false;
 
     /// About what it takes in memory.
     std::size_t cost() const { return sizeof(Call) + size; }
@@ -156,10 +158,18 @@ class WaitingCommands {
         });
     }
 
-    /// These two end commands as not done: those whose deadline is `now` or earlier,
+    /// These three end commands as not done: those whose deadline is `now` or earlier,
     void expire(Time now, const std::string& why) {
         end_if([now](const CommandGroup& group) { return group.first_deadline <= now; },
                [now](const PendingCommand& command) { return command.deadline <= now; }, why);
+    }
+    /// ... those that are too large,
+    void refuse_beyond(const CommandRoom& room, const std::string& why) {
+        end_if([&](const CommandGroup& group) { return !room.takes(group.cost, false); },
+               [&](const PendingCommand& command) {
+                   return !room.takes(command.size, command.frees_room);
+               },
+               why);
     }
     /// ... and those with conditions.
     void refuse_conditions(const std::string& why) {

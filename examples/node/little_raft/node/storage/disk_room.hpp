@@ -1,0 +1,121 @@
+// The room on a replica's disk: how much is free, and who may use it.
+//
+// As the room shrinks, the spare files go first. Then a snapshot replaces the log, then commands
+// are refused, and at last the log waits. All thresholds follow from what the replica has to write.
+#ifndef LITTLE_RAFT_NODE_DISK_ROOM_HPP
+#define LITTLE_RAFT_NODE_DISK_ROOM_HPP
+
+#include <atomic>
+
+#include "../util/room.hpp"
+#include "spare_segments.hpp"
+
+namespace little_raft::node::detail {
+
+/// Call it before `more` bytes are added to a file of this size. It may remove the spare files in
+/// the replica's directory. Throws DiskError.
+template <class Disk>
+void require_room(const std::string& path, std::uint64_t size, std::uint64_t more,
+                  const std::string& replica_directory) {
+    const std::uint64_t needed = more + RoomNeeds(Disk::tuning()).beside_file(size);
+    auto fits = [&] {
+        return Disk::free_bytes(directory_of<Disk>(path)).value_or(needed) >= needed;
+    };
+    if (fits()) return;
+    remove_spare_files<Disk>(replica_directory);
+    if (!fits()) throw DiskError::of_code("cannot write " + path, ENOSPC);
+}
+
+template <class Disk>
+class DiskRoom {
+ public:
+    explicit DiskRoom(std::string directory) : directory_(std::move(directory)) {}
+
+    // ----- On the loop ---------------------------------------------------------------------------
+
+    void expect(SnapshotRoom snapshot) {
+        wanted_for_snapshot_.store(snapshot.wanted, std::memory_order_relaxed);
+        claimed_.store(snapshot.claimed, std::memory_order_relaxed);
+    }
+
+    RoomLevel level() const {
+        const RoomLevel measured = level_;
+        return std::max(measured, level_of_wait_.load());
+    }
+    /// What the log can still take. See RoomNeeds::rounded.
+    std::uint64_t usable() const {
+        return level_of_wait_ == RoomLevel::full ? 0 : needs_.rounded(free_);
+    }
+    bool holds_up_log() const { return level_of_wait_ != RoomLevel::plenty; }
+    RoomReport report() const {
+        const std::uint64_t free = free_;
+        return {free == unlimited_room ? std::nullopt : std::optional(free), wanted(),
+                level() == RoomLevel::full, holds_up_log()};
+    }
+    bool is_outdated(Time now) const {
+        const std::chrono::milliseconds lasts{level() < RoomLevel::little ? 1000 : 100};
+        return now >= measured_at_.load() + lasts;
+    }
+
+    // ----- In the storage's thread ---------------------------------------------------------------
+
+    /// `free_up(level, may_write)` returns whether it has removed files. With `may_write`, there is
+    /// room for a small batch.
+    void measure(const auto& free_up) {
+        std::uint64_t free = read();
+        while (free_up(level_of(free), free >= needs_.for_records)) free = read();
+        free_ = free;
+        level_ = level_of(free);
+        measured_at_ = Disk::now();
+    }
+
+    /// By the last measurement. After false, the log counts as waiting until the next call.
+    bool admits(std::uint64_t bytes, bool has_commands) {
+        const std::uint64_t needed = bytes + (has_commands ? needs_.floor : needs_.for_records);
+        RoomLevel level = RoomLevel::plenty;
+        if (free_ < needed)
+            level = RoomLevel::full;
+        else if (has_commands && would_crowd_out_snapshot(free_ - needed))
+            level = RoomLevel::tight;
+        level_of_wait_ = level;
+        return level == RoomLevel::plenty;
+    }
+
+ private:
+    std::uint64_t read() const { return Disk::free_bytes(directory_).value_or(unlimited_room); }
+    std::uint64_t wanted() const { return wanted_for_snapshot_ + 2 * needs_.reserve; }
+
+    RoomLevel level_of(std::uint64_t free) const {
+        if (needs_.for_commands(needs_.rounded(free)).usual == 0) return RoomLevel::full;
+        if (free < wanted()) return RoomLevel::little;
+        return free < wanted() + needs_.for_spares ? RoomLevel::modest : RoomLevel::plenty;
+    }
+
+    /// Liveness: a log that outruns the snapshot would fill the disk for good. A snapshot that
+    /// cannot fit anyway holds up nothing.
+    bool would_crowd_out_snapshot(std::uint64_t left) const {
+        const std::uint64_t size = claimed_;
+        if (left >= size + needs_.beside_file(size)) return false;
+        const std::uint64_t rest = size - std::min(size, size_of_draft());
+        return free_ >= rest && left < rest + needs_.beside_file(size);
+    }
+
+    std::uint64_t size_of_draft() const {
+        try {
+            return Disk::size_of(directory_ + "/snapshot.new");
+        } catch (const std::runtime_error&) {
+            return 0;  // There is none.
+        }
+    }
+
+    std::string directory_;
+    const RoomNeeds needs_{Disk::tuning()};
+    std::atomic<std::uint64_t> wanted_for_snapshot_ = 0, claimed_ = 0;
+    std::atomic<std::uint64_t> free_ = unlimited_room;
+    std::atomic<RoomLevel> level_ = RoomLevel::plenty, level_of_wait_ = RoomLevel::plenty;
+    std::atomic<Time> measured_at_ = Time{};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_DISK_ROOM_HPP

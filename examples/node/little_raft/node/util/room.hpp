@@ -1,0 +1,80 @@
+// The terms in which all layers speak of the disk's room. See storage/disk_room.hpp.
+#ifndef LITTLE_RAFT_NODE_ROOM_HPP
+#define LITTLE_RAFT_NODE_ROOM_HPP
+
+#include <algorithm>
+#include <optional>
+
+#include "limits.hpp"
+
+namespace little_raft::node::detail {
+
+/// Also the room of a file system that does not tell.
+inline constexpr std::uint64_t unlimited_room = UINT64_MAX;
+
+/// Each level includes the measures of the levels before it.
+enum class RoomLevel {
+    plenty,
+    modest,  ///< There are no spare files.
+    little,  ///< Segments are small, and go when a snapshot covers them. Snapshots come early.
+    tight,   ///< The log waits until a snapshot has been saved.
+    full,    ///< Commands are refused.
+};
+
+/// What the next snapshot means for the disk, in bytes.
+struct SnapshotRoom {
+    std::uint64_t wanted = 0;   ///< With less, the snapshot should begin.
+    std::uint64_t claimed = 0;  ///< The log must leave so much.
+};
+
+/// A command must be smaller than this, in bytes.
+struct CommandRoom {
+    std::uint64_t usual = unlimited_room;
+    std::uint64_t freeing = unlimited_room;  ///< For a command that frees room.
+
+    bool takes(std::uint64_t bytes, bool frees_room) const {
+        return bytes < (frees_room ? freeing : usual);
+    }
+    bool operator==(const CommandRoom&) const = default;
+};
+
+struct RoomReport {
+    std::optional<std::uint64_t> free = {};
+    std::uint64_t wanted = 0;  ///< With less, the room is little.
+    bool is_full = false, holds_up_log = false;
+};
+
+/// In bytes.
+struct RoomNeeds {
+    explicit RoomNeeds(const Tuning& tuning)
+        : segment(tuning.segment_bytes),
+          for_records(16 * tuning.log_block_bytes),
+          floor(std::max(segment / 8, 2 * for_records)),
+          reserve(8 * floor),
+          for_spares(tuning.spare_segments_max * segment) {}
+
+    std::uint64_t segment;
+    /// For a vote, or for the batch and the index that free segments.
+    std::uint64_t for_records;
+    /// The log writes no commands into this rest.
+    std::uint64_t floor;
+    /// For commands in flight, elections, timers, and commands that free room.
+    std::uint64_t reserve;
+    std::uint64_t for_spares;
+
+    /// What a growing file leaves free. The longer it takes to write, the more the log needs.
+    std::uint64_t beside_file(std::uint64_t size) const { return std::min(size, 2 * segment); }
+
+    /// Free bytes as replicas tell them to each other. The result seldom changes.
+    std::uint64_t rounded(std::uint64_t free) const {
+        return free >= 16 * reserve ? unlimited_room : free - free % (floor / 4);
+    }
+    CommandRoom for_commands(std::uint64_t free) const {
+        if (free == unlimited_room) return {};
+        return {free - std::min(free, reserve), free - std::min(free, 2 * floor)};
+    }
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ROOM_HPP

@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""Replicas with default options on small volumes."""
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+
+from cluster import Replica, admin, status_of
+from harness import TIMEOUT, wait_until
+from processes import main
+
+MIB = 1 << 20
+LARGE_COMMAND = "append padding" + "x" * 100_000
+
+
+@contextlib.contextmanager
+def volumes(ids, size):
+    with contextlib.ExitStack() as stack:
+        for i in ids:
+            os.mkdir(f"data{i}")
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", f"data{i}"], check=True)
+            stack.callback(subprocess.run, ["umount", "--lazy", f"data{i}"], check=True)
+        yield
+
+
+def start(c, i, ids, *more):
+    c[i] = Replica([f"--id={i}", f"--dir=data{i}", "--timeout=20000", *c.members(ids), *more])
+    c.all.append(c[i])
+    return c[i]
+
+
+def leave_room(i, room):
+    """Another program takes the rest. The replica may free files meanwhile."""
+    with open(f"data{i}/filler", "ab", buffering=0) as filler, contextlib.suppress(OSError):
+        filler.write(bytes(max(0, shutil.disk_usage(f"data{i}").free - room)))
+
+
+def test_volumes_fill_up(c):
+    ids = 1, 2, 3
+    with volumes(ids, 32 * MIB):
+        for i in ids:
+            start(c, i, ids)
+        c[1].insist("append first")
+        for _ in range(400):
+            c[1].insist(LARGE_COMMAND)
+        c[1].says("the disk has little room")
+
+        def are_all_full():
+            for i in ids:
+                leave_room(i, 4 * MIB)
+            return all(status_of(i)["disk"]["full"] for i in ids)
+
+        wait_until(are_all_full, "all disks are full")
+        assert c[2].ask("append never") == "error no: not done: the disk has no room for the command"
+        assert c[2].ask("append-freeing second") == "2"
+        admin("data2", "transfer", 2)
+        assert c[3].insist("length") == "2"
+
+        for i in ids:
+            c[i].kill()
+            leave_room(i, 0)
+            start(c, i, ids).says("the disk is full")
+        for i in ids:
+            os.remove(f"data{i}/filler")
+        assert c[3].insist("append third") == "3"
+        assert c[1].insist("list") == "first second third"
+        c.stop_all()
+
+
+def main_with_own_mounts(tests):
+    if "OWN_MOUNTS" in os.environ:
+        return main(tests)
+    if subprocess.run(["unshare", "-rm", "true"], timeout=TIMEOUT).returncode != 0:
+        return print("left out: there are no namespaces of users, to mount a small disk")
+    os.execvpe("unshare", ["unshare", "-rm", sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+
+
+if __name__ == "__main__":
+    main_with_own_mounts(globals())

@@ -1,0 +1,33 @@
+#!/usr/bin/env python3
+"""The formulas of guide/node_room.md."""
+import pathlib
+import re
+
+from room import LARGE_COMMAND, MIB, main_with_own_mounts, start, volumes
+
+GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_room.md").read_text()
+
+
+def by_formula(row, snapshot, log_limit):
+    formula = re.search(rf"^\| {row}[^|]*\| `(?:(\d) \* S \+ )?(\d) \* L \+ (\d+) MiB`", GUIDE, re.MULTILINE)
+    snapshots, logs, rest = (int(number or 0) for number in formula.groups())
+    return snapshots * snapshot + logs * log_limit + rest * MIB
+
+
+def test_sizing(c):
+    state, log_limit = 10 * MIB, 32 * MIB
+    with volumes([1], by_formula("disk", state, log_limit)):
+        replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
+        for _ in range(100):
+            replica.insist("append " + "x" * (state // 100))
+        for _ in range(6 * log_limit // len(LARGE_COMMAND)):
+            assert replica.ask(LARGE_COMMAND) == "100"
+        status = pathlib.Path(f"/proc/{replica.process.pid}/status").read_text()
+        peak = 1024 * int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+        assert peak <= state + by_formula("memory", state, log_limit), f"{peak / MIB} MiB"
+        assert "little room" not in replica.log
+        replica.stop()
+
+
+if __name__ == "__main__":
+    main_with_own_mounts(globals())

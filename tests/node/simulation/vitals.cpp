@@ -1,0 +1,214 @@
+// Simulated clusters whose disks fill up, and whose clocks are wrong.
+#include <doctest/doctest.h>
+
+#include "little_raft/node/testing/scripted_cluster.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace node::detail::simulation;
+
+/// With segments of this size, a replica refuses commands when so much is left.
+constexpr std::uint64_t reserve = 64 << 10;
+
+struct Trial : ScriptedCluster {
+    explicit Trial(const Setup& setup) : ScriptedCluster(setup, 1) {
+        run_for(10s);
+        while (all.size() < setup.initial_members) all.push_back({all.size() + 1});
+    }
+
+    ReplicaId follower() const { return {leader().value % all.size() + 1}; }
+    bool says(std::string_view words) const { return story().find(words) != std::string::npos; }
+
+    /// Twenty calls a second.
+    Endings offer(Load load, std::uint64_t calls = 20) {
+        load.calls = calls;
+        load.lasts = 50ms * static_cast<int>(calls);
+        begin_load(load);
+        run_for(load.lasts + 3s);
+        return endings();
+    }
+    void check_serves(const Load& load, std::uint64_t calls = 20) {
+        const std::uint64_t answered = offer(load, calls).answered;
+        CHECK_MESSAGE(answered == calls, story());
+    }
+    void check_refuses(const Load& load) {
+        const std::uint64_t refused = offer(load).not_done;
+        CHECK_MESSAGE(refused == 20, story());
+    }
+
+    void leave_room_everywhere(std::optional<std::uint64_t> bytes) {
+        for (const ReplicaId id : all) leave_room(id, bytes);
+        run_for(2s);
+    }
+    void disturb(Step::Kind kind, ReplicaId id) {
+        take({kind, {}, static_cast<std::size_t>(id.value), 1s, 1, 0});
+    }
+
+    std::vector<ReplicaId> all;
+};
+
+Load on(ReplicaId id, Load load = {}) {
+    load.replicas = {static_cast<std::size_t>(id.value)};
+    return load;
+}
+
+Setup with_small_segments(bool copies_on_write = false) {
+    Setup setup = default_setup();
+    setup.tuning.segment_bytes = reserve;
+    setup.copies_on_write = copies_on_write;
+    return setup;
+}
+
+Setup with_time(std::size_t members = 3) {
+    Setup setup = default_setup();
+    setup.initial_members = members;
+    setup.uses_time = true;
+    return setup;
+}
+
+}  // namespace
+
+TEST_CASE("snapshots_keep_a_small_disk_from_filling") {
+    for (const Keeping keeping : {Keeping::bytes, Keeping::streams_off_loop, Keeping::database})
+        for (const bool copies_on_write : {false, true}) {
+            Setup setup = with_small_segments(copies_on_write);
+            setup.keeping = keeping;
+            setup.uses_time = keeping == Keeping::database;
+            setup.disk_bytes = 6 * reserve;
+            Trial cluster(setup);
+            cluster.check_serves({.command_bytes = 5'000}, 300);
+            CHECK(!cluster.says("has stopped"));
+        }
+}
+
+TEST_CASE("nearly_full_disks_refuse_only_commands") {
+    Setup setup = with_small_segments();
+    setup.uses_time = true;
+    Trial cluster(setup);
+    cluster.check_serves({.timer = 10s}, 1);
+    cluster.leave_room_everywhere(reserve / 2);
+    CHECK(cluster.says("the disk is full"));
+    CHECK(cluster.status(cluster.leader()).lacks_room);
+    cluster.check_refuses({});
+    REQUIRE(cluster.has_timer(cluster.leader()));
+    cluster.check_serves({.kind = Load::reads});
+    cluster.check_serves({.frees_room = true});
+    CHECK(!cluster.has_timer(cluster.leader()));
+
+    const ReplicaId successor = cluster.follower();
+    cluster.transfer(successor);
+    cluster.run_for(3s);
+    CHECK(cluster.leader() == successor);
+    cluster.disturb(Step::power_loss_of_all, successor);
+    cluster.run_for(5s);
+    cluster.check_serves({.kind = Load::reads});
+
+    cluster.leave_room_everywhere({});
+    cluster.check_serves({});
+    CHECK(cluster.says("there is room again"));
+    CHECK(!cluster.says("has stopped"));
+}
+
+TEST_CASE("a_command_that_does_not_fit_is_refused") {
+    Trial cluster(with_small_segments());
+    cluster.leave_room_everywhere(4 * reserve);
+    cluster.check_refuses({.command_bytes = 5 * reserve, .frees_room = true});
+    cluster.check_serves({});
+}
+
+TEST_CASE("one_full_disk_stops_no_other_replica") {
+    for (const bool is_leader : {false, true})
+        for (const std::uint64_t room : {std::uint64_t{0}, reserve / 2}) {
+            Trial cluster(with_small_segments(/*copies_on_write=*/true));
+            const ReplicaId full = is_leader ? cluster.leader() : cluster.follower();
+            const ReplicaId other = is_leader ? cluster.follower() : cluster.leader();
+            cluster.leave_room(full, room);
+            cluster.run_for(5s);
+            cluster.check_serves(on(other, {.command_bytes = 5'000}), 100);
+            CHECK(cluster.leader() != full);
+            cluster.check_refuses(on(full));
+            cluster.leave_room(full, {});
+            cluster.run_for(5s);
+            cluster.check_serves(on(full));
+            CHECK(!cluster.says("has stopped"));
+        }
+}
+
+TEST_CASE("commands_are_refused_unless_a_majority_has_room") {
+    Trial cluster(with_small_segments());
+    const ReplicaId leader = cluster.leader(), full = cluster.follower();
+    cluster.leave_room(full, 0);
+    const ReplicaId third{full.value % 3 + 1};
+    cluster.take({Step::kill, {}, static_cast<std::size_t>(third.value), 10s, 1, 0});
+    cluster.run_for(2s);
+    cluster.check_refuses(on(leader));
+    CHECK(cluster.says("the disks of other replicas are full"));
+    cluster.run_for(10s);
+    cluster.check_serves(on(leader));
+}
+
+TEST_CASE("replicas_start_on_full_disks") {
+    for (const bool copies_on_write : {false, true}) {
+        Trial cluster(with_small_segments(copies_on_write));
+        cluster.check_serves({});
+        cluster.disturb(Step::power_loss_of_all, cluster.leader());
+        cluster.leave_room_everywhere(0);
+        cluster.run_for(5s);
+        for (const ReplicaId id : cluster.all) CHECK(cluster.status(id).lacks_room);
+        cluster.leave_room_everywhere({});
+        cluster.run_for(5s);
+        cluster.check_serves({});
+        CHECK_MESSAGE(!cluster.says("No space left"), cluster.story());
+    }
+}
+
+TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
+    for (const Duration step : {Duration(2min), Duration(-2min)}) {
+        Setup setup = with_time();
+        setup.priorities = {1};
+        Trial cluster(setup);
+        const ReplicaId preferred{1};
+        REQUIRE(cluster.leader() == preferred);
+        cluster.check_serves({.timer = 60s}, 1);
+        cluster.step_wall_clock(preferred, step);
+        cluster.check_serves({});
+        CHECK(cluster.says("120.0 s"));
+        CHECK(cluster.status(preferred).clock_difference > 119s);
+        cluster.run_for(45s);
+        CHECK(cluster.has_timer(preferred));
+        cluster.run_for(10s);
+        CHECK(!cluster.has_timer(preferred));
+        CHECK(!cluster.run_until([&] { return cluster.leader() == preferred; }, 150s));
+        cluster.step_wall_clock(preferred, -step);
+        CHECK(cluster.run_until([&] { return cluster.leader() == preferred; }, 15s));
+    }
+}
+
+TEST_CASE("a_leader_stays_unless_a_majority_agrees_against_its_clock") {
+    auto check_stays = [](const Setup& setup, const std::vector<Duration>& steps, bool warns) {
+        Trial cluster(setup);
+        const ReplicaId leader = cluster.leader();
+        const Term term = cluster.status(leader).raft.term;
+        for (std::size_t i = 0; i < steps.size(); ++i)
+            cluster.step_wall_clock({(leader.value - 1 + i) % cluster.all.size() + 1}, steps[i]);
+        cluster.check_serves({});
+        CHECK_MESSAGE(cluster.status(leader).raft.term == term, cluster.story());
+        CHECK(cluster.says("the clock of replica") == warns);
+    };
+    check_stays(with_time(), {1h, 1h, 1h}, false);
+    check_stays(with_time(), {0s, 1h}, true);
+    check_stays(with_time(), {1h, 2h}, true);
+    check_stays(with_time(2), {1h}, true);
+    check_stays(default_setup(), {1h}, true);
+}
+
+TEST_CASE("a_leader_gives_way_when_the_other_clocks_are_corrected") {
+    Trial cluster(with_time());
+    const ReplicaId leader = cluster.leader();
+    for (const ReplicaId id : cluster.all)
+        if (id != leader) cluster.step_wall_clock(id, -1h);
+    cluster.run_for(2s);
+    CHECK(cluster.leader() != leader);
+    cluster.check_serves({});
+}

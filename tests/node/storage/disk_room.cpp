@@ -1,0 +1,68 @@
+// Who may use the last room of a disk. simulation/vitals.cpp has whole clusters.
+#include "tests/node/fixtures/stored_files.hpp"
+
+using namespace storage_tests;
+
+TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
+    SimulatedProcess process;
+    process.make_directory("/data");
+    DiskRoom<SimulatedDisk> room("/data");
+    constexpr std::uint64_t mib = 1 << 20;
+    room.expect({.claimed = 100 * mib});
+    auto admits = [&](std::uint64_t free, bool has_commands = true) {
+        process.volume.faults.capacity = process.volume.bytes_used() + free;
+        room.measure([](RoomLevel, bool) { return false; });
+        return room.admits(10 * mib, has_commands);
+    };
+    CHECK(admits(200 * mib));
+    CHECK(!admits(105 * mib));
+    CHECK(room.level() == RoomLevel::tight);
+    CHECK(admits(105 * mib, /*has_commands=*/false));
+    CHECK(admits(99 * mib));
+    put_file(process.volume, "/data/snapshot.new", std::string(2 * mib, 'x'));
+    CHECK(!admits(99 * mib));
+    CHECK(!admits(10 * mib));
+    CHECK(room.level() == RoomLevel::full);
+    CHECK(room.usable() == 0);
+}
+
+TEST_CASE("backup_takes_the_room_of_spare_files") {
+    SimulatedProcess process;
+    for (const char* directory : {"/data", "/backups"}) process.make_directory(directory);
+    put_file(process.volume, "/data/spare.1", std::string(1000, 'x'));
+    process.volume.faults.capacity = process.volume.bytes_used();
+    Stored::Draft backup("/backups/file", {});
+    backup.set_replica_directory("/data");
+    backup.write(0, std::string(500, 'y'));
+    backup.finish();
+    CHECK(names_in_data(process.volume).empty());
+}
+
+TEST_CASE("log_stores_changes_as_if_a_compaction_followed_its_dropped_segments") {
+    using Log = Wal<Proposal, Membership, SimulatedDisk>;
+    // The log has four entries of term 1. Then it gets entries of `term` from `first` to `last`.
+    auto stored_after = [](LogPosition snapshot, Term term, Index first, Index last) {
+        SimulatedProcess process;
+        process.make_directory("/data");
+        std::optional<Log> log(std::in_place, "/data", Logger{}, 1);
+        for (std::uint64_t index = 1; index <= 4; ++index)
+            log->write({{{Term{1}, ReplicaId{1}}}, {}, Index{index}, {entry_with(1, "x")}});
+        REQUIRE(log->drop_covered(snapshot));
+        CHECK(!process.volume.find("/data/raft.1"));
+        CHECK(!log->drop_covered(snapshot));
+        const Stored::Entries entries(last + 1 - first, entry_with(term.value, "x"));
+        log->write({{{term, ReplicaId{term.value}}}, {}, first, entries});
+        const auto stored = log.emplace("/data", Logger{}, 1).load();
+        CHECK(stored.last_included == snapshot);
+        return fmt::format("term {}, vote {}, {} entries", stored.term.value,
+                           stored.voted_for.value_or(ReplicaId{}).value, stored.entries.size());
+    };
+    CHECK(stored_after({{1}, {2}}, {1}, {5}, {5}) == "term 1, vote 1, 3 entries");
+    // The snapshot is ahead of the log.
+    CHECK(stored_after({{1}, {6}}, {1}, {5}, {5}) == "term 1, vote 1, 0 entries");
+    CHECK(stored_after({{1}, {6}}, {1}, {5}, {8}) == "term 1, vote 1, 2 entries");
+    CHECK(stored_after({{2}, {3}}, {2}, {3}, {4}) == "term 2, vote 2, 1 entries");
+    // The new entries are of another history.
+    CHECK(stored_after({{2}, {3}}, {1}, {5}, {6}) == "term 2, vote 0, 0 entries");
+    CHECK(stored_after({{1}, {3}}, {2}, {2}, {5}) == "term 2, vote 2, 0 entries");
+}
