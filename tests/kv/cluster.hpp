@@ -14,6 +14,7 @@ namespace kv_tests {
 inline bool was_refused(const Reply& reply) {
     return reply.state == Reply::not_sent || reply.starts_with("-MOVED ") ||
            reply.starts_with("-CLUSTERDOWN ") || reply.starts_with("-TRYAGAIN ") ||
+           reply.starts_with("-NOSPACE ") ||
            reply.starts_with("-ERR the leader cannot take this now");
 }
 

@@ -1,6 +1,7 @@
 // How a simulated cluster copes with a chosen load. node_load prints the figures of other loads.
 #include <doctest/doctest.h>
 
+#include "little_raft/node/testing/scripted_cluster.hpp"
 #include "load_shapes.hpp"
 #include "schedule_runs.hpp"
 
@@ -117,6 +118,17 @@ TEST_CASE("an_impatient_call_does_not_slow_a_burst") {
     impatient.timeout = 100ms;
     burst.replicas = impatient.replicas = {leader};
     CHECK(run({{burst, impatient}}).loads[0].answered == burst.calls);
+}
+
+TEST_CASE("a_call_without_time_is_no_overload") {
+    ScriptedCluster cluster(default_setup(), 1);
+    cluster.run_for(5s);
+    cluster.begin_load({.calls = 1});
+    cluster.run_for(1s);
+    cluster.begin_load({.calls = 1, .timeout = 0s});
+    cluster.run_for(1s);
+    CHECK(cluster.endings().not_done == 1);
+    CHECK(cluster.status({1}).overload_refusals == 0);
 }
 
 TEST_CASE("a_distant_replica_takes_a_burst_of_cheap_commands") {

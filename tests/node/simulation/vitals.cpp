@@ -105,7 +105,7 @@ TEST_CASE("nearly_full_disks_refuse_only_commands") {
     cluster.check_serves({.kind = Load::reads});
 
     cluster.leave_room_everywhere({});
-    cluster.check_serves({});
+    cluster.check_serves({}, 100);
     CHECK(cluster.says("there is room again"));
     CHECK(!cluster.says("has stopped"));
 }
@@ -133,6 +133,16 @@ TEST_CASE("one_full_disk_stops_no_other_replica") {
             cluster.check_serves(on(full));
             CHECK(!cluster.says("has stopped"));
         }
+}
+
+TEST_CASE("a_follower_recovers_with_less_room_than_the_entries_that_have_waited") {
+    Trial cluster(with_small_segments());
+    const ReplicaId full = cluster.follower();
+    cluster.leave_room(full, 0);
+    cluster.check_serves(on(cluster.leader(), {.command_bytes = 5'000}), 100);
+    cluster.leave_room(full, 3 * reserve);
+    cluster.run_for(40s);
+    cluster.check_serves(on(full));
 }
 
 TEST_CASE("commands_are_refused_unless_a_majority_has_room") {
@@ -180,6 +190,9 @@ TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
         cluster.run_for(10s);
         CHECK(!cluster.has_timer(preferred));
         CHECK(!cluster.run_until([&] { return cluster.leader() == preferred; }, 150s));
+        const ReplicaId witness{5 - cluster.leader().value};
+        cluster.take({Step::stop, {}, static_cast<std::size_t>(witness.value), 30s, 1, 0});
+        CHECK(!cluster.run_until([&] { return cluster.leader() == preferred; }, 40s));
         cluster.step_wall_clock(preferred, -step);
         CHECK(cluster.run_until([&] { return cluster.leader() == preferred; }, 15s));
     }

@@ -8,13 +8,14 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     process.make_directory("/data");
     DiskRoom<SimulatedDisk> room("/data");
     constexpr std::uint64_t mib = 1 << 20;
-    room.expect({.claimed = 100 * mib});
+    room.expect({.last = 100 * mib, .growth = 50 * mib, .is_claimed = true});
     auto admits = [&](std::uint64_t free, bool has_commands = true) {
         process.volume.faults.capacity = process.volume.bytes_used() + free;
         room.measure([](RoomLevel, bool) { return false; });
         return room.admits(10 * mib, has_commands);
     };
     CHECK(admits(200 * mib));
+    CHECK(!admits(155 * mib));
     CHECK(!admits(105 * mib));
     CHECK(room.level() == RoomLevel::tight);
     CHECK(admits(105 * mib, /*has_commands=*/false));
@@ -24,6 +25,31 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(!admits(10 * mib));
     CHECK(room.level() == RoomLevel::full);
     CHECK(room.usable() == 0);
+}
+
+TEST_CASE("log_is_not_written_beside_a_direct_append") {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+        SimulatedProcess process(seed);
+        process.volume.appends = Volume::Appends::direct_on_loop;
+        StorageOptions options{"/data", {1}, "test", {}, {}, 32 * log_block};
+        options.cluster_version_of_log_blocks = first_cluster_version;
+        std::optional<Stored> storage(std::in_place, options, [] {});
+        storage->enable_direct_appends();
+        storage->manage_room();
+        for (std::uint64_t index = 1; index <= 40; ++index) {
+            storage->append({index}, {entry_with(1, "x")});
+            storage->sync_and_wait();
+        }
+        storage->write_snapshot(snapshot_at(35));
+        storage->append({41}, {entry_with(1, "last")});
+        storage->sync();
+        process.volume.faults.capacity = process.volume.bytes_used() + (1 << 20) * 10;
+        storage->save_session(7);
+        process.run_for(1s);
+        storage->sync_and_wait();
+        const auto stored = storage.emplace(options, [] {}).load();
+        CHECK(stored.last_included.index + stored.entries.size() == Index{41});
+    }
 }
 
 TEST_CASE("backup_takes_the_room_of_spare_files") {

@@ -117,7 +117,7 @@ TEST_CASE("snapshot_draft_uses_no_existing_file_where_others_may_write") {
 
 TEST_CASE("snapshot_draft_leaves_room_for_the_log") {
     Store store;
-    simulation::Process::current->tuning.segment_bytes = 10;
+    simulation::Process::current->tuning.segment_bytes = 80;
     const auto draft = store.snapshots.begin_own({});
     const auto fits = [&](std::uint64_t offset, std::size_t size, std::uint64_t free_bytes) {
         store.process.volume.faults.capacity = store.process.volume.bytes_used() + free_bytes;

@@ -144,7 +144,7 @@ TEST_CASE("log_starts_on_a_disk_that_spare_files_have_filled") {
 TEST_CASE("log_keeps_no_spare_files_on_a_nearly_full_disk") {
     Site site(Volume::Appends::direct_on_loop, 1);
     site.compacts = false;
-    site.free_bytes = 9 * log_block;
+    site.free_bytes = 20 << 20;
     REQUIRE(site.run());
     REQUIRE(site.names_seen.contains("raft.6.packed"));
     for (const std::string& name : site.names_seen)

@@ -63,3 +63,13 @@ TEST_CASE("lag_of_the_fastest_majority_of_voters_counts") {
     CHECK(lags.of_majority(replica.now + 1s).lag == 2s);
     CHECK(lags.of_majority(replica.now + 1001ms).lag == 0s);  // The first report is old.
 }
+
+TEST_CASE("speed_of_the_majority_outlasts_its_lag") {
+    Lagging replica;
+    replica.commit(0);
+    for (const std::uint64_t id : {2U, 3U}) replica.lags.on({id}, {0s, 15ms}, replica.now);
+    CHECK(replica.lags.of_majority(replica.now + 1s).cost == 15ms);
+    replica.lags.advance(replica.now, replica.worked, 5us);
+    CHECK(replica.lags.of_majority(replica.now + 1s).cost <= 15us);
+    CHECK(replica.lags.of_majority(replica.now + 1min).cost <= 5us);
+}

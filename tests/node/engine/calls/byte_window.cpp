@@ -51,15 +51,6 @@ TEST_CASE("window_of_a_distant_replica_grows_in_few_round_trips") {
     CHECK(link.window.size() > 400'000);
 }
 
-TEST_CASE("window_does_not_take_a_large_sync_for_a_long_way") {
-    Link link;
-    const ByteWindow::Mark first = link.window.on_proposed(2'000, false, link.now);
-    link.window.on_proposed(400'000, false, link.now);
-    link.window.on_settled(first);
-    link.window.measure(first, link.now + 400ms, link.timeout, {}, {});
-    CHECK(link.window.idle_latency() < 2ms);
-}
-
 TEST_CASE("window_keeps_an_earlier_load_until_commands_are_refused") {
     Link link;
     for (int count = 0; count < 100; ++count) {

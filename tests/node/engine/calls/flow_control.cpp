@@ -138,12 +138,16 @@ TEST_CASE("flow_proposes_no_command_whose_answer_would_come_too_late") {
     CHECK(!is_refused(101ms));  // The margin has ended.
 }
 
-TEST_CASE("flow_takes_a_passed_deadline_for_a_timeout") {
-    Flow flow;
-    const Ending& late = flow.add(0s);
-    CHECK(flow.propose() == 0);
-    CHECK(late.is("not_done", "the time is over"));
-    CHECK(flow.control.refusals() == 0);
+TEST_CASE("flow_does_not_take_a_shared_sync_for_the_idle_latency") {
+    for (const bool is_level : {false, true}) {
+        Flow flow;
+        flow.round_trips(1, 10ms);
+        flow.add();
+        flow.propose();
+        flow.control.settle(flow.in_flight.at(0));
+        flow.control.advance(flow.now + 400ms, {}, {}, is_level);
+        CHECK(flow.control.window.idle_latency() == (is_level ? 400ms : 10ms));
+    }
 }
 
 TEST_CASE("flow_refuses_nothing_for_a_stall_that_is_over") {

@@ -41,7 +41,7 @@ class ClockCheck {
 
     /// True: that replica is to be asked for its time now.
     bool maybe_ask(ReplicaId id, Time now, Duration interval) {
-        Peer& peer = peers_.try_emplace(id, Peer{now}).first->second;
+        Peer& peer = peers_.try_emplace(id, Peer{now, now}).first->second;
         if (peer.asked_at && now < *peer.asked_at + (peer.outdated_at ? patience_ : interval))
             return false;
         peer.asked_at = now;
@@ -100,6 +100,12 @@ class ClockCheck {
                           }));
     }
 
+    /// False if one of the two is unknown.
+    bool differ(ReplicaId one, ReplicaId other) const {
+        const std::optional<Clock> first = clock_of(one), second = clock_of(other);
+        return first && second && differ(*first, *second);
+    }
+
     /// By how much that clock is certainly ahead of this replica's clock, or behind it.
     std::optional<Seconds> lead_of(ReplicaId id) const {
         const std::optional<Clock> clock = clock_of(id);
@@ -126,16 +132,18 @@ class ClockCheck {
     };
     struct Peer {
         std::optional<Time> outdated_at;  // Until a later question is answered.
+        Time awaited_since;
         std::optional<Time> asked_at = {};
         std::optional<Clock> clock = {};
         bool has_warned = false;
 
         void outdate(Time now) {
+            if (!outdated_at) awaited_since = now;  // Liveness: a silent replica is awaited once.
             outdated_at = now;
             asked_at.reset();
         }
         bool is_awaited(Time now, Duration patience) const {
-            return outdated_at && now < *outdated_at + patience;
+            return outdated_at && now < awaited_since + patience;
         }
     };
 

@@ -151,7 +151,7 @@ class Driver {
         const bool polls = !rollback_.keeps_replica_out() && bootstrap_.advance(began);
         watch_vitals(began);
         program_.before_poll(began);
-        stalls_.watch_sync(room_.holds_up_log() ? Duration{} : storage_.waited(), log_);
+        stalls_.watch_sync(storage_.waited(), log_, room_.holds_up_log());
         if (stalls_.watch_snapshots(machine_.snapshot_failures(), began, log_)) give_way();
         if (stalls_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
@@ -253,8 +253,10 @@ class Driver {
     }
 
     void watch_vitals(Time at) {
-        SnapshotRoom needed = snapshot_schedule_.room_needed(status(), machine_.snapshot_facts());
-        if (machine_.snapshot_failures().in_a_row() > 0) needed.claimed = 0;
+        const std::uint64_t size = machine_.snapshot_facts().size;
+        SnapshotRoom needed = snapshot_schedule_.room_needed(
+            status(), size - std::min(size, storage_.snapshots().linked_bytes()));
+        needed.is_claimed &= machine_.snapshot_failures().in_a_row() == 0;
         room_.expect(needed);
         storage_.maybe_measure_room(at);
         snapshot_schedule_.set_room(room_.level(), RoomNeeds(Env::Disk::tuning()).floor);

@@ -44,13 +44,12 @@ class SnapshotFailures {
 class StallWatch {
  public:
     /// The Replica gives up its leadership by itself, but an operator has to know why.
-    void watch_sync(Duration waited, const Logger& log) {
+    void watch_sync(Duration waited, const Logger& log, bool lacks_room = false) {
         if (waited < first_warning) warn_after_ = first_warning;
         if (waited < warn_after_) return;
-        log.warn(
-            "a sync has not ended after {} s: does the disk hang, or are there no file "
-            "descriptors?",
-            waited / std::chrono::seconds(1));
+        log.warn("a sync has not ended after {} s: {}", waited / std::chrono::seconds(1),
+                 lacks_room ? "the log waits for room on the disk"
+                            : "does the disk hang, or are there no file descriptors?");
         warn_after_ = waited + std::chrono::minutes(1);
     }
 
@@ -84,36 +83,33 @@ class StallWatch {
     Time hands_over_from_ = {};
 };
 
-/// Warns of a disk that fills up. Snapshots may free room again and again, so a warning is repeated
-/// only after a minute.
+/// Warns of a disk that fills up. Snapshots may free room again and again, so not each change is
+/// logged.
 class RoomLog {
  public:
     /// `refuses`: this replica refuses commands, maybe because of other replicas' disks.
     void watch(const RoomReport& room, bool refuses, Time now, const Logger& log) {
         const double free = static_cast<double>(room.free.value_or(0)) / 1e6;
-        if (room.free && *room.free < room.wanted && check_due(little_at_, now))
+        if (room.free && *room.free < room.wanted && now >= next_warning_) {
+            next_warning_ = now + std::chrono::minutes(1);
             log.warn("the disk has little room: {:.1f} MB are free, and {:.1f} MB are wanted", free,
                      static_cast<double>(room.wanted) / 1e6);
-        if (refuses && check_due(refusal_at_, now)) {
-            has_warned_ = true;
+        }
+        if (refuses && !std::exchange(refused_at_, now)) {
             if (room.is_full)
                 log.warn("the disk is full, so commands are refused: {:.1f} MB are free", free);
             else
                 log.warn("the disks of other replicas are full, so commands are refused");
         }
-        if (!refuses && std::exchange(has_warned_, false))
+        if (refused_at_ && now > *refused_at_ + std::chrono::seconds(5)) {
+            refused_at_.reset();
             log.info("there is room again, so commands are accepted");
+        }
     }
 
  private:
-    static bool check_due(Time& due, Time now) {
-        if (now < due) return false;
-        due = now + std::chrono::minutes(1);
-        return true;
-    }
-
-    Time little_at_ = {}, refusal_at_ = {};
-    bool has_warned_ = false;
+    Time next_warning_ = {};
+    std::optional<Time> refused_at_;
 };
 
 }  // namespace little_raft::node::detail

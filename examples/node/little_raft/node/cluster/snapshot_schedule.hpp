@@ -62,14 +62,12 @@ class SnapshotSchedule {
     /// A snapshot is due as soon as that entry is applied, and waits for no turn.
     void demand(Index index, const char* why) { demands_.emplace(index, why); }
 
-    /// The state may have grown by the log since the last snapshot. The log may grow by as much
-    /// again during the save.
-    SnapshotRoom room_needed(const Status& status, const SnapshotFacts& facts) const {
+    /// `last` is the room that the last snapshot has taken.
+    SnapshotRoom room_needed(const Status& status, std::uint64_t last) const {
         if (!is_on()) return {};
-        const std::uint64_t growth =
-            status.log_bytes_since_snapshot * 100 / little_raft::detail::staggered_percent(status);
-        const bool has_news = status.last_applied > status.snapshot.index;
-        return {cost_of_saving(facts) + 2 * growth, has_news ? cost_of_saving(facts) : 0};
+        const std::uint64_t percent = little_raft::detail::staggered_percent(status);
+        return {last, status.log_bytes_since_snapshot * 100 / percent,
+                status.last_applied > status.snapshot.index};
     }
 
     /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due

@@ -62,8 +62,12 @@ class Vitals {
 
     /// Why another replica would be a better leader. Null: none would.
     const char* reason_to_hand_over() const { return reason_to_hand_over_; }
+    /// It is not enough that a clock cannot be proved wrong, because a witness may be down.
     bool is_fit_to_lead(ReplicaId id) const {
-        return !is_full(room_of(id)) && !(uses_time_ && clocks_.is_wrong(id));
+        auto agrees = [&](ReplicaId voter) {
+            return takes_part(voter) && !clocks_.differ(id, voter);
+        };
+        return !is_full(room_of(id)) && (!uses_time_ || transport_.is_majority(agrees));
     }
 
  private:
@@ -85,9 +89,11 @@ class Vitals {
         return clocks_.on_own_time(wall_time_.time_since_epoch(), now_);
     }
 
-    bool takes_notes(ReplicaId id) const {
-        return transport_.is_connected(id) && transport_.takes_vitals(id);
+    bool takes_part(ReplicaId id) const {
+        return id == id_ || (transport_.is_connected(id) && !transport_.has_lost_disk(id) &&
+                             !transport_.is_contradicted(id));
     }
+    bool takes_notes(ReplicaId id) const { return takes_part(id) && transport_.takes_vitals(id); }
 
     void send(ReplicaId to, std::optional<Duration> question, std::optional<Duration> answer) {
         const auto wall =
@@ -138,9 +144,7 @@ class Vitals {
         std::optional<std::uint64_t> most;
         for (const auto& [member, address] : transport_.members()) {
             const std::uint64_t room = room_of(member);
-            auto has_room = [&](ReplicaId id) {
-                return (id == id_ || transport_.is_connected(id)) && room_of(id) >= room;
-            };
+            auto has_room = [&](ReplicaId id) { return takes_part(id) && room_of(id) >= room; };
             if (room > most && transport_.is_majority(has_room)) most = room;
         }
         return most;

@@ -94,6 +94,16 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
     return files;
 }
 
+/// The size of the files that both directories share.
+template <class Disk>
+std::uint64_t count_linked_bytes(const std::vector<CheckpointFile>& files, const std::string& one,
+                                 const std::string& other) {
+    std::uint64_t bytes = 0;
+    for (const CheckpointFile& file : files)
+        if (Disk::is_same_file(one + "/" + file.name, other + "/" + file.name)) bytes += file.size;
+    return bytes;
+}
+
 /// Reads sealed files again, from the disk. A checksum of wrong bytes would make a file unusable.
 template <class Disk>
 void confirm_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files) {
@@ -171,8 +181,9 @@ void unpack_checkpoint(const std::shared_ptr<const OpenSnapshot<Membership, Disk
         copy_checked<Disk>(file, file.name + " of " + snapshot->path(), on_bytes,
                            [&](std::uint64_t at, std::string& block) {
                                reader.read(offset + at, block);
-                               require_room<Disk>(path, offset + at, block.size(),
-                                                  replica_directory);
+                               const std::uint64_t left =
+                                   RoomNeeds(Disk::tuning()).beside_file(offset + at);
+                               require_room<Disk>(path, block.size() + left, replica_directory);
                                copy.write(block);
                                copy.write_back(at, block.size());
                            });

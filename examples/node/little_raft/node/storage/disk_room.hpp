@@ -12,12 +12,11 @@
 
 namespace little_raft::node::detail {
 
-/// Call it before `more` bytes are added to a file of this size. It may remove the spare files in
-/// the replica's directory. Throws DiskError.
+/// Call it before a file grows. It may remove the spare files in the replica's directory. Throws
+/// DiskError.
 template <class Disk>
-void require_room(const std::string& path, std::uint64_t size, std::uint64_t more,
+void require_room(const std::string& path, std::uint64_t needed,
                   const std::string& replica_directory) {
-    const std::uint64_t needed = more + RoomNeeds(Disk::tuning()).beside_file(size);
     auto fits = [&] {
         return Disk::free_bytes(directory_of<Disk>(path)).value_or(needed) >= needed;
     };
@@ -34,8 +33,9 @@ class DiskRoom {
     // ----- On the loop ---------------------------------------------------------------------------
 
     void expect(SnapshotRoom snapshot) {
-        wanted_for_snapshot_.store(snapshot.wanted, std::memory_order_relaxed);
-        claimed_.store(snapshot.claimed, std::memory_order_relaxed);
+        last_snapshot_.store(snapshot.last, std::memory_order_relaxed);
+        growth_.store(snapshot.growth, std::memory_order_relaxed);
+        is_claimed_.store(snapshot.is_claimed, std::memory_order_relaxed);
     }
 
     RoomLevel level() const {
@@ -43,9 +43,7 @@ class DiskRoom {
         return std::max(measured, level_of_wait_.load());
     }
     /// What the log can still take. See RoomNeeds::rounded.
-    std::uint64_t usable() const {
-        return level_of_wait_ == RoomLevel::full ? 0 : needs_.rounded(free_);
-    }
+    std::uint64_t usable() const { return level_of_wait_ == RoomLevel::full ? 0 : usable_.load(); }
     bool holds_up_log() const { return level_of_wait_ != RoomLevel::plenty; }
     RoomReport report() const {
         const std::uint64_t free = free_;
@@ -63,9 +61,14 @@ class DiskRoom {
     /// room for a small batch.
     void measure(const auto& free_up) {
         std::uint64_t free = read();
-        while (free_up(level_of(free), free >= needs_.for_records)) free = read();
+        const RoomLevel of_wait = level_of_wait_;
+        while (free_up(std::max(level_of(free), of_wait), free >= needs_.for_records))
+            free = read();
         free_ = free;
-        level_ = level_of(free);
+        // The room of a snapshot that is being saved comes back, whether or not the snapshot fits.
+        draft_ = level_of(free) >= RoomLevel::little ? size_of_draft() : 0;
+        usable_ = needs_.rounded(free + draft_);
+        level_ = level_of(free + draft_);
         measured_at_ = Disk::now();
     }
 
@@ -83,7 +86,8 @@ class DiskRoom {
 
  private:
     std::uint64_t read() const { return Disk::free_bytes(directory_).value_or(unlimited_room); }
-    std::uint64_t wanted() const { return wanted_for_snapshot_ + 2 * needs_.reserve; }
+    /// The log may grow again during the save.
+    std::uint64_t wanted() const { return last_snapshot_ + 2 * growth_ + 2 * needs_.reserve; }
 
     RoomLevel level_of(std::uint64_t free) const {
         if (needs_.for_commands(needs_.rounded(free)).usual == 0) return RoomLevel::full;
@@ -94,10 +98,10 @@ class DiskRoom {
     /// Liveness: a log that outruns the snapshot would fill the disk for good. A snapshot that
     /// cannot fit anyway holds up nothing.
     bool would_crowd_out_snapshot(std::uint64_t left) const {
-        const std::uint64_t size = claimed_;
-        if (left >= size + needs_.beside_file(size)) return false;
-        const std::uint64_t rest = size - std::min(size, size_of_draft());
-        return free_ >= rest && left < rest + needs_.beside_file(size);
+        const std::uint64_t most = last_snapshot_ + growth_;
+        const std::uint64_t needed = most + needs_.beside_snapshot(most);
+        return is_claimed_ && free_ + draft_ >= last_snapshot_ &&
+               left < needed - std::min(needed, draft_);
     }
 
     std::uint64_t size_of_draft() const {
@@ -110,8 +114,10 @@ class DiskRoom {
 
     std::string directory_;
     const RoomNeeds needs_{Disk::tuning()};
-    std::atomic<std::uint64_t> wanted_for_snapshot_ = 0, claimed_ = 0;
-    std::atomic<std::uint64_t> free_ = unlimited_room;
+    std::atomic<std::uint64_t> last_snapshot_ = 0, growth_ = 0;  // See SnapshotRoom.
+    std::atomic<bool> is_claimed_ = false;
+    std::atomic<std::uint64_t> free_ = unlimited_room, usable_ = unlimited_room;
+    std::uint64_t draft_ = 0;
     std::atomic<RoomLevel> level_ = RoomLevel::plenty, level_of_wait_ = RoomLevel::plenty;
     std::atomic<Time> measured_at_ = Time{};
 };

@@ -36,11 +36,17 @@ class SnapshotDraft {
     /// For a target outside the replica's directory, whose spare files may hold the room.
     void set_replica_directory(std::string directory) { replica_directory_ = std::move(directory); }
 
+    /// See RoomNeeds::beside_snapshot.
+    void mark_as_own_snapshot() { is_own_snapshot_ = true; }
+
     /// The offset counts within the data.
     void write(std::uint64_t offset, std::string_view bytes) {
         const std::uint64_t old_size = head_.data_size;
         const std::uint64_t size = std::max(old_size, offset + bytes.size());
-        require_room<Disk>(path_, old_size, size - old_size, replica_directory_);
+        const RoomNeeds needs(Disk::tuning());
+        const std::uint64_t left =
+            is_own_snapshot_ ? needs.beside_snapshot(old_size) : needs.beside_file(old_size);
+        require_room<Disk>(path_, size - old_size + left, replica_directory_);
         open().seek(data_at_ + offset);
         if (offset < old_size)
             forget(offset, std::min<std::uint64_t>(bytes.size(), old_size - offset));
@@ -128,7 +134,7 @@ class SnapshotDraft {
     std::uint64_t data_at_ = 0;
     BlockSums sums_{Disk::tuning().block_bytes};
     std::shared_ptr<const Open> finished_;
-    bool is_in_place_ = false, is_exclusive_ = false;
+    bool is_in_place_ = false, is_exclusive_ = false, is_own_snapshot_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -55,7 +55,9 @@ class SnapshotStore {
 
     /// One at a time.
     std::shared_ptr<Draft> begin_own(SnapshotHead<Config> head) const {
-        return std::make_shared<Draft>(path_, std::move(head));
+        auto draft = std::make_shared<Draft>(path_, std::move(head));
+        draft->mark_as_own_snapshot();
+        return draft;
     }
     std::shared_ptr<Draft> begin_received(SnapshotHead<Config> head) {
         return std::make_shared<Draft>(path_, std::move(head),
@@ -96,6 +98,10 @@ class SnapshotStore {
     Reservation reserve_checkpoint() {
         return reserve(fmt::format("{}{:016x}", checkpoint_prefix, Disk::random_number()));
     }
+
+    /// The part of the last checkpoint that takes no room, because it is linked to the database.
+    void set_linked_bytes(std::uint64_t bytes) { linked_bytes_ = bytes; }
+    std::uint64_t linked_bytes() const { return linked_bytes_; }
 
     /// Whether a checkpoint has lost its last user since remove_unused_checkpoints() began.
     bool has_unused_checkpoint() const {
@@ -162,7 +168,7 @@ class SnapshotStore {
 
     std::string directory_, path_ = directory_ + "/snapshot";
     const BasicDirectoryLock<Disk>& lock_;
-    std::atomic<std::uint64_t> received_ = 0;
+    std::atomic<std::uint64_t> received_ = 0, linked_bytes_ = 0;
     std::atomic<bool> is_unreadable_ = false;
     std::mutex install_mutex_, remove_mutex_;
     std::vector<std::shared_ptr<const Open>> in_doubt_;  // Their renames may not be durable.

@@ -230,7 +230,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     /// Called before the first sync. From now on a sync waits for room instead of failing, and
     /// frees segments before the replica compacts its log.
     detail::DiskRoom<Disk>& manage_room() {
-        make_room();
+        make_room(/*may_free_segments=*/false);
         manages_room_ = true;
         return room_;
     }
@@ -240,7 +240,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         measures_ = true;
         worker_.post([this] {
             const std::pair before(room_.level(), room_.usable());
-            attempt([this] { make_room(); });
+            attempt([this] { make_room(/*may_free_segments=*/true); });
             measures_ = false;
             if (before != std::pair(room_.level(), room_.usable())) ended_();
         });
@@ -310,7 +310,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         ++origin_jobs_;
         worker_.post([this] {
             attempt([this] {
-                await_room(0, /*has_commands=*/false);
+                await_last_room(0);
                 await_descriptors([this] { this->write_changes(); });
             });
             --origin_jobs_;
@@ -410,27 +410,45 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         }
     }
 
-    /// While a batch `is_staged`, no other batch can be written.
-    void make_room(bool is_staged = false) {
+    /// Safety: `may_free_segments` writes a batch, so no other batch may be staged or submitted.
+    void make_room(bool may_free_segments) {
         room_.measure([&](detail::RoomLevel level, bool may_write) {
             if (log_->segments().adapt_to(level)) return true;
-            if (!manages_room_ || is_staged || !may_write || level < detail::RoomLevel::little)
-                return false;
+            if (!may_free_segments || !may_write || level < detail::RoomLevel::little) return false;
             const OpenSnapshot saved = snapshots_.latest();
             return saved && log_->drop_covered(saved->head().last_included);
         });
     }
 
     /// A write that fails stops the replica, so it must not begin without room.
-    void await_room(std::uint64_t bytes, bool has_commands, bool is_staged = false) {
-        while (true) {
-            make_room(is_staged);
-            if (!manages_room_ || room_.admits(bytes, has_commands)) return;
+    void await_room(const auto& fits, bool may_free_segments) {
+        make_room(manages_room_ && may_free_segments);
+        while (manages_room_ && !fits()) {
             ended_();
             Disk::sleep_for(std::chrono::milliseconds(100));
             if (closes_ || has_failed_)
                 throw DiskError::of_code("cannot write to " + directory_, ENOSPC);
+            make_room(may_free_segments);
         }
+    }
+    /// For a small write, which may use the last room. A direct append may be under way.
+    void await_last_room(std::uint64_t bytes) {
+        await_room([&] { return room_.admits(bytes, /*has_commands=*/false); },
+                   /*may_free_segments=*/false);
+    }
+
+    /// Entries that a snapshot has covered meanwhile take no room.
+    bool fits_job() {
+        std::uint64_t bytes = 0;
+        bool has_commands = false;
+        Index index = job_.first.value_or(Index{});
+        for (const auto& entry : job_.entries) {
+            if (!log_->stores(std::exchange(index, index + 1))) continue;
+            bytes += bytes_of(entry);
+            has_commands |=
+                std::holds_alternative<T>(entry.command) && bytes_of(entry) > sizeof(entry);
+        }
+        return room_.admits(bytes, has_commands);
     }
 
     static detail::SnapshotHead<Config> head_of(const Snapshot& snapshot) {
@@ -451,20 +469,14 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
             });
         if (job_.received) await_descriptors([this] { snapshots_.install(*job_.received); });
         if (job_.uses_log_blocks) log_->segments().use_second_format();
-        await_room(bytes_of_job(),
-                   std::any_of(job_.entries.begin(), job_.entries.end(), has_command));
+        await_room([this] { return fits_job(); }, /*may_free_segments=*/true);
         log_->write(job_);
         if (Disk::now() >= next_file_check_) require_files();
     }
 
-    /// The batch is small, and may use the last room. The next job can free segments.
     void write_staged() {
-        await_room(bytes_of_job(), /*has_commands=*/false, /*is_staged=*/true);
+        await_last_room(bytes_of_job());
         log_->write_staged();
-    }
-
-    static bool has_command(const Entry<T, Config>& entry) {
-        return std::holds_alternative<T>(entry.command) && bytes_of(entry) > sizeof(entry);
     }
 
     /// Each sync checks the segment that it wrote to. The other files are checked once a second.

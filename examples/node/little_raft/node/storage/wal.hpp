@@ -98,13 +98,13 @@ class Wal {
     /// Frees the segments that this durable snapshot covers. Further changes need not know of that:
     /// they are stored as if a compaction followed them. False: no segment would go.
     bool drop_covered(LogPosition snapshot) {
+        const bool is_new = std::exchange(dropped_, snapshot) != snapshot;
         if (ends_.empty() || ends_.begin()->second > snapshot.index) return false;
-        if (ends_.size() == 1 && (snapshot == dropped_ || !segments_.is_segment_due()))
-            return false;
-        dropped_ = snapshot;
+        if (ends_.size() == 1 && !(is_new && segments_.is_segment_due())) return false;
         write({});
         return true;
     }
+    bool stores(Index index) const { return index > dropped_.index; }
 
  private:
     /// The snapshot at the base may be ahead of the stored term. Nobody got a vote in its term

@@ -23,8 +23,9 @@ enum class RoomLevel {
 
 /// What the next snapshot means for the disk, in bytes.
 struct SnapshotRoom {
-    std::uint64_t wanted = 0;   ///< With less, the snapshot should begin.
-    std::uint64_t claimed = 0;  ///< The log must leave so much.
+    std::uint64_t last = 0;    ///< What the last snapshot has taken.
+    std::uint64_t growth = 0;  ///< The log since then. The state may have grown by as much.
+    bool is_claimed = false;   ///< The snapshot can be saved now, so the log must leave its room.
 };
 
 /// A command must be smaller than this, in bytes.
@@ -64,6 +65,8 @@ struct RoomNeeds {
 
     /// What a growing file leaves free. The longer it takes to write, the more the log needs.
     std::uint64_t beside_file(std::uint64_t size) const { return std::min(size, 2 * segment); }
+    /// The replica's own snapshot frees room in the end, so it may use most of the reserve.
+    std::uint64_t beside_snapshot(std::uint64_t size) const { return std::min(size, segment / 4); }
 
     /// Free bytes as replicas tell them to each other. The result seldom changes.
     std::uint64_t rounded(std::uint64_t free) const {

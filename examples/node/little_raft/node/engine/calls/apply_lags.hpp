@@ -31,23 +31,24 @@ class ApplyLags {
         return own_;
     }
 
+    /// A report without a lag still tells how much slower its sender is. So the pace does not jump
+    /// when a lag ends.
     void on(ReplicaId from, LagReport report, Time now) {
-        if (report.lag > Duration{})
-            reports_[from] = {report, now};
-        else
-            reports_.erase(from);
+        const int lasts = report.lag > Duration{} ? 1 : 3;
+        reports_[from] = {report, own_.cost, now + lasts * report_lasts_};
     }
 
     Duration own() const { return own_.lag; }
     /// Of the slowest voter in the fastest majority.
     LagReport of_majority(Time now) {
         if (reports_.empty() && own_.lag == Duration{}) return {};
-        std::erase_if(reports_,
-                      [&](const auto& one) { return now > one.second.at + report_lasts_; });
+        std::erase_if(reports_, [&](const auto& one) { return now > one.second.until; });
         std::vector<LagReport> voters;
         for (const Progress& member : status_.progress)
             if (member.votes) voters.push_back(report_of(member.id));
-        std::sort(voters.begin(), voters.end(), [](auto a, auto b) { return a.lag < b.lag; });
+        std::sort(voters.begin(), voters.end(), [](auto a, auto b) {
+            return std::pair(a.lag, a.cost) < std::pair(b.lag, b.cost);
+        });
         return voters.empty() ? LagReport{} : voters[voters.size() / 2];
     }
 
@@ -58,7 +59,8 @@ class ApplyLags {
     };
     struct Heard {
         LagReport report;
-        Time at;
+        Duration own_cost;  // At that time.
+        Time until;
     };
 
     /// A shorter lag counts as none. Reports are this far apart.
@@ -76,7 +78,12 @@ class ApplyLags {
     LagReport report_of(ReplicaId member) const {
         if (member == status_.id) return own_;
         const auto heard = reports_.find(member);
-        return heard == reports_.end() ? LagReport{} : heard->second.report;
+        if (heard == reports_.end()) return {};
+        const auto& [report, own_cost, until] = heard->second;
+        if (report.lag > Duration{}) return report;
+        // The commands may have become cheaper since.
+        const double share = own_.cost < own_cost ? 1.0 * own_.cost / own_cost : 1;
+        return {{}, std::chrono::duration_cast<Duration>(report.cost * share)};
     }
 
     const Status& status_;

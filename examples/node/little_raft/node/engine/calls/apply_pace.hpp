@@ -55,7 +55,7 @@ class ApplyPace {
         const double lateness = lag / halving_lag;
         const double speed = cost_ / std::max<Seconds>(majority.cost, cost_);
         const double rate = headroom * speed / (1 + lateness * lateness);
-        const bool is_apply_idle = has_none_in_flight && lag == Duration{};
+        const bool is_apply_idle = has_none_in_flight && lag == Duration{} && speed == 1;
         earned_ = is_apply_idle ? burst : std::min(earned_ + (passed - taken) * rate, burst);
     }
 

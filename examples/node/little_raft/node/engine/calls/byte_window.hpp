@@ -50,8 +50,7 @@ class ByteWindow {
         const std::uint64_t own = settled_ - batch.settled;
         const std::uint64_t all = std::max(applied_ - batch.applied, own);
         latency_ = now - batch.sent;
-        // Later batches may have shared the sync.
-        const bool was_idle = all + in_flight_ <= few_bytes && lagged_at < batch.sent;
+        const bool was_idle = all <= few_bytes && lagged_at < batch.sent;
         if (was_idle || latency_ < idle_latency_) idle_latency_ = latency_;
         const Duration queued = std::max(latency_ - idle_latency_ - own_delay, Duration{1});
         const Duration allowed =

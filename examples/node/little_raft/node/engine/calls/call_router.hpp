@@ -70,7 +70,8 @@ class CallRouter {
         if (const auto report = lags_.advance(now, pace.worked(), pace.cost()))
             context_.send_to_other_members(*report);
         if (Env::tuning().controls_overload)
-            proposer_.set_lags(lags_.own(), lags_.of_majority(now));
+            proposer_.set_lags(lags_.own(), lags_.of_majority(now),
+                               status_.last_applied == status_.commit_index);
     }
     void look_up_answers(Time now) {
         if (has_database_ &&

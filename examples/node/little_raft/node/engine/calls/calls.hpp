@@ -41,6 +41,8 @@ class Calls {
 
     void add_command(PendingCommand& command, std::string_view bytes, Time now) {
         ++commands_taken_;
+        if (command.deadline <= now)  // That is no sign of overload.
+            return fail(command.ended, NodeError::not_done, "not done: the time is over");
         if (is_too_far_behind(command.deadline, now)) return refuse(command, overloaded);
         proposer_.add(std::move(command), bytes, now);
     }

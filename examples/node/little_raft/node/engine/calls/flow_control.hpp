@@ -57,14 +57,16 @@ class FlowControl {
         waiting.add(std::move(command), small_command);
     }
 
-    /// Called before batches are made. See ApplyLags.
-    void advance(Time now, Duration own_lag, LagReport majority) {
+    /// Called before batches are made. See ApplyLags. `is_level`: all committed entries are
+    /// applied.
+    void advance(Time now, Duration own_lag, LagReport majority, bool is_level = true) {
         pace.advance(now, own_lag, majority, in_flight_cost_ == 0);
         if (own_lag > Duration{}) lagged_at_ = now;
         if (waiting.empty()) forget_backlog();
         const auto settled = std::exchange(first_settled_, std::nullopt);
         if (!settled || settled->sent < interrupted_at_) return;
-        window.measure(*settled, now, longest_timeout_, lagged_at_,
+        // Entries that are not applied yet may have shared the batch's sync, and made it slow.
+        window.measure(*settled, now, longest_timeout_, is_level ? lagged_at_ : now,
                        std::max(own_lag, majority.lag) - majority.lag);
         if (waiting.empty() && !is_overloaded(now)) window.remember_load(now);
         if (!waiting.empty() && tuning_.controls_overload)
@@ -175,7 +177,6 @@ class FlowControl {
         const Duration needed =
             age > Duration{} ? std::max(age, latency) : std::min(latency, longest_timeout_ / 8 * 7);
         if (!waiting.has_deadline_until(now + needed)) return;
-        waiting.expire(now, "not done: the time is over");  // That is no sign of overload.
         const std::size_t count = waiting.count();
         waiting.expire(now + needed, std::string("not done: ") + overloaded);
         refusals_ += count - waiting.count();

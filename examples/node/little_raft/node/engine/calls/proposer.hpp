@@ -101,7 +101,7 @@ class Proposer {
 
     /// What is to go to the leader now; ask until there is nothing. Called only while one is known.
     std::optional<Proposal> next(Time now) {
-        flow_.advance(now, own_lag_, majority_);
+        flow_.advance(now, own_lag_, majority_, is_level_);
         if (!is_idle()) busy_at_ = now;
         if (session_ == ClientId{} || is_idle()) return next_for_session(now);
         if (in_flight_.empty() && !flow_.has_room()) return probe_given_up(now);
@@ -133,8 +133,9 @@ class Proposer {
     void set_disk_room(const CommandRoom& room, std::size_t replicas) {
         flow_.set_disk_room(room, replicas);
     }
-    /// See ApplyLags.
-    void set_lags(Duration own, LagReport of_majority) {
+    /// See FlowControl::advance.
+    void set_lags(Duration own, LagReport of_majority, bool is_level) {
+        is_level_ = is_level;
         own_lag_ = own;
         majority_ = of_majority;
     }
@@ -370,6 +371,7 @@ class Proposer {
     FlowControl::Room opening_;
     Duration own_lag_ = {};
     LagReport majority_;
+    bool is_level_ = true;
     std::deque<Flight> in_flight_;            // With consecutive sequences, up to sequence_.
     std::deque<FlowControl::Room> given_up_;  // Before those in flight.
     std::size_t proposed_ = 0;  // So many of those in flight are on their way to the leader.
