@@ -261,9 +261,8 @@ TEST_CASE("disk_fills") {
         if (free > (6 << 20))
             std::ofstream(filler, std::ios::app)
                 << std::string(std::min<std::uintmax_t>(free - (6 << 20), 64 << 20), 'x');
-        return ask(cluster, cluster.wait_for_leader(), {"SET", "more", "1"})
-                   .show()
-                   .find("NOSPACE") != std::string::npos;
+        Client leader(cluster.client_address(cluster.wait_for_leader()));
+        return leader.call({"SET", "more", "1"}).starts_with("-NOSPACE ");
     }));
     CHECK(write(cluster, {"DEL", "fill0"}).is(":1"));
 

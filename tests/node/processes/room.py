@@ -11,7 +11,6 @@ from harness import TIMEOUT, wait_until
 from processes import main
 
 MIB = 1 << 20
-LARGE_COMMAND = "append padding" + "x" * 100_000
 
 
 @contextlib.contextmanager
@@ -43,7 +42,7 @@ def test_volumes_fill_up(c):
             start(c, i, ids)
         c[1].insist("append first")
         for _ in range(400):
-            c[1].insist(LARGE_COMMAND)
+            c[1].insist("pad")
         c[1].says("the disk has little room")
 
         def are_all_full():

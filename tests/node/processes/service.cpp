@@ -2,7 +2,8 @@
 // which its answer repeats, so that many can be under way.
 //
 //     TAG append WORD   the length of the list then; apply fails for too-large and crash,
-//                       and differs between replicas for process-id; it drops padding...
+//                       and differs between replicas for process-id
+//     TAG pad           a command of 100 kB that changes nothing
 //     TAG append-freeing WORD
 //                       the same, as a command that frees room
 //     TAG append-patiently WORD
@@ -112,6 +113,8 @@ void carry_out(little_raft::Node<Words>& node, const std::string& tag, const std
         node.submit(line.substr(7), answer);
     } else if (line.starts_with("append-patiently ")) {
         node.submit(line.substr(line.find(' ') + 1), answer, patience);
+    } else if (line == "pad") {
+        node.submit("padding" + std::string(100'000, 'x'), answer);
     } else if (line.starts_with("append-freeing ")) {
         node.submit(line.substr(line.find(' ') + 1), answer, {.frees_room = true});
     } else if (line == "length" || line == "list") {

@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-from room import LARGE_COMMAND, MIB, main_with_own_mounts, start, volumes
+from room import MIB, main_with_own_mounts, start, volumes
 
 GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_room.md").read_text()
 
@@ -20,8 +20,8 @@ def test_sizing(c):
         replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
         for _ in range(100):
             replica.insist("append " + "x" * (state // 100))
-        for _ in range(6 * log_limit // len(LARGE_COMMAND)):
-            assert replica.ask(LARGE_COMMAND) == "100"
+        for _ in range(4 * log_limit // 100_000):
+            assert replica.ask("pad") == "100"
         status = pathlib.Path(f"/proc/{replica.process.pid}/status").read_text()
         peak = 1024 * int(re.search(r"VmHWM:\s*(\d+)", status)[1])
         assert peak <= state + by_formula("memory", state, log_limit), f"{peak / MIB} MiB"

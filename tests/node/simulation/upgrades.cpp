@@ -73,10 +73,13 @@ TEST_CASE("upgrades_with_a_straggler") {
     run_schedules(counter_subject(), from_seed(1, draw_straggler_schedule), 200, situations);
 }
 
-// In this schedule, the leader records a member's program during the joint consensus.
+// With some timings of this schedule, the leader records a member's program during the joint
+// consensus.
 TEST_CASE("other_entries_may_follow_the_removal_of_a_straggler") {
-    const RunResult result =
-        run_schedule(counter_subject(), draw_straggler_schedule(20261228000611U));
-    CHECK_MESSAGE(result.law.empty(), result.law);
-    CHECK(result.reached.contains("another entry during the removal of a straggler"));
+    auto with_next_timing = [schedule = draw_straggler_schedule(20261228000611U)]() mutable {
+        ++schedule.seed;
+        return schedule;
+    };
+    run_schedules(counter_subject(), with_next_timing, 25,
+                  {"another entry during the removal of a straggler"});
 }

@@ -8,7 +8,7 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     process.make_directory("/data");
     DiskRoom<SimulatedDisk> room("/data");
     constexpr std::uint64_t mib = 1 << 20;
-    room.expect({.last = 100 * mib, .growth = 50 * mib, .is_claimed = true});
+    room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true});
     auto admits = [&](std::uint64_t free, bool has_commands = true) {
         process.volume.faults.capacity = process.volume.bytes_used() + free;
         room.measure([](RoomLevel, bool) { return false; });
@@ -25,6 +25,11 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(!admits(10 * mib));
     CHECK(room.level() == RoomLevel::full);
     CHECK(room.usable() == 0);
+
+    CHECK(!admits(120 * mib));
+    room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 1});
+    CHECK(admits(120 * mib));
+    CHECK(!admits(130 * mib));
 }
 
 TEST_CASE("log_is_not_written_beside_a_direct_append") {

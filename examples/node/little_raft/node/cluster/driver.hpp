@@ -112,7 +112,11 @@ class Driver {
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     SnapshotSchedule& snapshot_schedule() { return snapshot_schedule_; }
     const Status& status() const { return replica_.status(); }
-    const DiskRoom<typename Env::Disk>& room() const { return room_; }
+    RoomReport room_report() const {
+        RoomReport report = room_.report();
+        report.is_full |= vitals_.is_own_disk_full();
+        return report;
+    }
     const Vitals<Transport, typename Env::Disk>& vitals() const { return vitals_; }
 
     /// See Vitals. Only a leader's entries wait.
@@ -256,12 +260,12 @@ class Driver {
         const std::uint64_t size = machine_.snapshot_facts().size;
         SnapshotRoom needed = snapshot_schedule_.room_needed(
             status(), size - std::min(size, storage_.snapshots().linked_bytes()));
-        needed.is_claimed &= machine_.snapshot_failures().in_a_row() == 0;
+        needed.failures = machine_.snapshot_failures().in_a_row();
         room_.expect(needed);
         storage_.maybe_measure_room(at);
         snapshot_schedule_.set_room(room_.level(), RoomNeeds(Env::Disk::tuning()).floor);
-        vitals_.advance(at, room_.usable());
-        room_log_.watch(room_.report(), vitals_.command_room().usual == 0, at, log_);
+        vitals_.advance(at, machine_.lacks_room_to_receive(at) ? 0 : room_.usable());
+        room_log_.watch(room_report(), vitals_.command_room().usual == 0, at, log_);
         const char* why = vitals_.reason_to_hand_over();
         if (!why || !leads() || at < gives_way_at_) return;
         gives_way_at_ = at + options_.raft.election_timeout_range.max;
@@ -438,7 +442,7 @@ class Driver {
     void publish_report(bool has_fault = false) {
         Report report = make_report(status(), transport_, storage_);
         report.snapshot_failures = machine_.snapshot_failures().in_a_row();
-        report.room = room_.report();
+        report.room = room_report();
         for (MemberReport& member : report.members)
             member.clock_lead = vitals_.clocks().lead_of(member.id);
         report.takes_part = takes_part();

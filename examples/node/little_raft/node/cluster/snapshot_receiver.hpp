@@ -52,6 +52,7 @@ class SnapshotReceiver {
     /// For the machine's set_snapshot.
     Received take(const StreamedSnapshot& received) {
         backoff_ = backoff_min;
+        lacked_room_ = false;
         return std::move(incoming_of(received).result);
     }
 
@@ -60,6 +61,11 @@ class SnapshotReceiver {
         const auto incoming = last_.lock();
         if (!incoming) return std::nullopt;
         return static_cast<const Incoming*>(incoming.get())->progress.bytes;
+    }
+
+    /// The leader's snapshot did not fit, and this replica cannot catch up without it.
+    bool lacks_room(Time now) const {
+        return lacked_room_ && (now < retry_at_ + backoff_max || !last_.expired());
     }
 
     /// See TransferWorker.
@@ -120,6 +126,8 @@ class SnapshotReceiver {
         if (!may_pass(failure)) return loop_.fail(failure.what());
         log_.warn("the leader's snapshot cannot be stored, and is asked for again in {} s: {}",
                   backoff_ / std::chrono::seconds(1), failure.what());
+        const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
+        lacked_room_ = of_disk && of_disk->lacks_room();
         retry_at_ = Disk::now() + backoff_;
         backoff_ = std::min(2 * backoff_, backoff_max);
     }
@@ -130,6 +138,7 @@ class SnapshotReceiver {
     ReadFront read_front_;
     std::weak_ptr<void> last_;
     Time retry_at_ = {};
+    bool lacked_room_ = false;
     Duration backoff_ = backoff_min;
     TransferWorker<Disk> worker_;  // Last, because its jobs use the others.
 };

@@ -58,6 +58,7 @@ class Vitals {
 
     /// On this replica, and on the majority that has most.
     const CommandRoom& command_room() const { return command_room_; }
+    bool is_own_disk_full() const { return is_full(own_room_); }
     const ClockCheck& clocks() const { return clocks_; }
 
     /// Why another replica would be a better leader. Null: none would.

@@ -375,7 +375,7 @@ class BasicLoop {
         published_.expected_wait = present.expected_wait;
         published_.uses_direct_appends = storage_.uses_direct_appends();
         published_.comparison_gaps = checks_.gaps();
-        published_.free_disk_bytes = driver_.room().report().free;
+        published_.free_disk_bytes = driver_.room_report().free;
         published_.lacks_room = driver_.vitals().command_room().usual == 0;
         published_.clock_difference = driver_.vitals().clocks().largest_difference();
     }

@@ -94,16 +94,6 @@ std::vector<CheckpointFile> seal_checkpoint(const std::string& directory,
     return files;
 }
 
-/// The size of the files that both directories share.
-template <class Disk>
-std::uint64_t count_linked_bytes(const std::vector<CheckpointFile>& files, const std::string& one,
-                                 const std::string& other) {
-    std::uint64_t bytes = 0;
-    for (const CheckpointFile& file : files)
-        if (Disk::is_same_file(one + "/" + file.name, other + "/" + file.name)) bytes += file.size;
-    return bytes;
-}
-
 /// Reads sealed files again, from the disk. A checksum of wrong bytes would make a file unusable.
 template <class Disk>
 void confirm_checkpoint(const std::string& directory, const std::vector<CheckpointFile>& files) {

@@ -35,7 +35,13 @@ class DiskRoom {
     void expect(SnapshotRoom snapshot) {
         last_snapshot_.store(snapshot.last, std::memory_order_relaxed);
         growth_.store(snapshot.growth, std::memory_order_relaxed);
-        is_claimed_.store(snapshot.is_claimed, std::memory_order_relaxed);
+        if (std::exchange(failures_, snapshot.failures) != snapshot.failures)
+            too_little_ = free_with_draft_;
+        // After a failure, only more room than at that time gives reason to hope.
+        const std::uint64_t least = snapshot.failures == 0
+                                        ? snapshot.last
+                                        : std::min(too_little_, unlimited_room / 2) + needs_.floor;
+        claim_needs_.store(snapshot.has_news ? least : unlimited_room, std::memory_order_relaxed);
     }
 
     RoomLevel level() const {
@@ -43,7 +49,9 @@ class DiskRoom {
         return std::max(measured, level_of_wait_.load());
     }
     /// What the log can still take. See RoomNeeds::rounded.
-    std::uint64_t usable() const { return level_of_wait_ == RoomLevel::full ? 0 : usable_.load(); }
+    std::uint64_t usable() const {
+        return level_of_wait_ == RoomLevel::full ? 0 : needs_.rounded(free_with_draft_);
+    }
     bool holds_up_log() const { return level_of_wait_ != RoomLevel::plenty; }
     RoomReport report() const {
         const std::uint64_t free = free_;
@@ -67,7 +75,7 @@ class DiskRoom {
         free_ = free;
         // The room of a snapshot that is being saved comes back, whether or not the snapshot fits.
         draft_ = level_of(free) >= RoomLevel::little ? size_of_draft() : 0;
-        usable_ = needs_.rounded(free + draft_);
+        free_with_draft_ = free + draft_;
         level_ = level_of(free + draft_);
         measured_at_ = Disk::now();
     }
@@ -100,8 +108,7 @@ class DiskRoom {
     bool would_crowd_out_snapshot(std::uint64_t left) const {
         const std::uint64_t most = last_snapshot_ + growth_;
         const std::uint64_t needed = most + needs_.beside_snapshot(most);
-        return is_claimed_ && free_ + draft_ >= last_snapshot_ &&
-               left < needed - std::min(needed, draft_);
+        return free_with_draft_ >= claim_needs_ && left < needed - std::min(needed, draft_);
     }
 
     std::uint64_t size_of_draft() const {
@@ -115,9 +122,10 @@ class DiskRoom {
     std::string directory_;
     const RoomNeeds needs_{Disk::tuning()};
     std::atomic<std::uint64_t> last_snapshot_ = 0, growth_ = 0;  // See SnapshotRoom.
-    std::atomic<bool> is_claimed_ = false;
-    std::atomic<std::uint64_t> free_ = unlimited_room, usable_ = unlimited_room;
-    std::uint64_t draft_ = 0;
+    std::atomic<std::uint64_t> claim_needs_ = unlimited_room;  // With less room, no snapshot fits.
+    std::uint64_t failures_ = 0, too_little_ = 0;              // The loop's own.
+    std::atomic<std::uint64_t> free_ = unlimited_room, free_with_draft_ = unlimited_room;
+    std::uint64_t draft_ = 0;  // The thread's own.
     std::atomic<RoomLevel> level_ = RoomLevel::plenty, level_of_wait_ = RoomLevel::plenty;
     std::atomic<Time> measured_at_ = Time{};
 };

@@ -32,6 +32,7 @@ class SnapshotStore {
     void open(const Logger& log) {
         if (auto found = open_checked<Config, Disk>(path_, SnapshotCheck::own_file, log))
             latest_ = with_reservation(std::move(found));
+        if (latest_) count_linked_bytes(latest_->head());
         // Version 0.2.0 left a checkpoint with the mode that the database had given it.
         if (latest_ && !latest_->head().checkpoint.directory.empty())
             make_private<Disk>(directory_ + "/" + latest_->head().checkpoint.directory);
@@ -85,6 +86,7 @@ class SnapshotStore {
             throw;
         }
         if (old) old->on_replaced();
+        count_linked_bytes(next->head());
         const std::lock_guard lock(mutex_);
         latest_ = std::move(next);
     }
@@ -100,7 +102,6 @@ class SnapshotStore {
     }
 
     /// The part of the last checkpoint that takes no room, because it is linked to the database.
-    void set_linked_bytes(std::uint64_t bytes) { linked_bytes_ = bytes; }
     std::uint64_t linked_bytes() const { return linked_bytes_; }
 
     /// Whether a checkpoint has lost its last user since remove_unused_checkpoints() began.
@@ -132,6 +133,15 @@ class SnapshotStore {
         const std::string_view number = name.substr(checkpoint_prefix.size(), digits);
         return number.size() == digits &&
                number.find_first_not_of("0123456789abcdef") == number.npos;
+    }
+
+    void count_linked_bytes(const SnapshotHead<Config>& head) {
+        const std::string checkpoint = directory_ + "/" + head.checkpoint.directory + "/";
+        std::uint64_t bytes = 0;
+        for (const CheckpointFile& file : head.checkpoint.files)
+            if (Disk::is_same_file(checkpoint + file.name, directory_ + "/state/" + file.name))
+                bytes += file.size;
+        linked_bytes_ = bytes;
     }
 
     Reservation reserve(std::string name) {

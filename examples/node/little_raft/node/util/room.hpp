@@ -23,9 +23,10 @@ enum class RoomLevel {
 
 /// What the next snapshot means for the disk, in bytes.
 struct SnapshotRoom {
-    std::uint64_t last = 0;    ///< What the last snapshot has taken.
-    std::uint64_t growth = 0;  ///< The log since then. The state may have grown by as much.
-    bool is_claimed = false;   ///< The snapshot can be saved now, so the log must leave its room.
+    std::uint64_t last = 0;      ///< What the last snapshot has taken.
+    std::uint64_t growth = 0;    ///< The log since then. The state may have grown by as much.
+    bool has_news = false;       ///< Entries were applied since then.
+    std::uint64_t failures = 0;  ///< In a row.
 };
 
 /// A command must be smaller than this, in bytes.

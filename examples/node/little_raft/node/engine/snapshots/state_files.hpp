@@ -232,8 +232,6 @@ class StateFiles {
         if (has_subdirectories(front.files)) require_subdirectories(front.own, target);
         // Safety: a recovery replaces what may be the last copy of the state.
         if (scratch_) confirm_checkpoint<Disk>(path_of(name), front.files);
-        storage_.snapshots().set_linked_bytes(
-            count_linked_bytes<Disk>(front.files, path_of(name), storage_.directory() + "/state"));
         if (target == Target::snapshot) draft.set_checkpoint(name, front.files);
         StreamWriter out(draft.writer(on_bytes), {Disk::tuning().block_bytes});
         out.bytes(to_bytes(front).append(checkpoint_suffix));
