@@ -90,7 +90,7 @@ class RoomLog {
     /// `refuses`: this replica refuses commands, maybe because of other replicas' disks.
     void watch(const RoomReport& room, bool refuses, Time now, const Logger& log) {
         const double free = static_cast<double>(room.free.value_or(0)) / 1e6;
-        if (room.free && *room.free < room.wanted && now >= next_warning_) {
+        if (room.is_little && now >= next_warning_) {
             next_warning_ = now + std::chrono::minutes(1);
             log.warn("the disk has little room: {:.1f} MB are free, and {:.1f} MB are wanted", free,
                      static_cast<double>(room.wanted) / 1e6);
