@@ -22,8 +22,8 @@ SKIPPED = 77
 # For each store: what it logs on a full disk, and a path that exists only while its database makes a checkpoint.
 FULL, WITHIN_CHECKPOINT = {
     # Debian builds RocksDB with assertions, and one of them ends the process after a failed write.
-    "rocks_store": (re.compile(b"No space left|AssertFalseAndGetStatusForPrevError"), "checkpoint*.tmp"),
-    "sqlite_store": (re.compile(b"No space left|database or disk is full|disk I/O error"), "checkpoint*/store.db-journal"),
+    "rocks_store": (re.compile(b"No space left|waits for room|AssertFalseAndGetStatusForPrevError"), "checkpoint*.tmp"),
+    "sqlite_store": (re.compile(b"No space left|waits for room|database or disk is full|disk I/O error"), "checkpoint*/store.db-journal"),
 }[os.path.basename(PROGRAM)]
 
 
