@@ -112,3 +112,15 @@ TEST_CASE("health_does_not_retry_a_snapshot_after_a_fault_of_the_disk") {
     loop.wake();
     CHECK(storage.wakes == 1);
 }
+
+TEST_CASE("snapshot_keeps_its_claim_to_room_through_a_few_other_failures") {
+    SnapshotFailures failures;
+    for (std::uint64_t count = 1; count <= SnapshotFailures::tolerated + 1; ++count) {
+        CHECK(failures.without_hope() == 0);
+        failures.add(std::runtime_error("no thread"), {}, {});
+    }
+    CHECK(failures.without_hope() > 0);
+    failures.on_success();
+    failures.add(DiskError::of_code("full", ENOSPC), {}, {});
+    CHECK(failures.without_hope() > 0);
+}

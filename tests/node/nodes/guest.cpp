@@ -14,6 +14,9 @@ int exit_status_of(const std::function<void()>& work) {
     const pid_t child = fork();
     if (child == 0) {
         alarm(60);
+        // It runs after the destructors of `work`. ThreadSanitizer would report the threads that
+        // exit() leaves behind.
+        on_exit([](int status, void*) { _exit(status); }, nullptr);
         work();
         _exit(0);
     }

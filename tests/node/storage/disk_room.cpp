@@ -30,6 +30,10 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 1});
     CHECK(admits(120 * mib));
     CHECK(!admits(130 * mib));
+
+    CHECK(admits(50 * mib));
+    room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 2});
+    CHECK(admits(80 * mib));
 }
 
 TEST_CASE("log_is_not_written_beside_a_direct_append") {

@@ -42,7 +42,7 @@ These ask the replica that runs in --dir, and end; with --json they print JSON:
   --admin remove ID
   --admin transfer ID         make that member the leader
   --admin backup FILE
-  --admin snapshot            save the state of this replica now
+  --admin snapshot            save the state of this replica, and wait for that
   --admin verify              compare the states of the replicas
   --admin release-version     raise the state machine's version in spite of --hold-version
 Exit status: 0 done, 1 refused, 2 a wrong command line, 3 not done, 4 outcome unknown.

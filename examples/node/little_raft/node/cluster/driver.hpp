@@ -260,12 +260,15 @@ class Driver {
         const std::uint64_t size = machine_.snapshot_facts().size;
         SnapshotRoom needed = snapshot_schedule_.room_needed(
             status(), size - std::min(size, storage_.snapshots().linked_bytes()));
-        needed.failures = machine_.snapshot_failures().in_a_row();
+        needed.failures = machine_.snapshot_failures().without_hope();
         room_.expect(needed);
         storage_.maybe_measure_room(at);
-        snapshot_schedule_.set_room(room_.level(), RoomNeeds(Env::Disk::tuning()).floor);
-        vitals_.advance(at, machine_.lacks_room_to_receive(at) ? 0 : room_.usable());
-        room_log_.watch(room_report(), vitals_.command_room().usual == 0, at, log_);
+        const RoomLevel level = room_.level();
+        snapshot_schedule_.set_room(level);
+        const bool is_stuck = machine_.lacks_room_to_receive(status().commit_index, at);
+        vitals_.advance(at, is_stuck ? 0 : room_.usable());
+        room_log_.watch([this] { return room_report(); }, level >= RoomLevel::little,
+                        vitals_.command_room().usual == 0, at, log_);
         const char* why = vitals_.reason_to_hand_over();
         if (!why || !leads() || at < gives_way_at_) return;
         gives_way_at_ = at + options_.raft.election_timeout_range.max;
@@ -502,7 +505,7 @@ class Driver {
                                                       options_.raft.election_timeout_range.max};
 
     bool holds_back_ = false;  // The last turn has not flushed.
-    SnapshotSchedule snapshot_schedule_{options_.raft};
+    SnapshotSchedule snapshot_schedule_{options_.raft, RoomNeeds(Env::Disk::tuning()).floor};
     StallWatch stalls_;
     RoomLog room_log_;
     Vitals<Transport, typename Env::Disk> vitals_{

@@ -13,12 +13,16 @@ namespace little_raft::node::detail {
 /// A machine's record of its own snapshots. The Replica tries again after each failure.
 class SnapshotFailures {
  public:
+    /// So many failures in a row may be chance.
+    static constexpr std::uint64_t tolerated = 2;
+
     /// A failure that cannot pass stops the replica.
     void add(const std::exception& failure, const LoopSignals& loop, const Logger& log) {
         began_.reset();
         if (!may_pass(failure)) return loop.fail(failure.what());
         log.warn("a snapshot failed, so the log grows until another succeeds: {}", failure.what());
         last_ = failure.what();
+        lacked_room_ = is_lack_of_room(failure);
         is_new_ = true;
         ++in_a_row_;
     }
@@ -28,6 +32,10 @@ class SnapshotFailures {
     /// True once after each failure.
     bool take() { return std::exchange(is_new_, false); }
     std::uint64_t in_a_row() const { return in_a_row_; }
+    /// As in_a_row(), but 0 while the next attempt may succeed with the same room.
+    std::uint64_t without_hope() const {
+        return lacked_room_ || in_a_row_ > tolerated ? in_a_row_ : 0;
+    }
     const std::string& last() const { return last_; }
     /// Of the one under way.
     Duration age(Time now) const { return now - began_.value_or(now); }
@@ -36,7 +44,7 @@ class SnapshotFailures {
  private:
     std::optional<Time> began_;
     std::string last_;
-    bool is_new_ = false;
+    bool is_new_ = false, lacked_room_ = false;
     std::uint64_t in_a_row_ = 0;
 };
 
@@ -57,12 +65,11 @@ class StallWatch {
     /// over now. That comes with each further failure or minute, because the others may be no
     /// better.
     bool watch_snapshots(const SnapshotFailures& failures, Time now, const Logger& log) {
-        constexpr std::uint64_t tolerated = 2;
         const std::int64_t minutes = failures.age(now) / std::chrono::minutes(1);
         const bool hangs = std::exchange(minutes_, minutes) < minutes;
         if (hangs) log.warn("a snapshot has not ended after {} min, and the log grows", minutes);
         const bool failed = std::exchange(failures_, failures.in_a_row()) < failures.in_a_row();
-        return hangs || (failed && failures_ > tolerated);
+        return hangs || (failed && failures_ > SnapshotFailures::tolerated);
     }
 
     /// Liveness: a follower that needs this leader's snapshot would wait until the next one is due,
@@ -88,16 +95,17 @@ class StallWatch {
 class RoomLog {
  public:
     /// `refuses`: this replica refuses commands, maybe because of other replicas' disks.
-    void watch(const RoomReport& room, bool refuses, Time now, const Logger& log) {
-        const double free = static_cast<double>(room.free.value_or(0)) / 1e6;
-        if (room.is_little && now >= next_warning_) {
+    void watch(const auto& report, bool is_little, bool refuses, Time now, const Logger& log) {
+        if (is_little && now >= next_warning_) {
             next_warning_ = now + std::chrono::minutes(1);
-            log.warn("the disk has little room: {:.1f} MB are free, and {:.1f} MB are wanted", free,
-                     static_cast<double>(room.wanted) / 1e6);
+            const RoomReport room = report();
+            log.warn("the disk has little room: {:.1f} MB are free, and {:.1f} MB are wanted",
+                     megabytes(room.free), megabytes(room.wanted));
         }
         if (refuses && !std::exchange(refused_at_, now)) {
-            if (room.is_full)
-                log.warn("the disk is full, so commands are refused: {:.1f} MB are free", free);
+            if (const RoomReport room = report(); room.is_full)
+                log.warn("the disk is full, so commands are refused: {:.1f} MB are free",
+                         megabytes(room.free));
             else
                 log.warn("the disks of other replicas are full, so commands are refused");
         }
@@ -108,6 +116,10 @@ class RoomLog {
     }
 
  private:
+    static double megabytes(std::optional<std::uint64_t> bytes) {
+        return static_cast<double>(bytes.value_or(0)) / 1e6;
+    }
+
     Time next_warning_ = {};
     std::optional<Time> refused_at_;
 };

@@ -36,7 +36,9 @@ class SnapshotAdapter {
     const SnapshotFacts& snapshot_facts() const { return facts_; }
     /// Of the leader's snapshot, while it arrives.
     std::optional<std::uint64_t> bytes_received() const { return receiver_.bytes_written(); }
-    bool lacks_room_to_receive(Time now) const { return receiver_.lacks_room(now); }
+    bool lacks_room_to_receive(Index committed, Time now) const {
+        return receiver_.lacks_room(committed, now);
+    }
 
     // ----- What the library calls ----------------------------------------------------------------
 

@@ -43,6 +43,7 @@ class SnapshotReceiver {
             received.size += chunk.data.size;
             return !chunk.done;
         } catch (const std::exception& failure) {
+            needs_room_for_ = is_lack_of_room(failure) ? chunk.last_included.index : Index{};
             on_failure(failure);
             received = {};  // After the last read of the exception, which the thread may free.
             return false;
@@ -52,7 +53,7 @@ class SnapshotReceiver {
     /// For the machine's set_snapshot.
     Received take(const StreamedSnapshot& received) {
         backoff_ = backoff_min;
-        lacked_room_ = false;
+        needs_room_for_ = {};
         return std::move(incoming_of(received).result);
     }
 
@@ -64,8 +65,8 @@ class SnapshotReceiver {
     }
 
     /// The leader's snapshot did not fit, and this replica cannot catch up without it.
-    bool lacks_room(Time now) const {
-        return lacked_room_ && (now < retry_at_ + backoff_max || !last_.expired());
+    bool lacks_room(Index committed, Time now) const {
+        return committed < needs_room_for_ && (now < retry_at_ + backoff_max || !last_.expired());
     }
 
     /// See TransferWorker.
@@ -126,8 +127,6 @@ class SnapshotReceiver {
         if (!may_pass(failure)) return loop_.fail(failure.what());
         log_.warn("the leader's snapshot cannot be stored, and is asked for again in {} s: {}",
                   backoff_ / std::chrono::seconds(1), failure.what());
-        const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
-        lacked_room_ = of_disk && of_disk->lacks_room();
         retry_at_ = Disk::now() + backoff_;
         backoff_ = std::min(2 * backoff_, backoff_max);
     }
@@ -138,7 +137,7 @@ class SnapshotReceiver {
     ReadFront read_front_;
     std::weak_ptr<void> last_;
     Time retry_at_ = {};
-    bool lacked_room_ = false;
+    Index needs_room_for_;  // The last entry of the snapshot that did not fit.
     Duration backoff_ = backoff_min;
     TransferWorker<Disk> worker_;  // Last, because its jobs use the others.
 };

@@ -36,11 +36,13 @@ struct SnapshotFacts {
 
 class SnapshotSchedule {
  public:
+    /// See set_room() for `worthwhile`.
     template <class Machine>
-    explicit SnapshotSchedule(const Options<Machine>& raft)
+    explicit SnapshotSchedule(const Options<Machine>& raft, std::uint64_t worthwhile = 0)
         : entries_max_(raft.snapshot_delta),
           growth_percent_(raft.snapshot_growth_percent),
           log_bytes_max_(raft.log_bytes_max),
+          worthwhile_(worthwhile),
           is_incremental_(raft.incremental_snapshots),
           turns_(raft.heartbeat_timeout, raft.election_timeout_range.min) {
         LITTLE_RAFT_ASSERT(log_bytes_max_ > 0, "the options were checked");
@@ -72,10 +74,7 @@ class SnapshotSchedule {
 
     /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due
     /// in any case, because a few commands may have made the state much smaller.
-    void set_room(RoomLevel level, std::uint64_t worthwhile) {
-        room_ = level;
-        worthwhile_ = worthwhile;
-    }
+    void set_room(RoomLevel level) { room_ = level; }
 
     /// Null: no snapshot is to be requested now. Otherwise the Driver requests a snapshot of all
     /// that is applied. The Replica repeats a snapshot that fails, so a request lasts until it is
@@ -159,13 +158,12 @@ class SnapshotSchedule {
         return std::max(log_bytes_max_, cost_of_saving(facts));
     }
 
-    std::uint64_t entries_max_, growth_percent_, log_bytes_max_;
+    std::uint64_t entries_max_, growth_percent_, log_bytes_max_, worthwhile_;
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
     Time requested_at_ = {};
     RoomLevel room_ = RoomLevel::plenty;
-    std::uint64_t worthwhile_ = 0;
     std::map<Index, const char*> demands_;
 };
 

@@ -344,7 +344,9 @@ class BasicLoop {
     void publish() {
         std::lock_guard lock(mutex_);
         published_.raft = status_;
-        published_.membership = view_.membership();
+        if (std::exchange(published_changes_, view_.membership_changes()) !=
+            view_.membership_changes())
+            published_.membership = view_.membership();
         if (published_.identity.empty()) published_.identity = to_hex(storage_.identity());
         published_.cluster_version = machine_.cluster_version();
         published_.takes_part = driver_.takes_part();
@@ -459,6 +461,7 @@ class BasicLoop {
     OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};
+    std::uint64_t published_changes_ = 0;  // Of the membership.
 
     std::mutex mutex_;  // Of published_.
     NodeStatus published_;

@@ -52,6 +52,11 @@ inline bool may_pass(const std::exception& failure) {
     return !of_disk || of_disk->is_shortage();
 }
 
+inline bool is_lack_of_room(const std::exception& failure) {
+    const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
+    return of_disk && of_disk->lacks_room();
+}
+
 /// For work that can wait, and changes nothing if it cannot open a file. False: it could not.
 bool unless_short_of_descriptors(const auto& work) {
     try {

@@ -38,9 +38,9 @@ class DiskRoom {
         if (std::exchange(failures_, snapshot.failures) != snapshot.failures)
             too_little_ = free_with_draft_;
         // After a failure, only more room than at that time gives reason to hope.
-        const std::uint64_t least = snapshot.failures == 0
-                                        ? snapshot.last
-                                        : std::min(too_little_, unlimited_room / 2) + needs_.floor;
+        const std::uint64_t to_hope =
+            snapshot.failures == 0 ? 0 : std::min(too_little_, unlimited_room / 2) + needs_.floor;
+        const std::uint64_t least = std::max(snapshot.last, to_hope);
         claim_needs_.store(snapshot.has_news ? least : unlimited_room, std::memory_order_relaxed);
     }
 

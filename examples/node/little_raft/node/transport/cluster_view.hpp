@@ -25,6 +25,7 @@ class ClusterView {
     /// See Roster.
     const std::map<ReplicaId, Address>& members() const { return roster_.members(); }
     const Membership& membership() const { return roster_.membership(); }
+    std::uint64_t membership_changes() const { return roster_.changes(); }
     const Member* find_member(ReplicaId id) const { return roster_.find_member(id); }
     void set_former_members(std::function<bool(ReplicaId)> was_member) {
         roster_.was_member = std::move(was_member);

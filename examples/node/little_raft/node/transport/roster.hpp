@@ -17,6 +17,8 @@ class Roster {
     /// Those in force, incoming and outgoing, and where they are.
     const std::map<ReplicaId, Address>& members() const { return members_; }
     const Membership& membership() const { return membership_; }
+    /// How often a membership has come into force.
+    std::uint64_t changes() const { return changes_; }
     /// Of those incoming.
     const Member* find_member(ReplicaId id) const {
         for (const Member& member : membership_.members)
@@ -60,6 +62,7 @@ class Roster {
     /// This one is in force from now on.
     void enter(const Membership& membership) {
         membership_ = membership;
+        ++changes_;
         is_settled_ = false;
         members_.clear();
         for (const auto* half : {&membership.outgoing, &membership.members})
@@ -86,6 +89,7 @@ class Roster {
  private:
     Membership membership_;                 // In force,
     std::map<ReplicaId, Address> members_;  // ... and who that is.
+    std::uint64_t changes_ = 0;
     // Those that go out when what is under way is settled, and those that have gone.
     std::set<ReplicaId> leaving_, removed_;
     bool is_settled_ = false;  // The one in force names all of the last one that was applied.

@@ -26,7 +26,7 @@ struct SnapshotRoom {
     std::uint64_t last = 0;      ///< What the last snapshot has taken.
     std::uint64_t growth = 0;    ///< The log since then. The state may have grown by as much.
     bool has_news = false;       ///< Entries were applied since then.
-    std::uint64_t failures = 0;  ///< In a row.
+    std::uint64_t failures = 0;  ///< See SnapshotFailures::without_hope.
 };
 
 /// A command must be smaller than this, in bytes.

@@ -48,6 +48,10 @@ class ApplyPace {
         const Seconds taken = std::min(spent_on_others_, passed);
         spent_on_others_ -= taken;
         since_step_ += passed;
+        if (has_none_in_flight && own_lag + majority.lag == Duration{} && majority.cost <= cost_) {
+            earned_ = burst;
+            return;
+        }
         // A replica that is slower than the majority cannot cure its lag alone, so it only halves
         // its pace.
         const Seconds lag =
@@ -55,8 +59,7 @@ class ApplyPace {
         const double lateness = lag / halving_lag;
         const double speed = cost_ / std::max<Seconds>(majority.cost, cost_);
         const double rate = headroom * speed / (1 + lateness * lateness);
-        const bool is_apply_idle = has_none_in_flight && lag == Duration{} && speed == 1;
-        earned_ = is_apply_idle ? burst : std::min(earned_ + (passed - taken) * rate, burst);
+        earned_ = std::min(earned_ + (passed - taken) * rate, burst);
     }
 
     /// A little time does not count, or the batches would be tiny.
