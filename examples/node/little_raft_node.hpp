@@ -175,7 +175,7 @@ class Node {
     void read_then(Read look, Handler handler, Timeout timeout = {}) {
         Call call{Call::read};
         node::detail::end_in_handler<ResultOf<Read>>(call, reading(std::move(look)),
-                                                     std::move(handler), options_);
+                                                     std::move(handler), *options_);
         ask(call, timeout);
     }
 
@@ -316,6 +316,7 @@ class Node {
  private:
     friend class NodeTestCluster<M>;
     using Call = node::Call;
+    using KeptOptions = node::detail::KeptOptions;
     using DecodeAnswer = node::detail::DecodeAnswer<Answer>;
 
     Node(asio::io_context* io, NodeOptions options, std::shared_ptr<M> machine)
@@ -345,10 +346,10 @@ class Node {
         return service;
     }
 
-    static std::shared_ptr<const NodeOptions> prepared(NodeOptions options) {
+    static std::shared_ptr<const KeptOptions> prepared(NodeOptions options) {
         if (!options.recovers() && node::detail::is_default_hook(options.on_event))
             options.on_event = node::Engine::make_printing_hook();
-        return std::make_shared<const NodeOptions>(std::move(options));
+        return std::make_shared<KeptOptions>(std::move(options));
     }
 
     /// The working directory may have changed by the time the file is written.
@@ -368,14 +369,14 @@ class Node {
     /// `how` is a Timeout or NodeSubmitOptions.
     std::future<Answer> submit_to(Callback<Answer> done, const Command& command, const auto& how) {
         Call call{Call::submit};
-        auto future = node::detail::end_in_future(call, DecodeAnswer(), std::move(done), options_);
+        auto future = node::detail::end_in_future(call, DecodeAnswer(), std::move(done), *options_);
         ask_with_command(call, command, how);
         return future;
     }
     template <class Handler>
     void submit_to_handler(Handler handler, const Command& command, const auto& how) {
         Call call{Call::submit};
-        node::detail::end_in_handler<Answer>(call, DecodeAnswer(), std::move(handler), options_);
+        node::detail::end_in_handler<Answer>(call, DecodeAnswer(), std::move(handler), *options_);
         ask_with_command(call, command, how);
     }
 
@@ -383,7 +384,7 @@ class Node {
     std::future<ResultOf<Read>> read_to(Call call, Callback<ResultOf<Read>> done, Read look,
                                         Timeout timeout) {
         auto future =
-            node::detail::end_in_future(call, reading(std::move(look)), std::move(done), options_);
+            node::detail::end_in_future(call, reading(std::move(look)), std::move(done), *options_);
         ask(call, timeout);
         return future;
     }
@@ -421,14 +422,14 @@ class Node {
     std::future<NodeVerification> verify_to(Callback<NodeVerification> done) {
         Call call{Call::verify};
         auto future = node::detail::end_in_future(
-            call, node::detail::DecodeAnswer<NodeVerification>(), std::move(done), options_);
+            call, node::detail::DecodeAnswer<NodeVerification>(), std::move(done), *options_);
         ask(call, options_->change_timeout);
         return future;
     }
 
     std::future<void> order(Call call, Callback<void> done = {}) {
         auto future = node::detail::end_in_future(call, node::detail::DecodeAnswer<void>(),
-                                                  std::move(done), options_);
+                                                  std::move(done), *options_);
         ask(call, call.is_brief_order() ? options_->timeout : options_->change_timeout);
         return future;
     }
@@ -438,37 +439,42 @@ class Node {
         return node::detail::first_node_version;
     }
 
-    /// False: the call has ended.
-    bool encode(Call& call, const Command& command) {
+    static void refuse(Call& call, const char* why) {
+        call.fail(NodeError::refused, {NodeError::Reason::invalid, why});
+    }
+
+    /// Appends to the call's bytes. False: the call has ended.
+    static bool encode(Call& call, const Command& command) {
         try {
-            call.bytes = engine_.take_spare_buffer();
+            const std::size_t begin = call.bytes.size();
             node::append_bytes(call.bytes, command);
             // Safety: in the log, a command that cannot be read would stop every replica.
-            if (!node::detail::decodes<Command>(call.bytes))
+            if (!node::detail::decodes<Command>(std::string_view(call.bytes).substr(begin)))
                 throw std::invalid_argument("the command cannot be decoded again");
         } catch (const std::exception& wrong) {
-            call.fail(NodeError::refused, wrong.what());
+            refuse(call, wrong.what());
         }
         return !call.has_ended();
     }
 
     void ask_with_command(Call& call, const Command& command, Timeout timeout) {
+        call.bytes = engine_.take_spare_buffer();
         if (encode(call, command)) ask(call, timeout);
     }
 
     void ask_with_command(Call& call, const Command& command, const NodeSubmitOptions& how) {
         if (how.key.size() > node::detail::key_bytes_max)
-            return call.fail(NodeError::refused, "the key takes over 255 bytes");
+            return refuse(call, "the key takes over 255 bytes");
+        if (how.sequence > 0 && how.key.empty())
+            return refuse(call, "a sequence number needs a key, which names the client");
         if (how.needs_version > latest_version())
-            return call.fail(NodeError::refused,
-                             "needs_version is above this program's node_version");
-        if (!encode(call, command)) return;
+            return refuse(call, "needs_version is above this program's node_version");
+        call.bytes = engine_.take_spare_buffer();
         call.frees_room = how.frees_room;
+        call.has_sequence = how.sequence > 0;
         call.has_conditions = !how.key.empty() || how.in_term || how.needs_version > 1;
-        if (call.has_conditions)
-            call.bytes.insert(0, node::to_bytes(node::detail::Conditions{how.key, how.in_term,
-                                                                         how.needs_version}));
-        ask(call, how.timeout);
+        if (call.has_conditions) node::detail::append_conditions(call.bytes, how);
+        if (encode(call, command)) ask(call, how.timeout);
     }
 
     void ask(Call& call, Timeout timeout) {
@@ -476,7 +482,7 @@ class Node {
         engine_.ask(std::move(call));
     }
 
-    std::shared_ptr<const NodeOptions> options_;
+    std::shared_ptr<const KeptOptions> options_;
     const M* machine_;  // The engine owns it.
     std::shared_ptr<node::detail::LeaderWork> leader_work_ =
         std::make_shared<node::detail::LeaderWork>();

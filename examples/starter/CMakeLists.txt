@@ -1,17 +1,21 @@
 cmake_minimum_required(VERSION 3.21)
 project(starter LANGUAGES CXX)
 
-set(LITTLE_RAFT "") # The git URL of little_raft. A local clone is file:///path.
-set(REVISION "") # A commit or tag of little_raft.
+if(NOT DEFINED LITTLE_RAFT)
+    set(LITTLE_RAFT "") # The git URL of little_raft. A local clone is file:///path.
+endif()
+if(NOT DEFINED REVISION)
+    set(REVISION "HEAD") # A commit or tag of little_raft.
+endif()
 if(LITTLE_RAFT STREQUAL "")
     find_package(little_raft QUIET)
-elseif(NOT REVISION STREQUAL "")
+else()
     include(FetchContent)
     FetchContent_Declare(little_raft GIT_REPOSITORY "${LITTLE_RAFT}" GIT_TAG "${REVISION}")
     FetchContent_MakeAvailable(little_raft)
 endif()
 if(NOT TARGET little_raft::testing)
-    message(FATAL_ERROR "Write the git URL and the revision of little_raft into CMakeLists.txt, or install little_raft")
+    message(FATAL_ERROR "Pass -DLITTLE_RAFT=<the git URL of little_raft>, or install little_raft")
 endif()
 
 find_package(doctest REQUIRED)

@@ -3,10 +3,14 @@
 // orders:
 //
 //     catch_up   waits until this replica has applied all that was committed
+//     form NAME  chooses how later loads submit: keys, sequences, futures or callbacks
 //     watch N    begins so many watches whose condition never holds
 //     count      makes callgrind begin to count
 //     dump       makes it write its counts
 #include <valgrind/callgrind.h>
+
+#include <condition_variable>
+#include <deque>
 
 #include "little_raft_node.hpp"
 #include "load.hpp"
@@ -73,10 +77,87 @@ bool watch([[maybe_unused]] auto& node, std::size_t count) {
     return false;
 }
 
+/// Gives each command a new key, or the next number of a random client that has no command under
+/// way. It is a template, so that the program compiles with versions that lack these options.
+template <class Node>
+class Retriable {
+ public:
+    static constexpr std::size_t client_count = 100'000;
+
+    void submit_with_key(Node& node, const Counter::Command& command, auto done) {
+        const auto handler = [done](auto result) { done(result.has_value()); };
+        if constexpr (requires { node.submit_then(command, handler, {.key = ""}); })
+            node.submit_then(command, handler, {.key = draw_key()});
+    }
+
+    void submit_with_sequence(Node& node, const Counter::Command& command, auto done) {
+        while (clients_.size() < client_count) {
+            idle_.push_back(static_cast<std::uint32_t>(clients_.size()));
+            clients_.emplace_back(draw_key(), 0);
+        }
+        const std::uint32_t client = std::exchange(idle_[random_() % idle_.size()], idle_.back());
+        idle_.pop_back();
+        const auto handler = [this, client, done](auto result) {
+            idle_.push_back(client);
+            done(result.has_value());
+        };
+        if constexpr (requires { node.submit_then(command, handler, {.sequence = 1}); }) {
+            auto& [key, sequence] = clients_[client];
+            node.submit_then(command, handler, {.key = key, .sequence = ++sequence});
+        }
+    }
+
+ private:
+    /// As long as a UUID.
+    std::string draw_key() { return fmt::format("{:020}{:016x}", random_(), random_()); }
+
+    std::mt19937_64 random_;
+    std::vector<std::pair<std::string, std::uint64_t>> clients_;
+    std::vector<std::uint32_t> idle_;
+};
+
+/// One thread keeps the futures, and always waits for the oldest.
+void run_with_futures(Node& node, bench::Load& load) {
+    const Counter::Command command{load.payload};
+    std::deque<std::pair<Clock::time_point, std::future<std::uint64_t>>> open;
+    while (open.size() < load.outstanding) open.emplace_back(Clock::now(), node.submit(command));
+    for (; !open.empty(); open.pop_front())
+        if (load.record(open.front().first, has_value(std::move(open.front().second))))
+            open.emplace_back(load.now(), node.submit(command));
+}
+
+/// The handlers pass their results to one thread, which submits the next commands.
+void run_with_callbacks(Node& node, bench::Load& load) {
+    using Results = std::vector<std::pair<Clock::time_point, bool>>;
+    const Counter::Command command{load.payload};
+    std::mutex mutex;
+    std::condition_variable has_results;
+    Results results;
+    const auto request = [&](Clock::time_point began) {
+        submit(node, command, [&, began](bool succeeded) {
+            const std::lock_guard lock(mutex);
+            results.emplace_back(began, succeeded);
+            if (results.size() == 1) has_results.notify_one();
+        });
+    };
+    for (std::size_t i = load.outstanding; i > 0; --i) request(Clock::now());
+    for (Results taken; !load.has_ended(); taken.clear()) {
+        std::unique_lock lock(mutex);
+        has_results.wait(lock, [&] { return !results.empty(); });
+        taken.swap(results);
+        lock.unlock();
+        for (const auto& [began, succeeded] : taken)
+            if (load.record(began, succeeded)) request(load.now());
+    }
+}
+
+enum class Form { loop, keys, sequences, futures, callbacks };
+
 /// All requests begin on the node's loop, as they do in the other programs.
 class Client {
  public:
-    Client(Node& node, bench::Load& load) : node_(node), load_(load), command_{load.payload} {}
+    Client(Node& node, bench::Load& load, Form form)
+        : node_(node), load_(load), form_(form), command_{load.payload} {}
 
     void run() {
         std::future<void> ended = ended_.get_future();
@@ -91,6 +172,10 @@ class Client {
         const auto done = [this, began](bool succeeded) { on_response(began, succeeded); };
         if (load_.reads)
             read(node_, done);
+        else if (form_ == Form::keys)
+            retriable_.submit_with_key(node_, command_, done);
+        else if (form_ == Form::sequences)
+            retriable_.submit_with_sequence(node_, command_, done);
         else
             submit(node_, command_, done);
     }
@@ -104,9 +189,17 @@ class Client {
 
     Node& node_;
     bench::Load& load_;
+    Form form_;
+    static inline Retriable<Node> retriable_;
     const Counter::Command command_;
     std::promise<void> ended_;
 };
+
+void run(Node& node, bench::Load& load, Form form) {
+    if (form == Form::futures && !load.reads) return run_with_futures(node, load);
+    if (form == Form::callbacks && !load.reads) return run_with_callbacks(node, load);
+    Client(node, load, form).run();
+}
 
 /// As in a program that reads its command line. Earlier versions of the node have no such socket.
 void turn_on_admin_socket([[maybe_unused]] auto& options) {
@@ -132,14 +225,22 @@ little_raft::NodeOptions options_of(const bench::Arguments& arguments) {
 
 int main(int argc, char** argv) {
     Node node(options_of({argc, argv}));
+    const std::map<std::string, Form> forms{{"keys", Form::keys},
+                                            {"sequences", Form::sequences},
+                                            {"futures", Form::futures},
+                                            {"callbacks", Form::callbacks}};
+    Form form = Form::loop;
     for (std::string order; std::cin >> order;) {
         if (order == "leads") {
             const little_raft::Status status = node.status().raft;
             bench::respond(status.leader == status.id);
         } else if (order == "load") {
             bench::Load load(std::cin);
-            Client(node, load).run();
+            run(node, load, form);
             load.print();
+        } else if (std::string name; order == "form" && std::cin >> name) {
+            form = forms.at(name);
+            bench::respond(true);
         } else if (order == "catch_up") {
             bench::respond(has_value(node.read(sum_of)));
         } else if (std::size_t count = 0; order == "watch" && std::cin >> count) {

@@ -66,7 +66,7 @@ class Workflow:
         return re.sub(r"\$\{\{ (\S+) \}\}", lambda match: self.values[match[1]], text)
 
     def run_step(self, name, prefix=""):
-        inherited = {name: value for name, value in os.environ.items() if name not in ("LITTLE_RAFT", "REVISION")}
+        inherited = {name: value for name, value in os.environ.items() if name != "LITTLE_RAFT"}
         return run(["bash", "-ec", prefix + self.scripts[name]], env=inherited | self.variables)
 
     def artifacts(self):
@@ -90,7 +90,7 @@ def is_short():
 
 def asks_for_the_url():
     printed = shell("! cmake -B build-without-url -DCMAKE_DISABLE_FIND_PACKAGE_little_raft=ON")
-    assert "Write the git URL and the revision" in printed, printed
+    assert "Pass -DLITTLE_RAFT=" in printed, printed
 
 
 def passes_with_an_installed_copy():
@@ -99,7 +99,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
+        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -109,12 +109,11 @@ def passes_with_an_installed_copy():
 
 def write_url_and_revision():
     project = pathlib.Path("CMakeLists.txt")
-    for name in ("LITTLE_RAFT", "REVISION"):
-        project.write_text(project.read_text().replace(f'set({name} "")', f'set({name} "{os.environ[name]}")'))
+    text = project.read_text().replace('set(LITTLE_RAFT "")', f'set(LITTLE_RAFT "{os.environ["LITTLE_RAFT"]}")')
+    project.write_text(text.replace('set(REVISION "HEAD")', f'set(REVISION "{REVISION}")'))
 
 
 def passes_with_cmake():
-    write_url_and_revision()
     printed = shell(commands_of_readme()[0])
     assert "100% tests passed, 0 tests failed out of 1" in printed, printed
     searched = re.findall(r"(?im)^\w*(?:asio|fmt|msgpack|openssl)\w*:", pathlib.Path("build/CMakeCache.txt").read_text())
@@ -131,6 +130,8 @@ def passes_with_meson():
 
 
 def workflow_passes():
+    write_url_and_revision()
+    shell("cmake -B build -ULITTLE_RAFT")
     workflow = Workflow()
     workflow.run_step("Build")
     assert "100% tests passed" in workflow.run_step("Test")
@@ -156,7 +157,7 @@ def main():
     checks = [is_short, asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
               workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
-        os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), REVISION=REVISION, CMAKE_GENERATOR="Ninja", CXX="g++",
+        os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX="g++",
                           CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
         if shutil.which("ccache"):  # The base directory makes the paths equal in every run.
             os.environ.update(CXX="ccache g++", CCACHE_BASEDIR=str(home))

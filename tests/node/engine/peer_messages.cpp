@@ -23,13 +23,14 @@ TEST_CASE("peer_messages_keep_their_bytes") {
          "04c40e01c4010201c4020301c401770104"},
         {SaveNotice{1}, "05c40101"},
         {MissedEntries{{1}}, "06c403c40101"},
-        {AnswerRequest{1, {use}}, "07c4080101c4040ac4016b"},
+        {AnswerRequest{1, {use}}, "07c4090101c4050ac4016b00"},
         {AnswerReply{1, {{use, {.bytes = "a", .signature = 7}}}, true},
-         "08c4150101c410c4040ac4016bc408c40161000000000701"},
+         "08c4160101c411c4050ac4016b00c408c40161000000000701"},
         {MemberProgram{{1, 2, 3}, "s"}, "09c408c403010203c40173"},
         {VersionRelease{1}, "0ac40101"},
         {ShapeNotice{"s", true}, "0bc404c4017301"},
-        {LagReport{1ns, 2ns}, "0cc4020204"}};
+        {LagReport{1ns, 2ns}, "0cc4020204"},
+        {Advertisement{"t", 1}, "0dc404c4017401"}};
     for (const auto& each : messages) CHECK(to_hex(to_bytes(each.first)) == each.second);
 }
 

@@ -32,7 +32,7 @@ inline Seeds program_seeds() {
     auto apply = [&](const Proposal& entry) {
         EXPECT(state.apply(entry, [] { return false; }));
         for (const std::string& value : msgpack_seeds())
-            seeds.push_back(state.save_own() + separator + value);
+            seeds.push_back(state.begin_save()() + separator + value);
     };
     std::string commands;
     Writer out(commands);
@@ -55,8 +55,8 @@ inline void run_programs(std::string_view input) {
     } catch (const std::runtime_error&) {
         return;
     }
-    copy.load_own(state.save_own());
-    EXPECT(copy.save_own() == state.save_own());
+    copy.load_own(state.begin_save()());
+    EXPECT(copy.begin_save()() == state.begin_save()());
     state.runner().types.begin_entry(Index{1});
     try {
         state.runner().types.on_command(parts.back(), false);

@@ -6,6 +6,7 @@
 #include "little_raft/node/engine/state/answer_file.hpp"
 #include "little_raft/node/engine/state/proposal.hpp"
 #include "little_raft/node/storage/snapshot_file.hpp"
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {
@@ -144,12 +145,12 @@ TEST_CASE("directory_gets_later_answers_once_it_can_be_written") {
     parts::KeyTable table({});
     parts::AnswerFile<Disk> file(directory, table, warnings.log);
     file.begin("cluster", /*writes=*/true);
-    for (const char* key : {"a", "b"}) table.add(key, {"lost"});
+    for (const char* key : {"a", "b"}) add_key(table, key, {"lost"});
     REQUIRE(warnings.texts.size() == 1);
     CHECK(warnings.texts[0].starts_with("answers of idempotency keys will not survive a restart"));
 
     fs::create_directory(directory);
-    table.add("c", {"kept"});
+    add_key(table, "c", {"kept"});
     CHECK(node::File(directory + "/answers", O_RDONLY).read_all().find("kept") !=
           std::string::npos);
 }

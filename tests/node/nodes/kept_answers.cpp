@@ -2,6 +2,7 @@
 #include "little_raft/node/engine/calls/answer_exchange.hpp"
 #include "little_raft/node/engine/state/answer_file.hpp"
 #include "tests/node/fixtures/journal.hpp"
+#include "tests/node/fixtures/keys.hpp"
 
 namespace {
 
@@ -29,10 +30,9 @@ struct Table : KeyTable {
 
     /// Without bytes, the answer is gone.
     void put(const std::string& key, const std::string& bytes, std::chrono::seconds time = {}) {
-        REQUIRE(make_room(time));
-        add(key, {.bytes = bytes, .is_gone = bytes.empty()});
+        REQUIRE(add_key(*this, key, {.bytes = bytes, .is_gone = bytes.empty()}, time));
     }
-    std::string get(const std::string& key) const { return find(key)->bytes; }
+    std::string get(const std::string& key) const { return (*this)[find(key)].answer.bytes; }
 };
 
 /// Replica 1, which is connected to replica 2.
@@ -47,12 +47,13 @@ struct Asker {
     }
     void hear_from(Table& peer) {
         for (const AnswerRequest& request : std::exchange(sent, {}))
-            exchange.on({2}, AnswerExchange(peer, {2}, 1s, {}).reply_to(request));
+            exchange.on({2}, AnswerExchange(peer, clients, {2}, 1s, {}).reply_to(request));
     }
 
-    Table table;
+    Table table, clients;
     std::vector<AnswerRequest> sent;
-    AnswerExchange exchange{table, {1}, 1s, [this](ReplicaId, auto& one) { sent.push_back(one); }};
+    AnswerExchange exchange{
+        table, clients, {1}, 1s, [this](ReplicaId, auto& one) { sent.push_back(one); }};
     Time now = {};
 };
 
@@ -118,8 +119,8 @@ TEST_CASE("kept_answers_outlast_a_snapshot_without_them") {
     Table leader, follower;
     leader.put("key", "");
     follower.put("key", "answer");
-    std::string snapshot, recorded;
-    leader.save(snapshot);
+    const std::string snapshot = node::detail::bytes_of_table(leader.begin_save());
+    std::string recorded;
     follower.on_answer = [&](auto&, const node::Answer& answer) { recorded = answer.bytes; };
     node::Reader in(snapshot);
     follower.load(in);
@@ -134,7 +135,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
     peer.put("key", "first");
     peer.put("other", "other", 1s);
     peer.put("key", "second", 2s);
-    const node::Answer gone = asker.table.answer_to_retry("key");
+    const node::Answer gone = retry_key(asker.table, "key");
     CHECK(asker.exchange.ask_for(gone));
     CHECK(!asker.advance());
     asker.hear_from(peer);
@@ -145,7 +146,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
 TEST_CASE("kept_answers_are_awaited_once_from_a_silent_peer") {
     Asker asker;
     asker.table.put("key", "");
-    const node::Answer gone = asker.table.answer_to_retry("key");
+    const node::Answer gone = retry_key(asker.table, "key");
     asker.exchange.ask_for(gone);
     CHECK(!asker.advance());
     CHECK(!asker.advance(999ms));

@@ -588,7 +588,7 @@ TEST_CASE("versions_backup_names_the_lowest_cluster_version") {
     const auto cluster_version_after = [&](const node::Proposal& entry) {
         state.apply(entry, [] { return false; });
         ReplicatedState restored(node::service_of(machine), [](const SessionReply&) {});
-        restored.load_own(state.save_own_for_backup());
+        restored.load_own(state.begin_save_for_backup()());
         return restored.cluster.version;
     };
     CHECK(cluster_version_after({.command = RaiseClusterVersion{version_of_programs}}) == 1);

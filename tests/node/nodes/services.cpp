@@ -1,7 +1,6 @@
 // What a Node offers beyond commands and reads: time, timers, leader work, watches and keys.
 #include <any>
 
-#include "little_raft/node/engine/state/key_table.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {
@@ -25,6 +24,16 @@ struct Alarm {
 };
 
 bool has_rung(const Alarm& alarm) { return !alarm.rang.empty(); }
+
+template <class T>
+std::optional<NodeError::Reason> reason_of(std::future<T> call) {
+    try {
+        call.get();
+    } catch (const NodeError& error) {
+        return error.reason();
+    }
+    return std::nullopt;
+}
 
 }  // namespace
 
@@ -111,23 +120,72 @@ TEST_CASE("services_key_gets_the_first_answer") {
     }
 }
 
-TEST_CASE("services_key_table_is_bounded") {
-    node::detail::KeyTable table({.keys_max = 2, .key_age_min = 1min});
-    const auto add = [&](const char* key, std::chrono::seconds time, std::size_t bytes = 1) {
-        const bool has_room = table.make_room(time);
-        if (has_room) table.add(key, {std::string(bytes, 'a')});
-        return has_room;
+TEST_CASE("services_number_the_commands_of_a_client") {
+    using Reason = NodeError::Reason;
+    Scratch scratch;
+    std::optional<Node<Length>> node(std::in_place, sole_voter(scratch));
+    const auto submit = [&](const char* client, std::uint64_t sequence) {
+        return node->submit("x", {.key = client, .sequence = sequence});
     };
-    CHECK(add("a", 1h));
-    CHECK(add("b", 1h + 30s));
-    CHECK(!add("c", 1h + 59s));
-    CHECK(!add("c", 0s));  // The clock steps back.
-    CHECK(add("c", 1s, 20 << 20));
-    CHECK(!table.find("a"));
-    CHECK(table.find("b"));
-    CHECK(add("d", 1min, 20 << 20));
-    CHECK(table.find("c")->is_gone);
-    CHECK(!table.find("d")->is_gone);
+    CHECK(submit("ann", 1).get() == 1);
+    CHECK(submit("ann", 3).get() == 2);
+    CHECK(submit("ann", 0).get() == 3);  // An idempotency key, which has another table.
+    for (const bool takes_snapshot : {false, true}) {
+        if (takes_snapshot) node->snapshot().get();
+        node.emplace(sole_voter(scratch));
+        CHECK(submit("ann", 3).get() == 2);
+        CHECK(error_of(submit("ann", 2)) == NodeError::unknown);
+        CHECK(reason_of(submit("ann", 1)) == Reason::old_sequence);
+        CHECK(reason_of(submit("bob", 2)) == Reason::forgotten_client);
+        CHECK(reason_of(submit("", 1)) == Reason::invalid);
+        CHECK(sum_of(*node) == 3);
+    }
+}
+
+TEST_CASE("services_hold_sequence_numbers_back_below_their_cluster_version") {
+    Scratch scratch;
+    NodeOptions held_back = sole_voter(scratch);
+    held_back.cluster_version_max = 4;
+    std::optional<Node<Length>> node(std::in_place, held_back);
+    auto numbered = node->submit("x", {.key = "ann", .sequence = 1});
+    CHECK(node->submit("x", {.key = "behind"}).get() == 1);
+    CHECK(reason_of(std::move(numbered)) == NodeError::Reason::needs_version);
+    node.emplace(sole_voter(scratch));
+    CHECK(node->submit("x", {.key = "ann", .sequence = 1}).get() == 2);
+}
+
+TEST_CASE("services_name_the_reason_of_an_error") {
+    using Reason = NodeError::Reason;
+    NodeTestCluster<Length> nodes(cluster_of(2));
+    const std::size_t leader = nodes.leader();
+    const auto never_holds = [](const Length&) { return false; };
+    CHECK(reason_of(nodes[leader].read_when(never_holds, never_holds, 50ms)) == Reason::timeout);
+    CHECK(reason_of(nodes[leader].submit("x", {.in_term = NodeLeadership{}})) ==
+          Reason::term_is_over);
+    nodes.isolate(leader);
+    CHECK(eventually(
+        [&] { return reason_of(nodes[leader].submit("x", 50ms)) == Reason::no_leader; }));
+    nodes[leader].stop();
+    CHECK(reason_of(nodes[leader].submit("x")) == Reason::stopping);
+    CHECK(NodeError::of_gone_answer().reason_name() == std::string("answer_is_gone"));
+}
+
+TEST_CASE("services_show_what_the_connected_members_advertise") {
+    using Texts = std::map<ReplicaId, std::string>;
+    NodeTestCluster<Length> nodes(cluster_of(3, [](std::size_t place, NodeOptions& options) {
+        if (place < 2) options.advertise = "port " + std::to_string(place);
+    }));
+    const auto shows = [&](std::size_t place, const Texts& texts) {
+        return eventually([&] { return nodes[place].status().advertised == texts; });
+    };
+    for (std::size_t place = 0; place < 3; ++place)
+        CHECK(shows(place, {{{1}, "port 0"}, {{2}, "port 1"}}));
+    nodes.stop(0);
+    CHECK(shows(2, {{{2}, "port 1"}}));
+    nodes.options(0).advertise = "moved";
+    nodes.restart(0);
+    for (std::size_t place = 0; place < 3; ++place)
+        CHECK(shows(place, {{{1}, "moved"}, {{2}, "port 1"}}));
 }
 
 TEST_CASE("services_wait_for_the_cluster_version") {

@@ -1,6 +1,7 @@
 // Whom a replica asks for the answers that it lacks, how long it waits, and when it asks again.
 #include "little_raft/node/engine/calls/answer_exchange.hpp"
 
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
 namespace {
@@ -17,8 +18,8 @@ struct Exchanging {
 
     /// Returns the answer that a retry would get.
     Answer lose(const std::string& key) {
-        keys.add(key, {.bytes = {}, .is_gone = true});
-        return keys.answer_to_retry(key);
+        add_key(keys, key, {.bytes = {}, .is_gone = true});
+        return retry_key(keys, key);
     }
     bool advance(Duration later = {}) { return exchange.advance(now += later, view, connects); }
     void sleep() { advance(exchange.next_deadline() - now); }
@@ -51,13 +52,13 @@ struct Exchanging {
         return all;
     }
 
-    KeyTable keys{Tuning{}};
+    KeyTable keys{Tuning{}}, clients{Tuning{}};
     ScriptedView view;
     Time now = Time(1h);
     std::uint64_t connects = 0;
     std::string sent;
     AnswerRequest last;
-    AnswerExchange exchange{keys, {1}, 1s, std::bind_front(&Exchanging::note_sent, this)};
+    AnswerExchange exchange{keys, clients, {1}, 1s, std::bind_front(&Exchanging::note_sent, this)};
 };
 
 }  // namespace
@@ -213,8 +214,9 @@ TEST_CASE("exchange_asks_for_many_gaps_in_several_requests") {
 TEST_CASE("exchange_replies_with_what_it_has_up_to_a_bound") {
     Exchanging site;
     site.lose("gone");
-    for (const char* key : {"a", "b"}) site.keys.add(key, answer_for(key).answer);
-    for (const char* key : {"x", "y", "z"}) site.keys.add(key, answer_for(key, 1 << 20).answer);
+    for (const char* key : {"a", "b"}) add_key(site.keys, key, answer_for(key).answer);
+    for (const char* key : {"x", "y", "z"})
+        add_key(site.keys, key, answer_for(key, 1 << 20).answer);
     const auto reply_to = [&](std::initializer_list<const char*> keys) {
         AnswerRequest request{7};
         for (const char* key : keys) request.uses.push_back({{}, key});
@@ -227,4 +229,16 @@ TEST_CASE("exchange_replies_with_what_it_has_up_to_a_bound") {
     const std::string cut = reply_to({"x", "y", "z"});
     CHECK(cut.starts_with("7x"));
     CHECK(cut.ends_with("..."));
+}
+
+TEST_CASE("answer_exchange_fills_the_gaps_of_keys_and_clients") {
+    Exchanging site;
+    site.lose("a");
+    add_key(site.clients, "a", {.bytes = {}, .is_gone = true}, {}, 7);
+    site.advance();
+    site.sleep();
+    CHECK(site.asked() == "2:aa 3:aa ");
+    site.reply(2, {{{{}, "a", 6}, {"earlier"}}, {{{}, "a", 7}, {"client"}}, {{{}, "a"}, {"key"}}});
+    CHECK(retry_key(site.clients, "a").bytes == "client");
+    CHECK(retry_key(site.keys, "a").bytes == "key");
 }

@@ -4,6 +4,7 @@
 
 #include <variant>
 
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
@@ -78,7 +79,7 @@ struct Typed {
                                                 replica.keeper,
                                                 replica.log.logger(),
                                                 std::bind_front(&Typed::note_sent, this)};
-    CommandGate gate{replica.keeper.state().runner().keys};
+    CommandGate gate{replica.keeper.state().runner().keys, replica.keeper.state().runner().keys};
     MemberTypes<SimulatedEnvironment> types{context, gate};
 };
 
@@ -252,10 +253,14 @@ TEST_CASE("member_types_make_the_guard_watch_for_a_later_program") {
 
 TEST_CASE("command_gate_lets_a_retry_pass") {
     KeyTable keys({});
-    keys.add("used", {});
-    CommandGate gate(keys);
+    KeyTable clients({});
+    add_key(keys, "used", {});
+    add_key(clients, "client", {}, {}, 5);
+    CommandGate gate(keys, clients);
     gate.set_programs({earlier_program({2})});
     CHECK(refusal_by(gate, {.key = "used"}) == "");
+    CHECK(refusal_by(gate, {.key = "client", .sequence = 5}) == "");
+    CHECK(refusal_by(gate, {.key = "client", .sequence = 6}).starts_with("not done: "));
     CHECK(refusal_by(gate, {.key = "new"}).starts_with("not done: "));
     CHECK(gate.refusal_of({to_bytes(Present("without conditions"))}));
     CHECK(!gate.refusal_of({to_bytes(Present(1))}));
@@ -263,7 +268,7 @@ TEST_CASE("command_gate_lets_a_retry_pass") {
 
 TEST_CASE("command_gate_leaves_an_early_command_to_the_log_if_all_can_read_it") {
     const KeyTable keys({});
-    CommandGate gate(keys);
+    CommandGate gate(keys, keys);
     gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = true});
     gate.set_programs({earlier_program({})});
     CHECK(refusal_by(gate, {.needs_version = 3}) == "");

@@ -146,7 +146,7 @@ class Model {
             unapplied_.pop_front();
     }
     void take_snapshot() {
-        own_.load_own(leader_.save_own());
+        own_.load_own(leader_.begin_save()());
         unapplied_.clear();
         proposer_.on_snapshot();
     }
@@ -238,7 +238,7 @@ TEST_CASE("proposer_holds_conditions_and_time_back_until_batches_are_stamped") {
             CHECK(side.next().has_value() == !needs_time);
             CHECK(!side.next());
             if (version_rises) side.proposer.set_cluster_version(version_of_services);
-            side.proposer.refuse_gated("gated");
+            side.proposer.refuse_gated([](auto) { return "gated"; });
             CHECK(conditional.is("not_done", "gated") == !version_rises);
             const bool all_end = needs_time && !version_rises;
             CHECK(before.is_open() == !all_end);

@@ -52,7 +52,7 @@ struct Side {
         machine.set_snapshot({chunk.last_included, received});
         for (; machine.is_raft_state_busy(); std::this_thread::yield()) machine.advance();
     }
-    std::size_t saved_size() { return machine.state().save_own().size() + state.size(); }
+    std::size_t saved_size() { return machine.state().begin_save()().size() + state.size(); }
     void expire_sessions() { apply({{}, 0, 0, OpenSession{1, 1}}); }
 };
 

@@ -45,7 +45,7 @@ struct CommandModel : Model {
             REQUIRE(item.bytes == call.bytes);
             REQUIRE(item.has_conditions == call.has_conditions);
             REQUIRE((group.first_deadline <= call.deadline));
-            REQUIRE((group.has_conditions || !call.has_conditions));
+            REQUIRE((group.cluster_version == version_of_services || !call.has_conditions));
             succeed(command.ended, {});
             REQUIRE(call.ending.kind == "done");
             cost += sizeof(Call) + call.bytes.size();
@@ -62,7 +62,7 @@ struct CommandModel : Model {
         REQUIRE(!queue.has_deadline_until(now));
     }
     void refuse_conditions() {
-        queue.refuse_conditions("");
+        queue.refuse_needing(version_of_services, "");
         remove_ended(list, std::mem_fn(&Expected::has_conditions));
     }
 
@@ -75,7 +75,8 @@ struct CommandModel : Model {
         REQUIRE(queue.count() == list.size());
         REQUIRE(queue.empty() == list.empty());
         REQUIRE(queue.bytes() == list.size() + bytes);
-        if (!list.empty() && list.front()->has_conditions) REQUIRE(queue.first_has_conditions());
+        if (!list.empty() && list.front()->has_conditions)
+            REQUIRE(queue.first_cluster_version_needed() == version_of_services);
     }
 
     WaitingCommands queue{group_cost_max};

@@ -1,5 +1,6 @@
 // Snapshots of a machine that keeps its state in a database: which commands the database gets after
 // a start or a leader's snapshot, when it must not be trusted, and which checkpoints stay on disk.
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/state_with_files.hpp"
 
 namespace {
@@ -325,7 +326,7 @@ TEST_CASE("stored_database_has_the_answers_of_its_keys_after_a_start") {
     for (int starts = 0; starts < 2; ++starts) {
         replica.start_cluster("a");
         replica->apply(command_with_key("key"));
-        CHECK(replica->state.runner().keys.answer_to_retry("key").bytes == "ak");
+        CHECK(retry_key(replica->state.runner().keys, "key").bytes == "ak");
     }
 }
 

@@ -1,6 +1,7 @@
 // The file beside a database that keeps the answers of idempotency keys across restarts.
 #include "little_raft/node/engine/state/answer_file.hpp"
 
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {
@@ -17,7 +18,7 @@ struct Answered : SimulatedProcess {
         table.emplace(Tuning{});
         file.emplace("/data", *table, log.logger()).begin(cluster, writes);
     }
-    void add(const std::string& key) { table->add(key, {"answer " + key}); }
+    void add(const std::string& key) { add_key(*table, key, {"answer " + key}); }
     /// The keys whose answers a new process finds.
     std::string found(const std::string& cluster = "ours") {
         start(true, cluster);
@@ -33,7 +34,7 @@ struct Answered : SimulatedProcess {
 };
 
 struct DiskOfFewKeys : SimulatedDisk {
-    static Tuning tuning() { return {.keys_max = 3}; }
+    static Tuning tuning() { return {.keys_max = 3, .key_age_min = {}}; }
 };
 
 }  // namespace
@@ -103,11 +104,29 @@ TEST_CASE("answer_file_stays_bounded_and_keeps_the_latest_answers_however_often_
                 for (std::size_t age = 1; age <= std::min(count, tuning.keys_max); ++age)
                     CHECK(table->find_answer({{}, key_of(count - age)}));
             }
-            table->add(key_of(count), {"answer"});
+            REQUIRE(add_key(*table, key_of(count), {"answer"}));
             bytes.push_back(SimulatedDisk::size_of("/data/answers"));
         }
         if (bytes_without_restarts.empty()) bytes_without_restarts = bytes;
         CHECK((bytes == bytes_without_restarts));
         CHECK(!std::is_sorted(bytes.begin(), bytes.end()));
+    }
+}
+
+TEST_CASE("answer_file_keeps_the_answer_of_an_idle_client_beside_a_busy_client") {
+    for (std::uint64_t busy_commands = 1; busy_commands < 40; ++busy_commands) {
+        SimulatedProcess process;
+        process.make_directory("/data");
+        KeyTable table(DiskOfFewKeys::tuning()), restarted(DiskOfFewKeys::tuning());
+        AnswerFile<DiskOfFewKeys> file("/data", table, {}, AnswersOf::clients);
+        file.begin("ours", true);
+        add_key(table, "busy", {"answer"}, {}, 1);
+        add_key(table, "idle", {"answer"}, {}, 1);
+        for (std::uint64_t number = 2; number <= busy_commands; ++number)
+            add_key(table, "busy", {"answer"}, {}, number);
+        AnswerFile<DiskOfFewKeys>("/data", restarted, {}, AnswersOf::clients).begin("ours", false);
+        CHECK(restarted.find_answer({{}, "idle", 1}));
+        CHECK(restarted.find_answer({{}, "busy", busy_commands}));
+        CHECK(SimulatedDisk::size_of("/data/client_answers") < 500);
     }
 }

@@ -112,6 +112,23 @@ TEST_CASE("runner_refuses_only_new_keys_while_the_table_is_full") {
           "c@7000001 i@7000003 ");
 }
 
+TEST_CASE("runner_forgets_the_client_that_was_idle_longest") {
+    Running replica({.tuning = {.keys_max = 2, .key_age_min = 10s}});
+    const auto from = [](const char* client, std::uint64_t sequence) {
+        return ScriptedCommand{client + std::to_string(sequence),
+                               Conditions{.key = client, .sequence = sequence}};
+    };
+    replica.submit({from("a", 1), from("b", 1), from("b", 2), from("a", 2)}, 100s);
+    CHECK(replica.submit({from("c", 1), from("a", 3)}, 110s - 1us) == "a3@5000002 ");
+    CHECK(replica.answers.at(0).refusal == Answer::too_many_keys);
+    CHECK(replica.submit({from("c", 1), from("b", 2), from("a", 2), from("a", 3)}, 110s) ==
+          "c1@6000001 ");
+    CHECK(replica.answers.at(1).refusal == Answer::forgotten_client);
+    CHECK(replica.answers.at(2).refusal == Answer::old_sequence);
+    CHECK(replica.answers.at(3).bytes == "a3");
+    CHECK(replica.state.version_after_recovery() == version_of_sequences);
+}
+
 TEST_CASE("runner_stops_at_conditions_that_it_cannot_read") {
     Running replica;
     std::string batch;

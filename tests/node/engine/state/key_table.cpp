@@ -1,6 +1,7 @@
 // The table of idempotency keys, compared with a list that counts its bytes anew each time.
 #include "little_raft/node/engine/state/key_table.hpp"
 
+#include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
 namespace {
@@ -17,10 +18,11 @@ struct NaiveTable {
         bool is_dropped = false;
     };
 
-    bool make_room(std::chrono::microseconds time) {
+    bool make_room(const std::string& key, std::chrono::microseconds time) {
         if (!rows.empty() && time > last_time) clock += time - last_time;
         last_time = time;
-        if (rows.size() < keys_max) return true;
+        auto is_its_row = [&](const Row& row) { return row.use.key == key; };
+        if (std::erase_if(rows, is_its_row) > 0 || rows.size() < keys_max) return true;
         if (clock - rows.front().use.added < age_min) return false;
         rows.pop_front();
         return true;
@@ -62,29 +64,35 @@ class Model {
 
     void add() {
         time_ += 1s * random_.below(6) - 1s;
-        const bool has_room = naive_.make_room(time_);
-        REQUIRE(table_.make_room(time_) == has_room);
-        if (!has_room) return;
+        ++keys_;
+        const bool is_client = random_.one_in(3) && !naive_.rows.empty();
+        const std::string key = is_client ? draw_use().key : std::to_string(keys_);
+        const auto sequence = static_cast<std::uint64_t>(keys_);
+        const bool has_room = naive_.make_room(key, time_);
         const std::size_t bytes = random_.one_in(3) ? 0 : draw_size();
         const std::uint64_t losses = table_.losses();
-        table_.add(std::to_string(++keys_), {std::string(bytes, 'a'), false, bytes == 0});
+        const Answer answer{std::string(bytes, 'a'), false, bytes == 0};
+        REQUIRE(add_key(table_, key, answer, time_, sequence) == has_room);
+        if (!has_room) return;
         REQUIRE((table_.losses() > losses) == (bytes == 0));
-        naive_.rows.push_back({{naive_.clock, std::to_string(keys_)}, bytes});
+        naive_.rows.push_back({{naive_.clock, key, sequence}, bytes});
         naive_.trim();
     }
+    KeyUse draw_use() { return naive_.rows[random_.index(naive_.rows.size())].use; }
     void fill_gap() {
-        const KeyUse use = naive_.rows[random_.index(naive_.rows.size())].use;
+        const KeyUse use = draw_use();
         const std::size_t bytes = draw_size();
         table_.fill_gap({use, {std::string(bytes, 'a')}});
         naive_.fill_gap(use, bytes);
     }
+    /// The table goes on changing before the save ends.
     void save() {
-        snapshot_.clear();
-        table_.save(snapshot_);
-        naive_snapshot_ = naive_.rows.empty() ? NaiveTable() : naive_;
+        end_save_ = [begun = table_.begin_save()] { return bytes_of_table(begun); };
+        naive_snapshot_ = naive_;
     }
     void load() {
-        Reader in(snapshot_);
+        const std::string snapshot = end_save_();
+        Reader in(snapshot);
         const std::uint64_t losses = table_.losses();
         table_.load(in);
         REQUIRE(in.complete());
@@ -95,24 +103,25 @@ class Model {
     void compare() const {
         std::vector<KeyUse> missing, listed;
         for (const auto& [use, bytes, is_dropped] : naive_.rows) {
-            const Answer* answer = table_.find(use.key);
-            REQUIRE(answer);
-            REQUIRE(answer->bytes.size() == bytes);
-            REQUIRE(answer->is_gone == (bytes == 0));
+            const KeyTable::Place place = table_.find(use.key);
+            REQUIRE(place != KeyTable::none);
+            REQUIRE((table_.use_at(place) == use));
+            REQUIRE(table_[place].answer.bytes.size() == bytes);
+            REQUIRE(table_[place].answer.is_gone == (bytes == 0));
             if (bytes == 0 && !is_dropped) missing.push_back(use);
         }
         for (std::optional<std::uint64_t> place = 0; place;)
             place = table_.list_missing(*place, listed.size() + 1, listed);
-        REQUIRE((listed == missing));
+        REQUIRE(std::is_permutation(listed.begin(), listed.end(), missing.begin(), missing.end()));
         std::size_t known = 0;
-        for (int key = 1; key <= keys_; ++key) known += table_.find(std::to_string(key)) != nullptr;
+        for (int key = 1; key <= keys_; ++key) known += table_.has_seen(std::to_string(key), 0);
         REQUIRE(known == naive_.rows.size());
     }
 
     Random random_{1};
     KeyTable table_{{.keys_max = keys_max, .key_age_min = age_min}};
     NaiveTable naive_, naive_snapshot_;
-    std::string snapshot_;
+    SavedState end_save_ = [] { return ""; };
     std::chrono::microseconds time_ = 1h;
     int keys_ = 0;
 };
@@ -129,13 +138,19 @@ TEST_CASE("key_table_keeps_an_answer_until_its_command_comes") {
         KeyTable table({}), leader({});
         table.supply({{0s, "key"}, {"answer"}});
         CHECK(table.find_answer({0s, "key"}));
-        CHECK(!table.find("key"));
+        CHECK(!table.has_seen("key", 0));
         KeyTable& first = comes_in_snapshot ? leader : table;
-        first.make_room(1h);
-        first.add("key", {.bytes = {}, .is_gone = true});
-        std::string snapshot;
-        leader.save(snapshot);
+        add_key(first, "key", {.bytes = {}, .is_gone = true}, 1h);
+        const std::string snapshot = bytes_of_table(leader.begin_save());
         if (Reader in(snapshot); comes_in_snapshot) table.load(in);
-        CHECK(table.answer_to_retry("key").bytes == "answer");
+        CHECK(retry_key(table, "key").bytes == "answer");
     }
+}
+
+TEST_CASE("key_table_finds_exactly_the_latest_of_many_keys") {
+    constexpr int count = 1000;
+    KeyTable table({.keys_max = count, .key_age_min = {}});
+    for (int key = 0; key < 5 * count; ++key) REQUIRE(add_key(table, std::to_string(key), {}));
+    for (int key = 0; key < 5 * count; ++key)
+        REQUIRE(table.has_seen(std::to_string(key), 0) == (key >= 4 * count));
 }

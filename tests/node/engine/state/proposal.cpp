@@ -18,7 +18,8 @@ TEST_CASE("proposal_names_the_cluster_version_that_its_kind_needs") {
         {{.command = VerifyState{}}, 3},
         {{.command = RecordPrograms{}}, 4},
         {{.command = RaiseNodeVersion{}}, 4},
-        {{.command = BeginAtNodeVersion{}}, 4}};
+        {{.command = BeginAtNodeVersion{}}, 4},
+        {{.command = SequencedBatch{}}, 5}};
     REQUIRE(kinds.size() == std::variant_size_v<decltype(Proposal::command)>);
     for (std::size_t kind = 0; kind < kinds.size(); ++kind) {
         CHECK(kinds[kind].first.get_id().kind == kind);  // The order is a stored format.

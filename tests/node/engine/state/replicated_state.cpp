@@ -143,9 +143,9 @@ TEST_CASE("cluster_state_stops_at_a_version_that_the_program_lacks") {
         entry.command = RaiseClusterVersion{latest_cluster_version + 1};
         expected = "needs cluster version";
     }
-    const std::string before = replica.state.save_own();
+    const std::string before = replica.state.begin_save()();
     CHECK(contains(exception_text([&] { replica.apply(entry); }), expected));
-    CHECK(replica.state.save_own() == before);
+    CHECK(replica.state.begin_save()() == before);
     CHECK(replica.calls.empty());
 }
 
@@ -257,10 +257,10 @@ TEST_CASE("cluster_state_of_a_backup_or_recovery_needs_the_lowest_cluster_versio
         replica.upgrade(2);
         needed = version_of_programs;
     }
-    restored.state.load_own(replica.state.save_own_for_backup());
+    restored.state.load_own(replica.state.begin_save_for_backup()());
     CHECK(restored.state.cluster.version == needed);
     CHECK(restored.state.cluster.programs.empty());
-    restored.state.load_own(replica.state.save_own());
+    restored.state.load_own(replica.state.begin_save()());
     CHECK(restored.state.cluster.version == latest_cluster_version);
     CHECK(restored.state.cluster.programs.size() == 1);
     replica.state.force_new_cluster(std::string(identity_size, 'n'), {1});
@@ -283,7 +283,7 @@ TEST_CASE("cluster_state_loads_no_snapshot_that_the_program_does_not_know") {
     const auto failure_with = [&](std::uint64_t cluster_version, std::uint64_t node_version) {
         writer.state.cluster.version = cluster_version;
         writer.state.cluster.node_version = node_version;
-        return exception_text([&] { reader.state.load_own(writer.state.save_own()); });
+        return exception_text([&] { reader.state.load_own(writer.state.begin_save()()); });
     };
     CHECK(contains(failure_with(latest_cluster_version + 1, 2), "needs cluster version"));
     CHECK(contains(failure_with(latest_cluster_version, 1), "is at version 1"));
@@ -305,19 +305,19 @@ TEST_CASE("state_goes_on_alike_after_a_snapshot") {
         const std::size_t saved_at = 10 + testing::as_size(seed), behind = saved_at / 2;
         Traced leader, fresh, used;
         leader.apply(log, 0, saved_at);
-        const std::string snapshot = leader.state.save_own();
+        const std::string snapshot = leader.state.begin_save()();
         used.apply(log, 0, behind);
         used.apply(log, behind, behind + 1, /*pauses=*/true);
         leader.trace.clear();
         leader.apply(log, saved_at, log.size());
         for (Traced* follower : {&fresh, &used}) {
             follower->state.load_own(snapshot);
-            REQUIRE(follower->state.save_own() == snapshot);
+            REQUIRE(follower->state.begin_save()() == snapshot);
             REQUIRE((follower->state.runner().history.end() == Index{}));
             follower->trace.clear();
             follower->apply(log, saved_at, log.size());
             REQUIRE(follower->trace == leader.trace);
-            REQUIRE(follower->state.save_own() == leader.state.save_own());
+            REQUIRE(follower->state.begin_save()() == leader.state.begin_save()());
         }
     }
 }
@@ -331,7 +331,7 @@ TEST_CASE("state_keeps_nothing_that_a_snapshot_of_an_earlier_release_lacks") {
     Traced fresh, used;
     used.apply(draw_log(1), 0, 100);
     for (Traced* follower : {&fresh, &used}) follower->state.load_own(snapshot);
-    CHECK(used.state.save_own() == fresh.state.save_own());
+    CHECK(used.state.begin_save()() == fresh.state.begin_save()());
 }
 
 TEST_CASE("state_is_not_set_back_by_late_entries") {
@@ -389,7 +389,7 @@ TEST_CASE("batch_in_steps") {
         Writer(commands).bytes("a").bytes("b");
         const Proposal batch{{1}, 1, 1, Batch{SharedBytes(commands)}};
         CHECK(apply_a_step({{}, 7, 0, OpenSession{}}));
-        const std::string before = state.save_own();
+        const std::string before = state.begin_save()();
         CHECK(!apply_a_step(batch));
         CHECK(text == "a");
         if (gets_snapshot) {

@@ -303,7 +303,7 @@ TEST_CASE("type_guard_follows_the_register_of_a_replicated_state") {
         each->begin_cluster();
         each->apply({.command = RecordPrograms{{{{2}, {{}, shape_with(wide)}}}}});
     }
-    loaded.state.load_own(replica.state.save_own());
+    loaded.state.load_own(replica.state.begin_save()());
     for (ScriptedState* each : {&replica, &loaded})
         CHECK(contains(exception_text([&] { each->submit({{large_value}}); }), "was not applied"));
     shrunk.state.add_member_ids({{voter(1)}});
@@ -370,11 +370,11 @@ TEST_CASE("kept_answers_of_another_type_are_not_read") {
     SUBCASE("written with signatures") { write(writer); }
     SUBCASE("taken over from version 0.3.0") {
         write(unsigned_writer);
-        writer.state.load_own(unsigned_writer.state.save_own());
+        writer.state.load_own(unsigned_writer.state.begin_save()());
     }
     for (const bool has_same_sign : {true, false}) {
         ScriptedState reader(answering(has_same_sign ? described<long>() : described<unsigned>()));
-        reader.state.load_own(writer.state.save_own());
+        reader.state.load_own(writer.state.begin_save()());
         // The session repeats the answers of a batch, and the table those of a key.
         reader.submit({});
         Answers kept = reader.answers;

@@ -36,8 +36,13 @@ struct DecodeAnswer {
     }
 };
 
+/// They live until all calls have ended, but a callback may run or go on after that.
+struct KeptOptions : NodeOptions, std::enable_shared_from_this<KeptOptions> {
+    explicit KeptOptions(NodeOptions options) : NodeOptions(std::move(options)) {}
+};
+
 /// Nobody is there to catch what a user's callback throws, so that is logged.
-void call_and_log(const std::weak_ptr<const NodeOptions>& options, auto&& callback) {
+void call_and_log(const std::weak_ptr<const KeptOptions>& options, auto&& callback) {
     auto log = [&] {
         const auto alive = options.lock();
         return Logger{alive ? naming_cluster(alive->on_event, alive->cluster) : nullptr};
@@ -57,9 +62,8 @@ void fulfil(std::promise<T>& promise, auto& make, const NodeError* error, std::s
         if (error) {
             // It shares no text with the original, whose release would look like a race to
             // ThreadSanitizer.
-            promise.set_exception(std::make_exception_ptr(
-                error->is_answer_gone() ? NodeError::of_gone_answer()
-                                        : NodeError(error->kind, error->what())));
+            promise.set_exception(
+                std::make_exception_ptr(NodeError(error->kind, error->what(), error->reason())));
         } else if constexpr (std::is_void_v<T>) {
             make(bytes);
             promise.set_value();
@@ -74,21 +78,27 @@ void fulfil(std::promise<T>& promise, auto& make, const NodeError* error, std::s
 /// Without a callback, it returns the future.
 template <class T, class Make>
 std::future<T> end_in_future(Call& call, Make make, std::function<void(std::future<T>)> callback,
-                             std::weak_ptr<const NodeOptions> options) {
-    std::promise<T> promise;
-    call.calls_back = static_cast<bool>(callback);
-    std::future<T> future = callback ? std::future<T>() : promise.get_future();
-    call.ended = [promise = std::move(promise), make = std::move(make),
-                  callback = std::move(callback), options = std::move(options)](
+                             const KeptOptions& options) {
+    if (!callback) {
+        std::promise<T> promise;
+        std::future<T> future = promise.get_future();
+        call.ended = [promise = std::move(promise), make = std::move(make)](
+                         const NodeError* error, std::string_view bytes) mutable {
+            detail::fulfil(promise, make, error, bytes);
+        };
+        return future;
+    }
+    call.calls_back = true;
+    call.ended = [make = std::move(make), callback = std::move(callback), &options](
                      const NodeError* error, std::string_view bytes) mutable {
+        std::promise<T> promise;
         detail::fulfil(promise, make, error, bytes);
-        if (!callback) return;
-        CallbackNesting::call(
-            [ready = promise.get_future(), to = std::move(callback), options]() mutable {
-                detail::call_and_log(options, [&] { to(std::move(ready)); });
-            });
+        CallbackNesting::call([ready = promise.get_future(), to = std::move(callback),
+                               of_node = options.weak_from_this()]() mutable {
+            detail::call_and_log(of_node, [&] { to(std::move(ready)); });
+        });
     };
-    return future;
+    return {};
 }
 
 template <class T>
@@ -110,16 +120,15 @@ NodeResult<T> to_result(auto& make, const NodeError* error, std::string_view byt
 
 /// It allocates nothing if the handler is small.
 template <class T, class Make, class Handler>
-void end_in_handler(Call& call, Make make, Handler handler,
-                    std::weak_ptr<const NodeOptions> options) {
+void end_in_handler(Call& call, Make make, Handler handler, const KeptOptions& options) {
     static_assert(std::is_invocable_v<Handler&, NodeResult<T>>,
                   "little_raft: a handler takes a NodeResult");
     call.calls_back = true;
-    call.ended = [make = std::move(make), handler = std::move(handler),
-                  options = std::move(options)](const NodeError* error,
-                                                std::string_view bytes) mutable {
+    call.ended = [make = std::move(make), handler = std::move(handler), &options](
+                     const NodeError* error, std::string_view bytes) mutable {
         CallbackNesting::call([result = detail::to_result<T>(make, error, bytes),
-                               to = std::move(handler), of_node = std::move(options)]() mutable {
+                               to = std::move(handler),
+                               of_node = options.weak_from_this()]() mutable {
             detail::call_and_log(of_node, [&] { to(std::move(result)); });
         });
     };

@@ -218,6 +218,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     line.take_list("--auto-join", options.auto_join);
     line.take("--address", options.address);
     line.take("--bind", options.bind);
+    line.take("--advertise", options.advertise);
     line.take("--cluster", options.cluster);
     line.take("--tls-ca", options.tls_ca);
     line.take("--tls-cert", options.tls_certificate);

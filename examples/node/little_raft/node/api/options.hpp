@@ -7,6 +7,7 @@
 
 #include "../codec/messages.hpp"
 #include "../util/address.hpp"
+#include "../util/limits.hpp"
 #include "../util/logger.hpp"
 #include "../util/placement_notice.hpp"
 #include "../util/test_hooks.hpp"
@@ -97,6 +98,10 @@ struct NodeOptions {
     /// While this process is a member, the version of the machine does not rise above this, unless
     /// an operator releases it. So an earlier program can still replace this program.
     std::optional<std::uint64_t> hold_version = {};
+
+    /// A text for NodeStatus::advertised of all members, such as this replica's address for
+    /// clients.
+    std::string advertise = {};
 
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -199,6 +204,8 @@ inline NodeOptions checked(NodeOptions o) {
     require(o.http.empty() || o.on_http || o.recovers(),
             "--http needs a program that calls little_raft::with_node_http");
     require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster takes 1 to 255 bytes");
+    require(o.advertise.size() <= detail::advertised_bytes_max,
+            "--advertise takes at most 1024 bytes");
     require(o.secret.empty() || o.secret.size() >= 16, "the secret has less than 16 bytes");
     require(o.also_secret.empty() || !o.secret.empty(), "--also-secret-file needs --secret-file");
     require(o.also_secret.empty() || o.also_secret.size() >= 16,

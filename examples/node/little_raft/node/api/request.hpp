@@ -3,39 +3,16 @@
 #define LITTLE_RAFT_NODE_REQUEST_HPP
 
 #include <functional>
-#include <stdexcept>
+#include <map>
 #include <string>
 
 #include "../util/comparison_gap.hpp"
 #include "../util/limits.hpp"
 #include "../util/unique_function.hpp"
+#include "error.hpp"
 #include "service.hpp"
 
 namespace little_raft {
-
-/// Why a call of a Node has no answer.
-struct NodeError : std::runtime_error {
-    enum Kind {
-        not_done,  ///< It had no effect and never will. You may ask again.
-        unknown,   ///< It may have had its effect, or may have it yet, once at most.
-        refused,   ///< It had no effect, and it is no use to ask again.
-        threw,     ///< Your apply threw. What it had changed until then stays, on all replicas.
-    } kind;
-
-    NodeError(Kind how, const std::string& why) : runtime_error(why), kind(how) {}
-    static NodeError of_gone_answer() {
-        NodeError error(unknown, "it was applied, but its answer is gone");
-        error.is_answer_gone_ = true;
-        return error;
-    }
-
-    bool may_have_happened() const { return kind == unknown || kind == threw; }
-    /// The kind is `unknown`, but the command was certainly applied. Only its answer is missing.
-    bool is_answer_gone() const { return is_answer_gone_; }
-
- private:
-    bool is_answer_gone_ = false;
-};
 
 /// Work on a snapshot or backup that is under way on a replica.
 struct NodeSnapshotWork {
@@ -91,6 +68,8 @@ struct NodeStatus {
     bool lacks_room = false;
     /// The largest known difference between this replica's wall clock and that of another member.
     Duration clock_difference = {};
+    /// NodeOptions::advertise of this replica and of the connected members, unless it is empty.
+    std::map<ReplicaId, std::string> advertised = {};
 };
 
 namespace node {
@@ -107,8 +86,8 @@ inline void succeed(CallEnd& ended, std::string_view answer) {
 inline void fail(CallEnd& ended, const NodeError& error) {
     if (ended) CallEnd(std::move(ended))(&error, {});
 }
-inline void fail(CallEnd& ended, NodeError::Kind how, const std::string& why) {
-    if (ended) fail(ended, NodeError(how, why));
+inline void fail(CallEnd& ended, NodeError::Kind how, const Why& why) {
+    if (ended) fail(ended, NodeError(how, why.text, why.reason));
 }
 
 }  // namespace detail
@@ -139,10 +118,11 @@ struct Call {
     std::unique_ptr<std::function<bool()>> condition = {};
     /// Of a read: `ended` does not look at the machine, and belongs on the loop.
     bool needs_no_machine = false;
-    bool frees_room = false;  ///< See NodeSubmitOptions.
+    bool frees_room = false;    ///< See NodeSubmitOptions.
+    bool has_sequence = false;  ///< In its conditions.
 
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
-    void fail(NodeError::Kind how, const std::string& why) { detail::fail(ended, how, why); }
+    void fail(NodeError::Kind how, const detail::Why& why) { detail::fail(ended, how, why); }
     bool holds() const { return !condition || (*condition)(); }
     /// Whether an operator's call has NodeOptions::timeout, and not change_timeout.
     bool is_brief_order() const { return kind == transfer || kind == release_version; }
@@ -152,7 +132,7 @@ struct Call {
 };
 
 /// Ends the calls whose time is over.
-void fail_overdue(auto& calls, Time now, NodeError::Kind how, const std::string& why) {
+void fail_overdue(auto& calls, Time now, NodeError::Kind how, const detail::Why& why) {
     for (Call& call : calls)
         if (call.deadline <= now) call.fail(how, why);
 }

@@ -8,6 +8,7 @@
 #include "../codec/streams.hpp"
 #include "../codec/type_history.hpp"
 #include "../util/program_versions.hpp"
+#include "conditions.hpp"
 #include "machine_types.hpp"
 #include "service_types.hpp"
 
@@ -24,7 +25,9 @@ struct Answer {
         none,
         term_is_over,
         too_many_keys,
-        version_is_too_low
+        version_is_too_low,
+        old_sequence,
+        forgotten_client
     } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.
     /// Of an answer that another program may come to read; see detail::AnswerSignature. 0: none, as
@@ -38,15 +41,6 @@ using SavedState = std::function<std::string()>;
 namespace detail {
 
 using WallTime = std::chrono::system_clock::time_point;
-
-/// A command's conditions. This is a stored format.
-struct Conditions {
-    std::string key = {};
-    std::optional<NodeLeadership> in_term = {};
-    /// Version 0.2.0 ignores it. So before version_of_programs, only a command whose need is met
-    /// gets into the log.
-    std::uint64_t needs_version = 0;
-};
 
 class TypeUsage;
 

@@ -30,6 +30,9 @@ struct NodeSubmitOptions {
     std::uint64_t needs_version = 0;
     /// The command makes the state smaller. So it is still accepted when the disks are nearly full.
     bool frees_room = false;
+    /// Above 0, `key` names a client that has one command under way at a time, and this numbers
+    /// its commands from 1 on. Only a retry with the client's last number gets the first answer.
+    std::uint64_t sequence = 0;
 };
 
 /// This replica and another one have applied the same commands, and have come to different results.

@@ -15,6 +15,7 @@ inline constexpr const char* usage = R"(
   --auto-join HOST:PORT... --address HOST:PORT   instead of these and --id: an empty replica takes
                               a new id, and asks there to replace the member that had its address
   --bind IP[:PORT]            where to listen (at the address; on all interfaces if that is a name)
+  --advertise TEXT            shown to all members, such as this replica's address for clients
   --cluster NAME              the same on all replicas (node)
   --secret-file FILE          TLS by a shared key of 16 random bytes or more
   --also-secret-file FILE     a second key that is accepted, while the key is changed
@@ -82,6 +83,7 @@ inline std::string usage_with(const NodeOptions& defaults) {
     if (defaults.id.value > 0) show_default(text, "--id", std::to_string(defaults.id.value));
     show_default(text, "--dir", defaults.directory);
     show_default(text, "--bind", defaults.bind);
+    show_default(text, "--advertise", defaults.advertise);
     show_default(text, "--cluster", defaults.cluster);
     show_default(text, "--timeout", milliseconds(defaults.timeout));
     show_default(text, "--change-timeout", milliseconds(defaults.change_timeout));

@@ -53,14 +53,15 @@ class AdminRequests {
         return std::exchange(news_, false);
     }
 
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         for (Own& own : own_) {
             if (own.call.deadline > now) continue;
             if (!own.sent)
                 own.call.fail(NodeError::not_done, "not done: " + why);
             else
-                own.call.fail(NodeError::unknown,
-                              "outcome unknown: " + why + progress_of(own) + own.obstacle);
+                own.call.fail(
+                    NodeError::unknown,
+                    "outcome unknown: " + why.followed_by(progress_of(own) + own.obstacle));
         }
     }
 

@@ -43,7 +43,7 @@ class BasicBackups {
         step_ = Step::reading;
         reads_.add_own(call_.deadline, [this](const NodeError* error, auto) {
             step_ = Step::waiting;
-            if (error) fail(error->kind, error->what());
+            if (error) fail(error->kind, {error->reason(), error->what()});
         });
     }
 
@@ -54,7 +54,8 @@ class BasicBackups {
             if (step_ == Step::waiting) maybe_begin(now);
             if (step_ == Step::writing) maybe_end(now);
         } catch (const std::exception& wrong) {
-            fail(NodeError::refused, wrong.what());
+            fail(NodeError::refused,
+                 {is_lack_of_room(wrong) ? Reason::no_room : Reason::other, wrong.what()});
         } catch (...) {
             fail(NodeError::refused, "the state machine threw what is no std::exception");
         }
@@ -67,7 +68,7 @@ class BasicBackups {
  private:
     enum class Step { none, reading, waiting, writing };
 
-    void fail(NodeError::Kind how, const std::string& why) {
+    void fail(NodeError::Kind how, const Why& why) {
         step_ = Step::none;
         job_.reset();
         call_.fail(how, why);
@@ -75,7 +76,8 @@ class BasicBackups {
 
     void maybe_begin(Time now) {
         if (now >= call_.deadline)
-            return fail(NodeError::not_done, "not done: the state was not free to be saved");
+            return fail(NodeError::not_done,
+                        {Reason::timeout, "not done: the state was not free to be saved"});
         if (!keeper_.is_at_rest()) return;
         const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
         auto backup = std::make_shared<typename Keeper::Storage::Draft>(call_.bytes, head);
@@ -97,7 +99,8 @@ class BasicBackups {
             job_.reset();
             call_.succeed();
         } else if (now >= call_.deadline) {
-            call_.fail(NodeError::unknown, "outcome unknown: the backup is still being written");
+            call_.fail(NodeError::unknown,
+                       {Reason::timeout, "outcome unknown: the backup is still being written"});
         }
     }
 

@@ -4,6 +4,7 @@
 
 #include "../cluster/driver.hpp"
 #include "admin_requests.hpp"
+#include "advertisements.hpp"
 #include "backups.hpp"
 #include "calls/call_router.hpp"
 #include "calls/inbox.hpp"
@@ -52,6 +53,7 @@ class BasicLoop {
         const bool is_in_test_cluster = options_.test_hooks.redirect != nullptr;
         if (!options_.members.empty() && !is_in_test_cluster)
             warn_of_second_cluster(log_, options_.members.size(), "--members");
+        published_.advertised = advertisements_.advance();
         publish();
     }
     BasicLoop(Context& io, NodeOptions options, Service service, std::function<void()> on_end)
@@ -64,10 +66,11 @@ class BasicLoop {
         const Inbox::Put put = inbox_.put(call);
         if (put == Inbox::Put::full) {
             ++inbox_refusals_;
-            call.fail(NodeError::not_done, too_many_calls);
+            call.fail(NodeError::not_done, {Reason::overloaded, "not done: too many calls wait"});
         }
         if (put == Inbox::Put::closed)
-            call.fail(NodeError::not_done, "not done: this replica has stopped");
+            call.fail(NodeError::not_done,
+                      {Reason::stopping, "not done: this replica has stopped"});
     }
     std::string take_spare_buffer() { return inbox_.take_spare_buffer(); }
     NodeStatus status() {
@@ -112,8 +115,8 @@ class BasicLoop {
     static constexpr std::chrono::milliseconds tick{20};
     /// The watchdog, the monitor and the comparison of answers need a turn this often.
     static constexpr std::chrono::seconds sleep_max{1};
-    static constexpr const char* stops = "not done: this replica stops";
-    static constexpr const char* too_many_calls = "not done: too many calls wait";
+
+    static Why stops() { return {Reason::stopping, "this replica stops"}; }
 
     // ----- What the driver calls -----------------------------------------------------------------
 
@@ -157,7 +160,7 @@ class BasicLoop {
     Time after_poll(Time now) {
         backups_.advance(now);
         if (!snapshot_calls_.is_idle()) snapshot_calls_.advance();
-        if (driver_.is_stopping()) calls_.refuse_watches("this replica stops");
+        if (driver_.is_stopping()) calls_.refuse_watches(stops());
         const Time for_watches =
             keeper_.is_at_rest() ? calls_.serve(keeper_.executor(), status_.last_applied) : never;
         if (now >= expire_at_) router_.follow_members();  // The members decide whether timers fire.
@@ -206,8 +209,9 @@ class BasicLoop {
         publish_end(fault);  // First, so that a callback knows better than to ask again.
         inbox_.close();
         leadership_.end();
-        const std::string why = "this replica has stopped" + (fault.empty() ? "" : ": " + fault);
-        log_.tell(fault.empty() ? Event::info : Event::critical, why);
+        const Why why(Reason::stopping,
+                      "this replica has stopped" + (fault.empty() ? "" : ": " + fault));
+        log_.tell(fault.empty() ? Event::info : Event::critical, why.text);
         keeper_.executor().close();
         calls_.refuse_watches(why);
         expire(never, why);
@@ -223,12 +227,13 @@ class BasicLoop {
     // ----- Calls ---------------------------------------------------------------------------------
 
     void take(PendingCommand& command, std::string_view bytes, Time now) {
-        if (driver_.is_stopping()) return fail(command.ended, NodeError::not_done, stops);
+        if (driver_.is_stopping())
+            return fail(command.ended, NodeError::not_done, "not done: " + stops());
         calls_.add_command(command, bytes, now);
     }
 
     void take(Call&& call, Time now) {
-        if (driver_.is_stopping()) return call.fail(NodeError::not_done, stops);
+        if (driver_.is_stopping()) return call.fail(NodeError::not_done, "not done: " + stops());
         if (call.is_shed) return calls_.refuse(call, "too many calls wait");
         switch (call.kind) {
             case Call::submit:
@@ -294,6 +299,8 @@ class BasicLoop {
             checks_.verifications().on(*missed);
         if (auto* notice = std::get_if<ShapeNotice>(&*message))
             router_.on(from, std::move(*notice));
+        if (auto* advertisement = std::get_if<Advertisement>(&*message))
+            advertisements_.on(from, std::move(*advertisement));
         if (!view_.members().contains(from)) return;
         if (const auto* request = std::get_if<AdminRequest>(&*message))
             admin_requests_.on(from, *request, Env::now());
@@ -311,18 +318,22 @@ class BasicLoop {
             std::max<Duration>(2 * options_.election_timeout, std::chrono::seconds(2));
         const bool is_level =
             status_.last_applied > Index{} && status_.last_applied == status_.commit_index;
-        if (storage_.cluster_version() >= version_of_services || !status_.leader || !is_level ||
+        const std::uint64_t version = storage_.cluster_version();
+        if (version >= version_of_sequences || !status_.leader || !is_level ||
             now < leader_known_at_ + grace)
             return;
-        const std::string why = fmt::format(
-            "this needs cluster version {}, which comes once all members are up and run a program "
-            "that knows it",
-            version_of_services);
-        calls_.proposer().refuse_gated("not done: " + why);
-        checks_.verifications().expire(never, why);
+        auto needs = [](std::uint64_t needed) {
+            return Why(Reason::needs_version,
+                       fmt::format("this needs cluster version {}, which comes once all members "
+                                   "are up and run a program that knows it",
+                                   needed));
+        };
+        calls_.proposer().refuse_gated([&](auto needed) { return "not done: " + needs(needed); });
+        if (version < version_of_services)
+            checks_.verifications().expire(never, needs(version_of_services));
     }
 
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         calls_.expire(now, why);
         admin_requests_.expire(now, why);
         upgrades_.expire(now, why);
@@ -332,13 +343,17 @@ class BasicLoop {
 
     bool has_lost_disk() const { return peer_info_.introduction().disk == Introduction::lost; }
 
-    const char* why_late() const {
+    Why why_late() const {
+        if (const char* why = why_apart()) return {Reason::takes_no_part, why};
+        return status_.leader ? Why(Reason::timeout, "the time is over")
+                              : Why(Reason::no_leader, "no leader is known");
+    }
+    const char* why_apart() const {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
         if (storage_.contradiction()) return why_contradicted;
         if (!driver_.takes_part()) return "this replica waits for all members of a new cluster";
         if (!view_.find_member(status_.id)) return "this replica is no member";
-        if (view_.was_removed()) return "this replica was removed from the cluster";
-        return status_.leader ? "the time is over" : "no leader is known";
+        return view_.was_removed() ? "this replica was removed from the cluster" : nullptr;
     }
 
     void publish() {
@@ -372,7 +387,9 @@ class BasicLoop {
     void publish_each_tick(Time now) {
         const OverloadReport present = overload();
         overload_log_.advance(present, now);
+        auto advertised = advertisements_.advance();
         std::lock_guard lock(mutex_);
+        published_.advertised = std::move(advertised);
         published_.overload_refusals = present.refusals;
         published_.expected_wait = present.expected_wait;
         published_.uses_direct_appends = storage_.uses_direct_appends();
@@ -458,6 +475,7 @@ class BasicLoop {
                         [this](Proposal proposal) { router_.propose(std::move(proposal)); }};
     Upgrades<Env, PeerInfo> upgrades_{context_, calls_.proposals(), peer_info_, storage_,
                                       std::bind_front(&BasicLoop::publish_versions, this)};
+    Advertisements<Env, PeerInfo> advertisements_{context_, peer_info_};
     OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};

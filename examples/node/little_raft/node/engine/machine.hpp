@@ -252,8 +252,8 @@ class MachineWithCalls : public OwnCalls<Env>, public BasicMachine<Env> {
     std::size_t read_count() const { return calls.reads().size(); }
     bool has_reads() const { return read_count() > 0; }
     bool ask_for_reads() { return calls.reads().maybe_begin_round(); }
-    void expire_reads(Time now, const std::string& why) { calls.reads().expire(now, why); }
-    void expire_watches(Time now, const std::string& why) { calls.expire_watches(now, why); }
+    void expire_reads(Time now, const Why& why) { calls.reads().expire(now, why); }
+    void expire_watches(Time now, const Why& why) { calls.expire_watches(now, why); }
     Time first_watch_deadline() const { return calls.first_watch_deadline(); }
     std::uint64_t refused_watches() const { return calls.refusals() - calls.proposer().refusals(); }
     Time serve_at_rest(Index applied) {

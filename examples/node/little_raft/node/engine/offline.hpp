@@ -136,8 +136,9 @@ class OfflineReplica {
             throw DiskError(
                 fmt::format("the data has {}, which need cluster version {}: repeat this without "
                             "--cluster-version-max",
-                            needed == version_of_programs ? "upgrades of the state machine"
-                                                          : "idempotency keys",
+                            needed == version_of_sequences  ? "sequence numbers"
+                            : needed == version_of_programs ? "upgrades of the state machine"
+                                                            : "idempotency keys",
                             needed));
         storage_.raise_cluster_version(needed);
     }

@@ -78,10 +78,17 @@ struct LagReport {
     Duration cost = {};  ///< Of applying one command there.
 };
 
+/// The sender's NodeOptions::advertise.
+struct Advertisement {
+    std::string text = {};
+    std::uint64_t process = 0;  ///< See Introduction.
+};
+
 /// A replica ignores the kinds of later versions.
-using PeerMessage = std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport,
-                                 SaveNotice, MissedEntries, AnswerRequest, AnswerReply,
-                                 MemberProgram, VersionRelease, ShapeNotice, LagReport>;
+using PeerMessage =
+    std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice,
+                 MissedEntries, AnswerRequest, AnswerReply, MemberProgram, VersionRelease,
+                 ShapeNotice, LagReport, Advertisement>;
 using SendToPeer = std::function<void(ReplicaId, const PeerMessage&)>;
 
 }  // namespace little_raft::node::detail

@@ -36,6 +36,15 @@ class Clients {
         submit_only(at, std::move(command), timeout, read_afterwards, conditions);
     }
 
+    /// Mostly the client's next number or a retry.
+    std::uint64_t draw_sequence(const std::string& key, Random& random) const {
+        const auto* client = world_.ledger.clients().find(key);
+        const std::uint64_t last = client ? client->sequence : 0;
+        return std::max<std::uint64_t>(
+                   last + draw_one_of<std::uint64_t>(random, {0, 1, 1, 2, 2, 2, 3}), 2) -
+               1;
+    }
+
     /// Does nothing unless the replica's release has the new types.
     void submit_novelty(
         Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {},
@@ -56,6 +65,7 @@ class Clients {
             world_.ledger.on_submit(at.run()->number, conditions, command.answer_bytes);
         Call submit{Call::submit, at.run()->machine.encode(command)};
         submit.frees_room = frees_room;
+        submit.has_sequence = conditions.sequence > 0;
         submit.has_conditions =
             !conditions.key.empty() || conditions.in_term || conditions.needs_version > 1;
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
@@ -258,10 +268,8 @@ class Clients {
 
     /// Called in the process of the call.
     void require_not_early(const NodeError& error, Time deadline) {
-        const std::string_view text = error.what();
-        const bool is_timeout = text.ends_with("the time is over") ||
-                                text.ends_with("no leader is known") ||
-                                text.ends_with("has not held in time");
+        const bool is_timeout =
+            error.reason() == Reason::timeout || error.reason() == Reason::no_leader;
         world_.verdict.require(!is_timeout || SimulatedClock::now() >= deadline,
                                "no call times out before its deadline",
                                [&] { return error.what(); });

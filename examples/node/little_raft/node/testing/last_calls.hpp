@@ -65,13 +65,13 @@ class LastCalls {
 
     /// The replica that is asked may have to get the answer from another member.
     void retry_kept_keys() {
-        std::set<std::string> keys;
+        std::set<KeyAndSequence> keys;
         for (const Computer* member : members_)
-            for (std::string& key : world_.ledger.keys_kept_on(member->volume))
-                keys.insert(std::move(key));
-        for (const std::string& key : keys)
+            keys.merge(world_.ledger.keys_kept_on(member->volume));
+        for (const KeyAndSequence& key : keys)
             require_success(Ledger::first_answer_law, [&](const auto& on_end) {
-                clients_.submit(chosen_, world_.draw_command(), timeout, on_end, {key});
+                clients_.submit(chosen_, world_.draw_command(), timeout, on_end,
+                                {.key = key.first, .sequence = key.second});
             });
     }
 
@@ -81,7 +81,7 @@ class LastCalls {
             if (!chosen_.run()) return on_end(false);
             MixedCall(cluster_, chosen_, seed).submit(timeout, [on_end](const NodeError* error) {
                 on_end(!error || error->is_answer_gone() ||
-                       RefusalLaws::reason_of(*error) != RefusalLaws::Reason::other);
+                       RefusalLaws::reason_of(*error) != RefusalLaws::Refusal::other);
             });
         });
     }

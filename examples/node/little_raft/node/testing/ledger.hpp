@@ -9,6 +9,7 @@
 #include <set>
 
 #include "../api/request.hpp"
+#include "client_model.hpp"
 #include "excerpts.hpp"
 #include "schedule.hpp"
 #include "volume.hpp"
@@ -17,6 +18,8 @@ namespace little_raft::node::detail::simulation {
 
 /// Commands are numbered from 0 in the order of their submission.
 using CommandNumbers = std::vector<std::uint64_t>;
+
+using KeyAndSequence = std::pair<std::string, std::uint64_t>;
 
 /// The first broken law.
 class Verdict {
@@ -62,14 +65,27 @@ class Ledger {
     /// commands, and must still be known.
     bool is_retry(std::uint64_t number, std::size_t count) const {
         const Command& command = commands_.at(testing::as_size(number));
+        if (command.conditions.sequence > 0) {
+            const auto* client = clients_.find(command.conditions.key);
+            return client && client->sequence == command.conditions.sequence &&
+                   client->position < std::min(count, command.applied_before);
+        }
         const auto found = keys_.find(command.conditions.key);
         if (found == keys_.end()) return false;
         const Key& key = found->second;
         return *key.positions.rbegin() < std::min(count, command.applied_before) &&
                keyed_ - key.keyed_before <= setup_.tuning.keys_max;
     }
-    bool may_lack_room_for_keys() const {
-        return keyed_ >= setup_.tuning.keys_max && setup_.tuning.key_age_min > 0ms;
+    bool may_lack_room_for(const Conditions& conditions) const {
+        const std::size_t count = conditions.sequence > 0 ? clients_.known.size() : keyed_;
+        return count >= setup_.tuning.keys_max && setup_.tuning.key_age_min > 0ms;
+    }
+    const ClientModel& clients() const { return clients_; }
+    /// Whether the command's client has been in the table ever since the submission.
+    bool has_known_client_of(std::uint64_t number) const {
+        const Command& command = commands_.at(testing::as_size(number));
+        const auto* client = clients_.find(command.conditions.key);
+        return client && client->known_since < command.applied_before;
     }
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
@@ -113,16 +129,19 @@ class Ledger {
         if (position < order_.size()) order_[position].keepers[&volume] = volume.power_losses;
     }
     /// The keys that replicas must still know, and whose answer this volume must still have.
-    std::vector<std::string> keys_kept_on(const Volume& volume) const {
-        std::vector<std::string> kept;
-        for (const auto& [text, key] : keys_) {
-            if (key.positions.size() != 1 || keyed_ - key.keyed_before > setup_.tuning.keys_max)
-                continue;
-            const auto& keepers = order_[*key.positions.begin()].keepers;
-            const auto found = keepers.find(&volume);
-            if (found != keepers.end() && found->second == volume.power_losses)
-                kept.push_back(text);
-        }
+    std::set<KeyAndSequence> keys_kept_on(const Volume& volume) const {
+        auto is_kept = [&](std::size_t position) {
+            const auto found = order_[position].keepers.find(&volume);
+            return found != order_[position].keepers.end() && found->second == volume.power_losses;
+        };
+        std::set<KeyAndSequence> kept;
+        for (const auto& [text, key] : keys_)
+            if (key.positions.size() == 1 && keyed_ - key.keyed_before <= setup_.tuning.keys_max &&
+                is_kept(*key.positions.begin()))
+                kept.emplace(text, 0);
+        for (const auto& [text, client] : clients_.known)
+            if (is_kept(client.position) && !was_forgotten_.contains(text))
+                kept.emplace(text, client.sequence);
         return kept;
     }
 
@@ -152,9 +171,7 @@ class Ledger {
     /// `position` is what the answer says.
     void on_answer(std::uint64_t number, std::size_t position) {
         const Command& command = commands_[number];
-        const auto first = keys_.find(command.conditions.key);
-        const bool has_first_answer =
-            !command.position && first != keys_.end() && first->second.positions.contains(position);
+        const bool has_first_answer = !command.position && has_key_of(command, position);
         verdict_.require(
             command.position == position || has_first_answer, "a call gets its own answer", [&] {
                 return fmt::format("command {} got the answer of position {}", number, position);
@@ -204,6 +221,20 @@ class Ledger {
         std::size_t keyed_before = 0;  // Commands with any key, before its last one.
     };
 
+    bool has_key_of(const Command& retry, std::size_t position) const {
+        if (position >= order_.size() || order_[position].number >= timer_mark) return false;
+        const Conditions& first = conditions_of(order_[position].number);
+        return !first.key.empty() && first.key == retry.conditions.key &&
+               first.sequence == retry.conditions.sequence;
+    }
+
+    void check_sequence(const std::string& key, std::uint64_t sequence) {
+        if (!clients_.find(key) && clients_.highest_of(key) > 0) was_forgotten_.insert(key);
+        verdict_.require(clients_.apply(key, sequence, order_.size(), setup_.tuning.keys_max),
+                         "a sequence number protects from a second effect",
+                         [&] { return fmt::format("not number {} of client {}", sequence, key); });
+    }
+
     void append(std::uint64_t number, const NodeApplyContext& context = {}) {
         if (context.number != 0) check_context(context);
         if (number < timer_mark) take_command(number, context);
@@ -237,8 +268,8 @@ class Ledger {
 
     void take_command(std::uint64_t number, const NodeApplyContext& context) {
         Command& command = commands_.at(number);
-        const auto& [key, in_term, needs_version] = command.conditions;
-        if (!key.empty()) check_key(key, context);
+        const auto& [key, in_term, needs_version, sequence] = command.conditions;
+        if (!key.empty()) sequence > 0 ? check_sequence(key, sequence) : check_key(key, context);
         verdict_.require(!in_term || context.number == 0 ||
                              *in_term == NodeLeadership{context.term, std::string(context.cluster)},
                          "a command applies only in its term",
@@ -272,13 +303,14 @@ class Ledger {
         const Command& command = commands_[number];
         const std::string& key = command.conditions.key;
         auto detail = [&] { return fmt::format("the answer to command {} is gone", number); };
-        verdict_.require(command.position || keys_.contains(key), "a gone answer was applied",
-                         detail);
+        const std::uint64_t sequence = command.conditions.sequence;
+        const bool is_used =
+            sequence > 0 ? clients_.highest_of(key) >= sequence : keys_.contains(key);
+        verdict_.require(command.position || is_used, "a gone answer was applied", detail);
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
-        const std::vector<std::string> kept = keys_kept_on(Process::current->volume);
-        verdict_.require(
-            setup_.keeping == Keeping::database && std::count(kept.begin(), kept.end(), key) == 0,
-            first_answer_law, detail);
+        const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);
+        verdict_.require(setup_.keeping == Keeping::database && !kept.contains({key, sequence}),
+                         first_answer_law, detail);
     }
 
     void require_not_denied(std::uint64_t number) {
@@ -297,6 +329,7 @@ class Ledger {
         for (const Applied& applied : std::exchange(order_, {}))
             if (applied.number < timer_mark) commands_[applied.number].position.reset();
         keys_.clear();
+        clients_ = {};
         next_applied_.clear();
         for (std::uint64_t number : numbers) append(number);
         seen_ = numbers.size();
@@ -310,6 +343,8 @@ class Ledger {
     std::size_t peak_backlog_ = 0, backlog_counts_from_ = 0;
     std::uint64_t last_number_ = 0;
     std::map<std::string, Key> keys_;
+    ClientModel clients_;
+    std::set<std::string> was_forgotten_;  // These clients may have used a number twice.
     std::vector<NodeLeadership> leaderships_;
     std::map<std::uint64_t, std::uint64_t> next_applied_, next_answered_;  // By process.
     std::optional<std::size_t> kept_by_recovery_;

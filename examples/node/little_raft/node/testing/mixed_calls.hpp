@@ -28,14 +28,16 @@ class MixedCall {
         if (!at_.run()) return;
         // A new option stops the compilation here. Draw it, and give it laws in the Ledger and in
         // RefusalLaws.
-        auto [key, in_term, timeout, needs_version, frees_room] = NodeSubmitOptions();
+        auto [key, in_term, timeout, needs_version, frees_room, sequence] = NodeSubmitOptions();
         if (random_.one_in(2)) key = draw_key();
         if (random_.one_in(2)) in_term = draw_term();
         if (random_.one_in(2))
             needs_version = 1 + random_.below(release() ? release()->version : 1);
         timeout = its_timeout;
         frees_room = key.empty();
-        Conditions conditions{key, in_term, needs_version};
+        if (!key.empty() && random_.one_in(3))
+            sequence = cluster_.clients.draw_sequence(key, random_);
+        Conditions conditions{key, in_term, needs_version, sequence};
         if (!release() || !release()->has_new_types || !random_.one_in(8))
             return cluster_.clients.submit_only(at_, draw_command(), *timeout, on_end, conditions,
                                                 frees_room);

@@ -10,7 +10,16 @@ namespace little_raft::node::detail::simulation {
 class RefusalLaws {
  public:
     /// `other` stands for errors that any command may get, such as a timeout.
-    enum class Reason { other, term, keys, version, types, cluster_version };
+    enum class Refusal {
+        other,
+        term,
+        keys,
+        version,
+        types,
+        cluster_version,
+        old_sequence,
+        forgotten
+    };
 
     /// A command, and what was true when it was submitted.
     struct Submission {
@@ -24,14 +33,16 @@ class RefusalLaws {
 
     explicit RefusalLaws(World& world) : world_(world) {}
 
-    static Reason reason_of(const NodeError& error) {
+    static Refusal reason_of(const NodeError& error) {
         const std::string_view text = error.what();
-        auto says = [text](std::string_view words) { return text.find(words) != text.npos; };
-        if (says("the term of that leader is over")) return Reason::term;
-        if (says("too many idempotency keys")) return Reason::keys;
-        if (says("the command needs version")) return Reason::version;
-        if (says("the command holds")) return Reason::types;
-        return says("this needs cluster version") ? Reason::cluster_version : Reason::other;
+        if (error.reason() == Reason::term_is_over) return Refusal::term;
+        if (error.reason() == Reason::too_many_keys) return Refusal::keys;
+        if (error.reason() == Reason::old_sequence) return Refusal::old_sequence;
+        if (error.reason() == Reason::forgotten_client) return Refusal::forgotten;
+        if (error.reason() != Reason::needs_version) return Refusal::other;
+        if (text.find("the command needs version") != text.npos) return Refusal::version;
+        return text.find("the command holds") != text.npos ? Refusal::types
+                                                           : Refusal::cluster_version;
     }
 
     Submission on_submit(const Computer& at, const ObservedCommand& command) const {
@@ -51,7 +62,9 @@ class RefusalLaws {
     }
 
     void on_answer(const Submission& submission) {
-        const auto& [key, in_term, needs_version] = ledger_.conditions_of(submission.number);
+        const auto& [key, in_term, needs_version, sequence] =
+            ledger_.conditions_of(submission.number);
+        if (sequence > 1) ++world_.reached["an answer to a client's later number"];
         if (key.empty() || !in_term) return;
         if (needs_version > first_node_version) ++world_.reached["an answer with all options"];
         if (submission.has_begun_term && *in_term != ledger_.leaderships().back())
@@ -60,16 +73,18 @@ class RefusalLaws {
 
     /// Called in the process of the command's replica.
     void on_error(const Submission& submission, const NodeError& error) {
-        const Reason reason = reason_of(error);
-        if (reason == Reason::other) return;
+        const Refusal reason = reason_of(error);
+        if (reason == Refusal::other) return;
         auto detail = [&] {
             return fmt::format("command {}: {}", submission.number, error.what());
         };
-        const auto kind = reason == Reason::term ? NodeError::refused : NodeError::not_done;
+        const auto kind = reason == Refusal::term           ? NodeError::refused
+                          : reason >= Refusal::old_sequence ? NodeError::unknown
+                                                            : NodeError::not_done;
         world_.verdict.require(error.kind == kind && is_justified(submission, reason), law, detail);
         world_.verdict.require(!must_get_first_answer(submission, reason), Ledger::first_answer_law,
                                detail);
-        if (reason == Reason::term && submission.has_begun_term)
+        if (reason == Refusal::term && submission.has_begun_term)
             ended_terms_.emplace_back(submission.run->process, submission);
         ++world_.reached[situations[static_cast<int>(reason)]];
     }
@@ -90,30 +105,39 @@ class RefusalLaws {
 
  private:
     static constexpr const char* law = "a refusal has a reason in the command's options";
-    /// In the order of Reason.
+    /// In the order of Refusal.
     static constexpr const char* situations[] = {"",
                                                  "a refusal for a term",
                                                  "a refusal for too many keys",
                                                  "a refusal for a version",
                                                  "a refusal for new types",
-                                                 "a refusal for the cluster version"};
+                                                 "a refusal for the cluster version",
+                                                 "an old sequence number",
+                                                 "a forgotten client"};
 
-    bool is_justified(const Submission& submission, Reason reason) const {
-        const auto& [key, in_term, needs_version] = ledger_.conditions_of(submission.number);
-        if (reason == Reason::term) return in_term.has_value();
-        if (reason == Reason::keys) return !key.empty() && ledger_.may_lack_room_for_keys();
-        if (reason == Reason::version) return !submission.has_version;
-        if (reason == Reason::types) return submission.has_novelty;
+    bool is_justified(const Submission& submission, Refusal reason) const {
+        const auto& [key, in_term, needs_version, sequence] =
+            ledger_.conditions_of(submission.number);
+        if (reason == Refusal::term) return in_term.has_value();
+        if (reason == Refusal::keys)
+            return !key.empty() &&
+                   ledger_.may_lack_room_for(ledger_.conditions_of(submission.number));
+        if (reason == Refusal::old_sequence)
+            return sequence > 0 && sequence < ledger_.clients().highest_of(key);
+        if (reason == Refusal::forgotten)
+            return sequence > 1 && !ledger_.has_known_client_of(submission.number);
+        if (reason == Refusal::version) return !submission.has_version;
+        if (reason == Refusal::types) return submission.has_novelty;
         return world_.setup.uses_time || !key.empty() || in_term ||
                needs_version > first_node_version;
     }
 
     /// The log decides about terms and keys. The replica itself may decide about the rest, by the
     /// keys that it has applied. A database may be ahead of those keys.
-    bool must_get_first_answer(const Submission& submission, Reason reason) const {
-        if (reason == Reason::term || reason == Reason::keys)
+    bool must_get_first_answer(const Submission& submission, Refusal reason) const {
+        if (reason == Refusal::term || reason == Refusal::keys || reason >= Refusal::old_sequence)
             return ledger_.is_retry(submission.number, ledger_.applied());
-        return reason != Reason::cluster_version && world_.setup.keeping != Keeping::database &&
+        return reason != Refusal::cluster_version && world_.setup.keeping != Keeping::database &&
                ledger_.is_retry(submission.number, submission.applied_here);
     }
 

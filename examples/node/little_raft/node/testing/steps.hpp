@@ -83,11 +83,14 @@ class Steps {
             if (step.kind == Step::submit_with_timers && world_.setup.uses_time)
                 command.timer = std::chrono::floor<std::chrono::milliseconds>(
                     draw_duration(random, draw_one_of<Duration>(random, {5ms, 50ms, 1s})));
-            world_.scheduler.after(gap * static_cast<int>(i),
-                                   [this, &at, command, timeout = step.lasts,
-                                    conditions = draw_conditions(step, random)] {
-                                       clients_.submit(at, command, timeout, {}, conditions);
-                                   });
+            world_.scheduler.after(
+                gap * static_cast<int>(i),
+                [this, &at, command, timeout = step.lasts, seed = step.seed, i,
+                 conditions = draw_conditions(step, random)]() mutable {
+                    if (Random own(seed + i); seed % 2 == 0 && !conditions.key.empty())
+                        conditions.sequence = clients_.draw_sequence(conditions.key, own);
+                    clients_.submit(at, command, timeout, {}, conditions);
+                });
         }
     }
 

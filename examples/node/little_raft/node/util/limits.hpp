@@ -15,7 +15,7 @@ inline constexpr std::size_t command_bytes_max = std::size_t{16} << 20;
 
 namespace detail {
 
-inline constexpr std::size_t key_bytes_max = 255;
+inline constexpr std::size_t key_bytes_max = 255, advertised_bytes_max = 1024;
 
 /// What version 0.1.0b understands; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
@@ -37,7 +37,8 @@ struct Tuning {
     std::size_t block_bytes = std::size_t{1} << 20, chunk_bytes = std::size_t{256} << 10;
     /// So much of a snapshot may stay in the page cache; see drop_behind.
     std::uint64_t cached_snapshot_bytes = std::uint64_t{64} << 20;
-    /// Idempotency keys. Safety: these decide what the log means, so they can never change.
+    /// Idempotency keys, and clients. Safety: these decide what the log means, so they can never
+    /// change.
     std::size_t keys_max = 250'000;
     std::chrono::microseconds key_age_min = std::chrono::minutes(1);
     /// Of the answers that one session keeps, and again of the batch that is being applied.

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_UNIQUE_FUNCTION_HPP
 
 #include <cstddef>
+#include <cstring>
 #include <memory>
 #include <new>
 #include <type_traits>
@@ -38,7 +39,7 @@ class UniqueFunction<void(Arguments...)> {
         return *this;
     }
     ~UniqueFunction() {
-        if (operations_) operations_->destroy(room_);
+        if (operations_ && operations_->destroy) operations_->destroy(room_);
     }
 
     explicit operator bool() const { return operations_ != nullptr; }
@@ -50,6 +51,7 @@ class UniqueFunction<void(Arguments...)> {
  private:
     struct Operations {
         void (*call)(void* function, Arguments...);
+        // These two are null for a trivially copyable function.
         void (*move)(void* from, void* to);  // Also destroys `from`.
         void (*destroy)(void* function);
     };
@@ -60,25 +62,35 @@ class UniqueFunction<void(Arguments...)> {
     }
 
     template <class F>
+    static constexpr Operations operations_of() {
+        const auto call = [](void* held, Arguments... arguments) { at<F>(held)(arguments...); };
+        if (std::is_trivially_copyable_v<F>) return {call, nullptr, nullptr};
+        return {call,
+                [](void* from, void* to) {
+                    new (to) F(std::move(at<F>(from)));
+                    at<F>(from).~F();
+                },
+                [](void* held) { at<F>(held).~F(); }};
+    }
+
+    template <class F>
     void hold(F function) {
-        static constexpr Operations operations{
-            [](void* held, Arguments... arguments) { at<F>(held)(arguments...); },
-            [](void* from, void* to) {
-                new (to) F(std::move(at<F>(from)));
-                at<F>(from).~F();
-            },
-            [](void* held) { at<F>(held).~F(); }};
+        static constexpr Operations operations = operations_of<F>();
         new (room_) F(std::move(function));
         operations_ = &operations;
     }
 
     void take(UniqueFunction& other) {
         operations_ = std::exchange(other.operations_, nullptr);
-        if (operations_) operations_->move(other.room_, room_);
+        if (!operations_) return;
+        if (operations_->move)
+            operations_->move(other.room_, room_);
+        else
+            std::memcpy(room_, other.room_, sizeof(room_));
     }
 
     const Operations* operations_ = nullptr;
-    alignas(void*) std::byte room_[7 * sizeof(void*)];
+    alignas(void*) std::byte room_[7 * sizeof(void*)] = {};
 };
 
 }  // namespace little_raft::node::detail

@@ -6,6 +6,7 @@
 #ifndef LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
 #define LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
 
+#include <array>
 #include <set>
 
 #include "../peer_messages.hpp"
@@ -16,19 +17,19 @@ class AnswerExchange {
  public:
     using Send = std::function<void(ReplicaId, const AnswerRequest&)>;
 
-    /// The table outlives this. A member has `timeout` to reply.
-    AnswerExchange(KeyTable& table, ReplicaId own, Duration timeout, Send send)
-        : table_(table), own_(own), timeout_(timeout), send_(std::move(send)) {}
+    /// The tables outlive this. A member has `timeout` to reply.
+    AnswerExchange(KeyTable& keys, KeyTable& clients, ReplicaId own, Duration timeout, Send send)
+        : tables_{&keys, &clients}, own_(own), timeout_(timeout), send_(std::move(send)) {}
 
     /// What has become of a gone answer. Null: it is still gone.
     const Answer* find(const Answer& gone) const {
         const auto use = from_bytes<KeyUse>(gone.bytes);
-        return use ? table_.find_answer(*use) : nullptr;
+        return use ? table_of(*use).find_answer(*use) : nullptr;
     }
     /// True: the members will be asked for this gone answer, and advance() says when that is over.
     bool ask_for(const Answer& gone) {
         auto use = from_bytes<KeyUse>(gone.bytes);
-        if (!use || !table_.is_missing(*use)) return false;
+        if (!use || !table_of(*use).is_missing(*use)) return false;
         wanted_.push_back(std::move(*use));
         return true;
     }
@@ -37,7 +38,7 @@ class AnswerExchange {
         AnswerReply reply{request.number};
         std::size_t bytes = 0;
         for (const KeyUse& use : request.uses) {
-            const Answer* answer = table_.find_answer(use);
+            const Answer* answer = table_of(use).find_answer(use);
             if (!answer) continue;
             reply.has_more = bytes >= reply_bytes_max;
             if (reply.has_more) break;
@@ -49,7 +50,7 @@ class AnswerExchange {
 
     void on(ReplicaId from, AnswerReply reply) {
         silent_.erase(from);
-        for (KeptAnswer& kept : reply.answers) table_.fill_gap(std::move(kept));
+        for (KeptAnswer& kept : reply.answers) table_of(kept.use).fill_gap(std::move(kept));
         if (!round_ || round_->request.number != reply.number) return;
         round_->awaited.erase(from);
         round_->has_more |= reply.has_more;
@@ -88,6 +89,8 @@ class AnswerExchange {
         bool has_more = false;
     };
 
+    KeyTable& table_of(const KeyUse& use) const { return *tables_[use.sequence > 0]; }
+
     void begin_round(std::vector<KeyUse> uses, bool is_for_retry, Time now, const auto& view) {
         round_.emplace(Round{{++requests_, std::move(uses)}, is_for_retry, now + timeout_});
         for (const auto& [id, address] : view.members()) {
@@ -103,7 +106,9 @@ class AnswerExchange {
         silent_.merge(ended.awaited);
         std::erase_if(silent_, [&](ReplicaId id) { return !view.members().contains(id); });
         std::vector<KeyUse>& uses = ended.request.uses;
-        const auto is_settled = [this](const KeyUse& use) { return !table_.is_missing(use); };
+        const auto is_settled = [this](const KeyUse& use) {
+            return !table_of(use).is_missing(use);
+        };
         if (std::erase_if(uses, is_settled) > 0 && ended.has_more && !uses.empty())
             begin_round(std::move(uses), ended.is_for_retry, now, view);
         return ended.is_for_retry && !round_ && wanted_.empty();
@@ -111,7 +116,7 @@ class AnswerExchange {
 
     /// New gaps and new connections both begin the passes anew.
     void watch_for_gaps(Time now, std::uint64_t connects) {
-        const std::pair news(table_.losses(), connects);
+        const std::pair news(tables_[0]->losses() + tables_[1]->losses(), connects);
         if (std::exchange(news_, news) == news) return;
         pause_ = first_pause;
         next_pass_ = std::min(next_pass_, now + first_pause);
@@ -119,17 +124,22 @@ class AnswerExchange {
 
     void continue_pass(Time now, const auto& view) {
         std::vector<KeyUse> gaps;
-        const auto next = table_.list_missing(place_, gaps_per_request, gaps);
-        const bool is_complete = place_ == 0 && gaps.empty();
-        place_ = next.value_or(0);
-        if (!next) {
+        const bool begins = table_ == 0 && place_ == 0;
+        for (; table_ < tables_.size(); ++table_) {
+            const auto next = tables_[table_]->list_missing(place_, gaps_per_request, gaps);
+            place_ = next.value_or(0);
+            if (next) break;
+        }
+        if (table_ == tables_.size()) {
+            table_ = 0;
+            const bool is_complete = begins && gaps.empty();
             next_pass_ = is_complete || pause_ > last_pause ? never : now + pause_;
             pause_ *= 2;
         }
         if (!gaps.empty()) begin_round(std::move(gaps), false, now, view);
     }
 
-    KeyTable& table_;
+    std::array<KeyTable*, 2> tables_;
     ReplicaId own_;
     Duration timeout_;
     Send send_;
@@ -141,7 +151,8 @@ class AnswerExchange {
     std::set<ReplicaId> silent_;
 
     std::pair<std::uint64_t, std::uint64_t> news_;
-    std::uint64_t place_ = 0;  // In the table, of the pass that is under way.
+    std::size_t table_ = 0;  // Of the pass that is under way, like the next.
+    std::uint64_t place_ = 0;
     Time next_pass_ = never;
     Duration pause_ = first_pause;
 };

@@ -54,13 +54,13 @@ class CallLine {
         return {tried, slice.began};
     }
 
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         if (now < first_deadline()) return;
         for (Call& call : take_overdue(now)) call.fail(NodeError::not_done, "not done: " + why);
     }
 
     /// Ends all calls, also those that are added later.
-    void close(const std::string& why) {
+    void close(const Why& why) {
         std::unique_lock lock(mutex_);
         if (!refusal_) refusal_ = "not done: " + why;
         lock.unlock();
@@ -102,7 +102,7 @@ class CallLine {
     std::atomic<std::size_t> size_ = 0;
     std::atomic<std::size_t> untried_ = 0;  // At the front of calls_.
     std::atomic<Time> first_deadline_ = never;
-    std::optional<std::string> refusal_;
+    std::optional<Why> refusal_;
 };
 
 }  // namespace little_raft::node::detail

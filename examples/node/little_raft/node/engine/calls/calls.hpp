@@ -42,7 +42,8 @@ class Calls {
     void add_command(PendingCommand& command, std::string_view bytes, Time now) {
         ++commands_taken_;
         if (command.deadline <= now)  // That is no sign of overload.
-            return fail(command.ended, NodeError::not_done, "not done: the time is over");
+            return fail(command.ended, NodeError::not_done,
+                        {Reason::timeout, "not done: the time is over"});
         if (is_too_far_behind(command.deadline, now)) return refuse(command, overloaded);
         proposer_.add(std::move(command), bytes, now);
     }
@@ -58,7 +59,7 @@ class Calls {
     /// For a call that comes on top of too much work.
     void refuse(auto& call, const char* why) {
         ++refusals_;
-        fail(call.ended, NodeError::not_done, std::string("not done: ") + why);
+        fail(call.ended, NodeError::not_done, "not done: " + Why(Reason::overloaded, why));
     }
 
     // ----- Their ends ----------------------------------------------------------------------------
@@ -83,14 +84,15 @@ class Calls {
     }
 
     /// Ends the calls whose deadline is `now` or earlier.
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         proposer_.expire(now, why);
         reads_.expire(now, why);
-        expire_watches(now, now == never ? why : "the condition has not held in time");
+        expire_watches(
+            now, now == never ? why : Why(Reason::timeout, "the condition has not held in time"));
     }
-    void expire_watches(Time now, const std::string& why) { watches_.expire(now, why); }
+    void expire_watches(Time now, const Why& why) { watches_.expire(now, why); }
     /// Also ends a watch that the machine's thread is trying just now.
-    void refuse_watches(const std::string& why) { watches_.close(why); }
+    void refuse_watches(const Why& why) { watches_.close(why); }
 
     // ----- The load ------------------------------------------------------------------------------
 

@@ -26,8 +26,8 @@ class CommandGate {
         bool is_checked_in_log = false;  ///< All members compare needs_version when they apply.
     };
 
-    /// The keys outlive this.
-    explicit CommandGate(const KeyTable& keys) : keys_(keys) {}
+    /// The tables outlive this.
+    CommandGate(const KeyTable& keys, const KeyTable& clients) : keys_(keys), clients_(clients) {}
 
     void set_programs(std::vector<OtherProgram> programs) { programs_ = std::move(programs); }
     void set_versions(const Versions& versions) { versions_ = versions; }
@@ -37,9 +37,12 @@ class CommandGate {
 
     /// The text of the error, if the command is not done.
     std::optional<std::string> refusal_of(const BatchItem& item) const {
-        const auto [conditions, command] = split(item);
+        ReadConditions conditions;
+        std::string_view command = item.bytes;
+        if (item.has_conditions) conditions.take_from(command);
         // A retry gets the first answer, and nobody reads its command.
-        if (!conditions.key.empty() && keys_.find(conditions.key)) return std::nullopt;
+        const KeyTable& table = conditions.sequence > 0 ? clients_ : keys_;
+        if (table.has_seen(conditions.key, conditions.sequence)) return std::nullopt;
         const bool is_early = conditions.needs_version > versions_.in_force;
         std::vector<std::string> reasons;
         for (const OtherProgram& program : programs_) {
@@ -56,19 +59,6 @@ class CommandGate {
     }
 
  private:
-    struct Parts {
-        Conditions conditions;
-        std::string_view command;
-    };
-
-    static Parts split(const BatchItem& item) {
-        Parts parts;
-        Reader in(item.bytes);
-        if (item.has_conditions) codec::take(in, parts.conditions, 0);
-        parts.command = item.bytes.substr(item.bytes.size() - in.remaining());
-        return parts;
-    }
-
     std::string describe(const OtherProgram& program, const std::string& loss) const {
         if (program.members.empty())
             return fmt::format(
@@ -80,7 +70,7 @@ class CommandGate {
                            program.is_presumed ? "presumably cannot" : "cannot");
     }
 
-    const KeyTable& keys_;
+    const KeyTable &keys_, &clients_;
     std::vector<OtherProgram> programs_;
     Versions versions_;
 };

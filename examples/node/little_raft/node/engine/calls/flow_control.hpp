@@ -43,7 +43,7 @@ class FlowControl {
     /// The command waits, or ends as not done.
     void add(PendingCommand&& command, std::string_view small_command, Time now) {
         if (!disk_room_.takes(command.size, command.frees_room))
-            return fail(command.ended, NodeError::not_done, no_room);
+            return fail(command.ended, NodeError::not_done, no_room());
         const Duration timeout = std::max(command.deadline, now) - now;
         if (waiting.empty()) {
             longest_timeout_ = timeout;
@@ -77,7 +77,7 @@ class FlowControl {
     void set_disk_room(const CommandRoom& room, std::size_t replicas) {
         if (std::exchange(disk_room_, room) == room) return;
         disk_share_ = room.usual / std::max<std::size_t>(replicas, 1);
-        waiting.refuse_beyond(room, no_room);
+        waiting.refuse_beyond(room, no_room());
     }
 
     /// Nothing is refused at once until a new backlog has shown its speed.
@@ -140,7 +140,9 @@ class FlowControl {
     }
 
  private:
-    static constexpr const char* no_room = "not done: the disk has no room for the command";
+    static Why no_room() {
+        return {Reason::no_room, "not done: the disk has no room for the command"};
+    }
 
     bool is_overloaded(Time now) const {
         return refused_at_ && now - *refused_at_ < longest_timeout_;
@@ -149,7 +151,7 @@ class FlowControl {
     void refuse(PendingCommand& command, const char* why, Time now) {
         ++refusals_;
         refused_at_ = now;
-        fail(command.ended, NodeError::not_done, std::string("not done: ") + why);
+        fail(command.ended, NodeError::not_done, "not done: " + Why(Reason::overloaded, why));
     }
 
     /// On a long link or during a save, small batches would use up all slots early. So the second
@@ -178,7 +180,7 @@ class FlowControl {
             age > Duration{} ? std::max(age, latency) : std::min(latency, longest_timeout_ / 8 * 7);
         if (!waiting.has_deadline_until(now + needed)) return;
         const std::size_t count = waiting.count();
-        waiting.expire(now + needed, std::string("not done: ") + overloaded);
+        waiting.expire(now + needed, "not done: " + Why(Reason::overloaded, overloaded));
         refusals_ += count - waiting.count();
         if (count > waiting.count()) refused_at_ = now;
     }

@@ -111,7 +111,8 @@ class Inbox {
             spare_buffer_ = std::move(call.bytes);
         }
         waiting_.commands.push_back({call.deadline, std::move(call.ended), size,
-                                     std::move(own_bytes), call.has_conditions, call.frees_room});
+                                     std::move(own_bytes), call.has_conditions, call.frees_room,
+                                     call.has_sequence});
     }
 
     std::size_t bytes_max_;

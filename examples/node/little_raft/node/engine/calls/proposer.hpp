@@ -58,10 +58,7 @@ class Proposer {
     /// Closes an earlier process's session, and with it drops its answers.
     void close_first(ClientId session) { to_close_ = session; }
     /// The one that this replica has applied.
-    void set_cluster_version(std::uint64_t version) {
-        pipelines_ = version >= version_of_ordered_batches;
-        stamps_ = version >= version_of_services;
-    }
+    void set_cluster_version(std::uint64_t version) { cluster_version_ = version; }
     /// All commands then wait for the cluster version that stamps them, as those with conditions
     /// do.
     void set_needs_time(bool needs_time) { needs_time_ = needs_time; }
@@ -76,16 +73,19 @@ class Proposer {
         in_flight_.front().look_up = LookUp::done;
         propose_at_once();
     }
-    /// Ends the commands that wait for it.
-    void refuse_gated(const std::string& why) {
-        if (!stamps_)
-            needs_time_ ? flow_.waiting.expire(never, why) : flow_.waiting.refuse_conditions(why);
+    /// Ends the commands that wait for a cluster version, with `why(version)`.
+    void refuse_gated(const auto& why) {
+        if (flow_.waiting.empty()) return;
+        for (const std::uint64_t needed : {version_of_sequences, version_of_services})
+            if (needed > cluster_version_) flow_.waiting.refuse_needing(needed, why(needed));
+        if (needs_time_ && !stamps()) flow_.waiting.expire(never, why(version_of_services));
     }
 
     /// The bytes are in the command, or else beside it.
     void add(PendingCommand&& command, std::string_view small_command, Time now = {}) {
         if (command.size > command_bytes_max)
-            return fail(command.ended, NodeError::refused, "the command takes over 16 MiB");
+            return fail(command.ended, NodeError::refused,
+                        {Reason::invalid, "the command takes over 16 MiB"});
         if (is_idle() && session_ != ClientId{}) propose_at_once();  // It replaces a release.
         flow_.add(std::move(command), small_command, now);
     }
@@ -95,7 +95,8 @@ class Proposer {
              call.bytes.size(),
              {},
              call.has_conditions,
-             call.frees_room},
+             call.frees_room,
+             call.has_sequence},
             call.bytes);
     }
 
@@ -116,9 +117,11 @@ class Proposer {
         // Safety: once this is applied, no batch before the first in flight can be, so one that
         // was given up never overtakes it.
         Proposal proposal{session_, flight.sequence, in_flight_.front().sequence};
-        if (stamps_)
+        if (flight.group.cluster_version >= version_of_sequences)
+            proposal.command = SequencedBatch{{flight.commands}};
+        else if (stamps())
             proposal.command = StampedBatch{flight.commands};
-        else if (pipelines_)
+        else if (pipelines())
             proposal.command = OrderedBatch{flight.commands};
         else
             proposal.command = Batch{flight.commands};
@@ -193,7 +196,7 @@ class Proposer {
     }
 
     /// Ends the calls whose deadline is `now` or earlier.
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         for (Flight& flight : in_flight_) flight.expire(now, why);
         while (!in_flight_.empty() && in_flight_.front().is_given_up()) {
             given_up_.push_back(take_first_batch());
@@ -213,7 +216,7 @@ class Proposer {
         bool may_be_applied = false;    // Although this process has not taken its answers.
         LookUp look_up = LookUp::none;  // Of its gone answers.
 
-        void expire(Time now, const std::string& why) {
+        void expire(Time now, const Why& why) {
             if (group.first_deadline > now) return;
             for (PendingCommand& command : group.commands)
                 if (command.deadline <= now && command.ended)
@@ -226,6 +229,9 @@ class Proposer {
     };
 
     static constexpr std::chrono::milliseconds release_after{100};
+
+    bool pipelines() const { return cluster_version_ >= version_of_ordered_batches; }
+    bool stamps() const { return cluster_version_ >= version_of_services; }
 
     void restart_timer() {
         repeat_at_.reset();
@@ -277,12 +283,13 @@ class Proposer {
     }
 
     bool maybe_make_batch(Time now) {
-        if (!in_flight_.empty() && !pipelines_) return false;
+        if (!in_flight_.empty() && !pipelines()) return false;
         const bool screens = gate_ && gate_->is_active();
         const Time first_sent = in_flight_.empty() ? now : in_flight_.front().room.mark.sent;
         while (flow_.prepare_batch(in_flight_.size(), first_sent, now)) {
-            if (!stamps_ && (needs_time_ || flow_.waiting.first_has_conditions())) return false;
-            CommandGroup group = flow_.take_batch(pipelines_);
+            if (needs_time_ && !stamps()) return false;
+            if (flow_.waiting.first_cluster_version_needed() > cluster_version_) return false;
+            CommandGroup group = flow_.take_batch(pipelines());
             if (screens) screen(group);
             if (group.commands.empty()) continue;
             const FlowControl::Room room = flow_.on_proposed(++sequence_, group, now);
@@ -295,7 +302,8 @@ class Proposer {
 
     void screen(CommandGroup& group) const {
         group.refuse([&](const PendingCommand& command, std::string_view bytes) {
-            return gate_->refusal_of({bytes, command.has_conditions});
+            const auto text = gate_->refusal_of({bytes, command.has_conditions});
+            return text ? std::optional(Why(Reason::needs_version, *text)) : std::nullopt;
         });
     }
 
@@ -327,16 +335,32 @@ class Proposer {
             const Answer* found = exchange_ ? exchange_->find(answer) : nullptr;
             return found ? deliver(*found, ended) : fail(ended, NodeError::of_gone_answer());
         }
-        if (answer.refusal == Answer::term_is_over)
-            return fail(ended, NodeError::refused, "the term of that leader is over");
-        if (answer.refusal == Answer::too_many_keys)
-            return fail(ended, NodeError::not_done,
-                        "not done: too many idempotency keys are in use");
-        if (answer.refusal == Answer::version_is_too_low)
-            return fail(ended, NodeError::not_done, "not done: " + answer.bytes);
+        if (answer.refusal != Answer::none) return fail(ended, error_of_refusal(answer));
         if (answer.signature != 0 && !can_read(answer))
             return fail(ended, NodeError::of_gone_answer());
         succeed(ended, answer.bytes);
+    }
+
+    static NodeError error_of_refusal(const Answer& answer) {
+        switch (answer.refusal) {
+            case Answer::term_is_over:
+                return {NodeError::refused, "the term of that leader is over",
+                        Reason::term_is_over};
+            case Answer::too_many_keys:
+                return {NodeError::not_done, "not done: too many idempotency keys are in use",
+                        Reason::too_many_keys};
+            case Answer::old_sequence:
+                return {NodeError::unknown,
+                        "outcome unknown: this client has sent a higher sequence number since",
+                        Reason::old_sequence};
+            case Answer::forgotten_client:
+                return {NodeError::unknown,
+                        "outcome unknown: the cluster has forgotten this client, or has not "
+                        "applied its number 1; begin again with a new key",
+                        Reason::forgotten_client};
+            default:
+                return {NodeError::not_done, "not done: " + answer.bytes, Reason::needs_version};
+        }
     }
 
     FlowControl::Room take_first_batch() {
@@ -365,7 +389,8 @@ class Proposer {
     std::uint64_t sessions_max_;
     AnswerExchange* exchange_ = nullptr;
     CommandGate* gate_ = nullptr;
-    bool pipelines_ = false, stamps_ = false, needs_time_ = false;
+    std::uint64_t cluster_version_ = first_cluster_version;
+    bool needs_time_ = false;
 
     FlowControl flow_;
     FlowControl::Room opening_;

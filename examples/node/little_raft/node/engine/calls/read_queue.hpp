@@ -75,7 +75,7 @@ class ReadQueue {
                       [this](CallLine::Slice slice) { on_served(slice.tried); });
     }
 
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         if (size() == 0) return;
         ready_.expire(now, why);
         for (auto* calls : {&own_ready_, &in_round_, &waiting_}) {

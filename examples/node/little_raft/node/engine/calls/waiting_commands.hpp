@@ -18,7 +18,13 @@ struct PendingCommand {
     std::unique_ptr<std::string> own_bytes = {};  ///< Null: they are in a shared buffer.
     bool has_conditions = false;                  ///< See BatchItem.
     bool frees_room = false;
+    bool has_sequence = false;
 
+    /// What its conditions need.
+    std::uint64_t cluster_version() const {
+        if (!has_conditions) return first_cluster_version;
+        return has_sequence ? version_of_sequences : version_of_services;
+    }
     /// About what it takes in memory.
     std::size_t cost() const { return sizeof(Call) + size; }
 };
@@ -37,7 +43,7 @@ struct CommandGroup {
     std::string small_commands = {};
     std::size_t cost = 0;
     Time first_deadline = never;
-    bool has_conditions = false;  ///< One of its commands has.
+    std::uint64_t cluster_version = first_cluster_version;  ///< The highest of its commands.
 
     std::uint64_t bytes() const { return bytes_of_cost(commands.size(), cost); }
     std::uint64_t work() const { return work_of_cost(commands.size(), cost); }
@@ -61,15 +67,16 @@ struct CommandGroup {
     void add(PendingCommand&& command, std::string_view small_command) {
         cost += command.cost();
         first_deadline = std::min(first_deadline, command.deadline);
-        has_conditions |= command.has_conditions;
+        cluster_version = std::max(cluster_version, command.cluster_version());
         small_commands += small_command;
         commands.push_back(std::move(command));
     }
 
     /// Takes at least one command from the front, and otherwise stays within both limits. Both
-    /// groups keep first_deadline and has_conditions, although that command is in only one of them.
+    /// groups keep first_deadline and cluster_version, although that command is in only one of
+    /// them.
     CommandGroup split(std::uint64_t commands_max, std::uint64_t bytes_max) {
-        CommandGroup head{.first_deadline = first_deadline, .has_conditions = has_conditions};
+        CommandGroup head{.first_deadline = first_deadline, .cluster_version = cluster_version};
         std::size_t small_bytes = 0;
         auto end = commands.begin();
         for (std::size_t count = 1; end != commands.end(); ++end, ++count) {
@@ -88,7 +95,7 @@ struct CommandGroup {
         return head;
     }
 
-    /// Ends a command as not done if `refusal_of(command, bytes)` returns the text of an error.
+    /// Ends a command as not done if `refusal_of(command, bytes)` returns a Why.
     void refuse(const auto& refusal_of) {
         CommandGroup kept;
         visit([&](PendingCommand& command, std::string_view bytes) {
@@ -128,16 +135,16 @@ class WaitingCommands {
         // A command with conditions may have to wait for the cluster version. Those before it need
         // not.
         if (empty() || groups_.back().cost + command.cost() > group_cost_max_ ||
-            (command.has_conditions && !groups_.back().has_conditions))
+            command.cluster_version() > groups_.back().cluster_version)
             groups_.emplace_back().commands.reserve(last_group_size_);
         cost_ += command.cost();
         ++count_;
         groups_.back().add(std::move(command), small_command);
     }
 
-    bool first_has_conditions() const {
+    std::uint64_t first_cluster_version_needed() const {
         LITTLE_RAFT_ASSERT(!empty(), "a command waits");
-        return groups_.front().has_conditions;
+        return groups_.front().cluster_version;
     }
     /// Takes at least one command, and otherwise stays within both limits.
     CommandGroup take_first(std::uint64_t commands_max, std::uint64_t bytes_max) {
@@ -159,26 +166,27 @@ class WaitingCommands {
     }
 
     /// These three end commands as not done: those whose deadline is `now` or earlier,
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         end_if([now](const CommandGroup& group) { return group.first_deadline <= now; },
                [now](const PendingCommand& command) { return command.deadline <= now; }, why);
     }
     /// ... those that are too large,
-    void refuse_beyond(const CommandRoom& room, const std::string& why) {
+    void refuse_beyond(const CommandRoom& room, const Why& why) {
         end_if([&](const CommandGroup& group) { return !room.takes(group.cost, false); },
                [&](const PendingCommand& command) {
                    return !room.takes(command.size, command.frees_room);
                },
                why);
     }
-    /// ... and those with conditions.
-    void refuse_conditions(const std::string& why) {
-        end_if(std::mem_fn(&CommandGroup::has_conditions),
-               std::mem_fn(&PendingCommand::has_conditions), why);
+    /// ... and those that need exactly this cluster version.
+    void refuse_needing(std::uint64_t version, const Why& why) {
+        end_if([=](const CommandGroup& group) { return group.cluster_version >= version; },
+               [=](const PendingCommand& command) { return command.cluster_version() == version; },
+               why);
     }
 
  private:
-    void end_if(const auto& has_any, const auto& ends, const std::string& why) {
+    void end_if(const auto& has_any, const auto& ends, const Why& why) {
         for (CommandGroup& group : groups_) {
             if (!has_any(group)) continue;
             const std::size_t cost = group.cost, count = group.commands.size();

@@ -34,8 +34,8 @@ class Watches {
         return rests(applied) ? never : next_try_;
     }
 
-    void expire(Time now, const std::string& why) { waiting_.expire(now, why); }
-    void close(const std::string& why) { waiting_.close(why); }
+    void expire(Time now, const Why& why) { waiting_.expire(now, why); }
+    void close(const Why& why) { waiting_.close(why); }
 
  private:
     static constexpr std::chrono::milliseconds pause_min{10};

@@ -85,7 +85,7 @@ class Verifications {
     }
 
     /// Called after advance(), which ends it in time once its entry was applied.
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         if (asked_ && now >= asked_->call.deadline) fail(NodeError::not_done, "not done: " + why);
     }
 
@@ -152,7 +152,7 @@ class Verifications {
         asked_.reset();
     }
 
-    void fail(NodeError::Kind how, const std::string& why) {
+    void fail(NodeError::Kind how, const Why& why) {
         asked_->call.fail(how, why);
         asked_.reset();
     }

@@ -40,7 +40,7 @@ class SnapshotCalls {
         std::erase_if(waiting_, [](const Waiting& one) { return one.call.has_ended(); });
     }
 
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         for (Waiting& one : waiting_)
             if (one.call.deadline <= now)
                 one.call.fail(NodeError::unknown, "outcome unknown: " + why);

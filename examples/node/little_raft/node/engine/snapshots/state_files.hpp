@@ -39,6 +39,8 @@ class StateFiles {
         database_.emplace(*service_.database, storage.directory() + "/state", log_);
         if (service_.on_timer) database_->track_timers();
         answers_.emplace(storage.directory(), state.runner().keys, log_);
+        client_answers_.emplace(storage.directory(), state.runner().clients, log_,
+                                AnswersOf::clients);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
         state.discard_database = [this] {
             begin_to_discard();
@@ -71,7 +73,9 @@ class StateFiles {
     /// Called once the state has the cluster's identity. Throws if the database has another.
     void on_identity() {
         state_.runner().require_own_database();
-        if (answers_) answers_->begin(state_.runner().cluster(), /*writes=*/!scratch_);
+        if (!database_) return;
+        answers_->begin(state_.runner().cluster(), /*writes=*/!scratch_);
+        client_answers_->begin(state_.runner().cluster(), /*writes=*/!scratch_);
     }
     /// Whether the database that was found must not be read or saved yet.
     bool is_in_doubt() const { return database_ && (may_be_foreign() || has_unchecked_commands()); }
@@ -83,34 +87,19 @@ class StateFiles {
             throw std::runtime_error("the database has commands that the log has yet to reach");
         state_.cluster.saved_at = Disk::wall_time();
         state_.cluster.types_of_writer = state_.runner().types.describe_snapshot();
-        std::string own =
-            target == Target::backup ? state_.save_own_for_backup() : state_.save_own();
-        const StreamLimits limits{Disk::tuning().block_bytes, state_.allows_huge_structs()};
+        SavedState own =
+            target == Target::backup ? state_.begin_save_for_backup() : state_.begin_save();
         if (database_)
             return {true, [this, own = std::move(own), target](Draft& draft, auto& on_bytes,
                                                                auto& release) {
                         save_database(own, target, draft, on_bytes, release);
                     }};
-        if (service_.write_state && !service_.streams_off_loop) return encode_now(own, limits);
-        if (!service_.write_state && state_.executor().has_thread())
-            return {true, [this, own = std::move(own), limits](Draft& draft, auto& on_bytes,
-                                                               auto& release) {
-                        const SavedState saved = service_.save();
-                        release();
-                        StreamWriter out(draft.writer(on_bytes), limits);
-                        out.bytes(own).raw(saved());
-                        out.flush();
-                    }};
-        auto write_users = service_.write_state;
-        if (!write_users)
-            write_users = [saved = service_.save()](StreamWriter& out) { out.raw(saved()); };
-        return {bool(service_.write_state),
-                [own = std::move(own), write_users = std::move(write_users), limits](
-                    Draft& draft, auto& on_bytes, auto& release) {
-                    StreamWriter out(draft.writer(on_bytes), limits);
-                    write_users(out.bytes(own));
-                    release();  // So a small state never waits for the disk.
-                    out.flush();
+        UsersPart users = begin_users_part();
+        return {users.needs_machine, [own = std::move(own), write = std::move(users.write)](
+                                         Draft& draft, auto& on_bytes, auto& release) mutable {
+                    const WriteAt behind = behind_front(own, draft.writer(on_bytes));
+                    write(behind, release);
+                    behind(0, {});  // The user's part may be empty.
                 }};
     }
 
@@ -167,6 +156,11 @@ class StateFiles {
     }
 
  private:
+    struct UsersPart {
+        bool needs_machine;
+        UniqueFunction<void(const WriteAt&, const Release&)> write;
+    };
+
     /// Programs that know no databases refuse a front that ends so.
     static constexpr std::string_view checkpoint_suffix = "little_raft checkpoint 1";
     /// See Origin::empty_database_version.
@@ -207,26 +201,58 @@ class StateFiles {
         return answer;
     }
 
+    /// The result makes and writes the front before its first bytes. So a small state is released
+    /// before the keys are encoded.
+    static WriteAt behind_front(const SavedState& make_front, const WriteAt& write) {
+        return [&make_front, write, begin = std::uint64_t{0}](std::uint64_t at,
+                                                              std::string_view bytes) mutable {
+            if (begin == 0) {
+                StreamWriter out(write, {Disk::tuning().block_bytes});
+                out.bytes(make_front()).flush();
+                begin = out.size();
+            }
+            if (!bytes.empty()) write(begin + at, bytes);
+        };
+    }
+
+    UsersPart begin_users_part() const {
+        const StreamLimits limits{Disk::tuning().block_bytes, state_.allows_huge_structs()};
+        if (service_.write_state && !service_.streams_off_loop) return encode_now(limits);
+        if (service_.write_state)
+            return {true, [this, limits](const WriteAt& write, const Release& release) {
+                        StreamWriter out(std::cref(write), limits);
+                        service_.write_state(out);
+                        release();  // So a small state never waits for the disk.
+                        out.flush();
+                    }};
+        const bool has_thread = state_.executor().has_thread();
+        return {has_thread, [this, limits, saved = has_thread ? SavedState() : service_.save()](
+                                const WriteAt& write, const Release& release) mutable {
+                    if (!saved) saved = service_.save();
+                    release();
+                    StreamWriter(std::cref(write), limits).raw(saved()).flush();
+                }};
+    }
+
     /// For a machine whose encode() stays on the loop, which must not wait for the disk.
-    Save encode_now(std::string_view own, StreamLimits limits) const {
+    UsersPart encode_now(StreamLimits limits) const {
         std::vector<std::pair<std::uint64_t, std::string>> writes;
         StreamWriter out(
             [&](std::uint64_t at, std::string_view bytes) { writes.emplace_back(at, bytes); },
             limits);
-        service_.write_state(out.bytes(own));
+        service_.write_state(out);
         out.flush();
-        return {false, [writes = std::move(writes)](Draft& draft, auto& on_bytes, auto&) mutable {
-                    const WriteAt write = draft.writer(on_bytes);
+        return {false, [writes = std::move(writes)](const WriteAt& write, auto&) mutable {
                     for (auto& [at, bytes] : writes) write(at, std::string(std::move(bytes)));
                 }};
     }
 
-    void save_database(const std::string& own, Target target, Draft& draft, const OnBytes& on_bytes,
+    void save_database(const SavedState& own, Target target, Draft& draft, const OnBytes& on_bytes,
                        const Release& release) {
         const auto name = storage_.snapshots().reserve_checkpoint();
         CheckpointFront front = database_->checkpoint(path_of(name));
         release();
-        front.own = own;
+        front.own = own();
         front.files =
             seal_checkpoint<Disk>(path_of(name), storage_.snapshots().latest().get(), on_bytes);
         if (has_subdirectories(front.files)) require_subdirectories(front.own, target);
@@ -375,7 +401,7 @@ class StateFiles {
     typename Storage::Snapshots::Reservation scratch_;
     std::uint64_t recovery_version_max_ = latest_cluster_version;
     std::optional<Database<Disk>> database_;
-    std::optional<AnswerFile<Disk>> answers_;
+    std::optional<AnswerFile<Disk>> answers_, client_answers_;
     bool has_warned_of_timer_ = false, awaits_type_check_ = false;
 };
 

@@ -4,6 +4,8 @@
 //     answers       the latest answers
 //     answers.old   the answers before those
 //
+// The table of clients has two such files, `client_answers` and `client_answers.old`.
+//
 // Each file is a list of records with checksums. The first record names format and cluster.
 //
 // An answer is written on the loop, like the database's own write before it, and is not synced. So
@@ -18,14 +20,18 @@
 
 namespace little_raft::node::detail {
 
+enum class AnswersOf { keys, clients };
+
 template <class Disk>
 class AnswerFile {
     using File = typename Disk::File;
 
  public:
     /// Reads the files, and throws DiskError if that fails. The table outlives this.
-    AnswerFile(const std::string& directory, KeyTable& table, Logger log)
-        : path_(directory + "/answers"),
+    AnswerFile(const std::string& directory, KeyTable& table, Logger log,
+               AnswersOf whose = AnswersOf::keys)
+        : path_(directory + (whose == AnswersOf::keys ? "/answers" : "/client_answers")),
+          carries_over_(whose == AnswersOf::clients),
           table_(table),
           log_(std::move(log)),
           found_{Found{read(path_ + ".old"), read(path_)}} {}
@@ -102,12 +108,7 @@ class AnswerFile {
     void append(const KeptAnswer& kept) {
         try {
             if (is_full()) begin_next_file();
-            if (!file_) open();
-            const std::string records =
-                (written_.bytes == 0 ? to_record(head_) : "") + to_record(to_bytes(kept));
-            file_->seek(written_.bytes);
-            file_->write(records);
-            written_.add(kept.answer, written_.bytes + records.size());
+            write(kept, /*carried=*/1);
             has_failed_ = false;
         } catch (const DiskError& error) {
             file_.reset();
@@ -117,8 +118,28 @@ class AnswerFile {
         }
     }
 
+    /// Busy clients fill the files, and an idle client's answer would leave with the older file. So
+    /// each answer takes along the answers of so many further places in the table.
+    void write(const std::optional<KeptAnswer>& kept, std::size_t carried) {
+        if (!file_) open();
+        Extent extent = written_;
+        std::string records = written_.bytes == 0 ? to_record(head_) : "";
+        auto add = [&](const KeptAnswer& one) {
+            records += to_record(to_bytes(one));
+            extent.add(one.answer, written_.bytes + records.size());
+        };
+        if (kept) add(*kept);
+        KeyTable::Place place = carried_up_to_;
+        for (; carries_over_ && carried > 0 && place < table_.size(); --carried, ++place)
+            if (!table_[place].answer.is_gone) add({table_.use_at(place), table_[place].answer});
+        file_->seek(written_.bytes);
+        file_->write(records);
+        written_ = extent;
+        carried_up_to_ = place;
+    }
+
     /// The table holds no more than a full file does, so two files have all its answers. The
-    /// factor leaves room for the older answers that peers supply.
+    /// factor leaves room for the answers that peers supply, or that are carried over.
     bool is_full() const {
         constexpr std::size_t factor = 2;
         return written_.answers >= factor * Disk::tuning().keys_max ||
@@ -126,9 +147,11 @@ class AnswerFile {
     }
 
     void begin_next_file() {
+        if (carries_over_) write(std::nullopt, table_.size());
         file_.reset();
         if (Disk::exists(path_)) Disk::rename(path_, path_ + ".old");
         written_ = {};
+        carried_up_to_ = 0;
     }
 
     void open() {
@@ -138,6 +161,8 @@ class AnswerFile {
     }
 
     std::string path_;
+    bool carries_over_;
+    KeyTable::Place carried_up_to_ = 0;
     KeyTable& table_;
     Logger log_;
     std::optional<Found> found_;  // Until the cluster is known.

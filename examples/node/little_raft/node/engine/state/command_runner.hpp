@@ -33,9 +33,15 @@ struct PlannedCommand {
     PlannedCommand(const CommandId& its_id, std::string_view its_bytes)
         : id(its_id), bytes(its_bytes) {}
 
+    void end_with(Answer its_answer) {
+        answer = std::move(its_answer);
+        needs_machine = false;
+    }
+
     CommandId id;
     std::string_view bytes;
-    std::string key = {};  ///< A new key, which gets the answer.
+    KeyTable* table = nullptr;  ///< In which it has claimed a place for its answer.
+    KeyTable::Place place = KeyTable::none;
     bool needs_machine = true;
     Answer answer = {};
 };
@@ -45,15 +51,16 @@ class CommandRunner {
     /// The service outlives this.
     CommandRunner(const Service& service, const Tuning& tuning, Logger log = {})
         : keys(tuning),
+          clients(tuning),
           types(service, std::move(log)),
           call_timer(service.on_timer),
           service_(service),
           version_(service.version_min) {
-        keys.sign = [this](Answer& answer) { sign(answer); };
+        keys.sign = clients.sign = [this](Answer& answer) { sign(answer); };
     }
     CommandRunner(const CommandRunner&) = delete;
 
-    KeyTable keys;
+    KeyTable keys, clients;
     TypeGuard types;
     AnswerHistory history;
     SharedAnswers shared_answers{types.own()};
@@ -130,28 +137,19 @@ class CommandRunner {
     Answer run(const CommandId& id, const BatchItem& item) {
         if (!item.has_conditions && !has_checks_) return run_unchecked(id, item.bytes);
         PlannedCommand command{id, item.bytes};
-        decide(command, item.has_conditions, {});
+        decide(command, item.has_conditions);
         execute(command, context_of(0));
         record(command);
         return std::move(command.answer);
     }
 
     /// Conditions do not depend on answers, so many commands can be decided before the first is
-    /// executed. `promised` are the new keys of those. False: they must be recorded first.
-    bool decide(PlannedCommand& command, bool has_conditions,
-                const std::set<std::string>& promised) {
-        std::optional<Answer> answer;
-        if (has_conditions) {
-            Conditions conditions = take_conditions(command.bytes);
-            const std::string& key = conditions.key;
-            if (!key.empty() && (promised.contains(key) || !keys.can_promise(promised.size())))
-                return false;
-            answer = answer_by(conditions, promised.size());
-            if (!answer) command.key = std::move(conditions.key);
-        }
-        if (!answer && has_checks_) answer = answer_without_applying(command.id, command.bytes);
-        command.needs_machine = !answer;
-        if (answer) command.answer = std::move(*answer);
+    /// executed. False: the earlier commands must be recorded first.
+    bool decide(PlannedCommand& command, bool has_conditions) {
+        if (has_conditions && !decide_by_conditions(command)) return false;
+        if (command.needs_machine && has_checks_)
+            if (auto answer = answer_without_applying(command.id, command.bytes))
+                command.end_with(std::move(*answer));
         return true;
     }
 
@@ -168,9 +166,9 @@ class CommandRunner {
     /// Afterwards the command has the answer for its caller.
     void record(PlannedCommand& command) {
         if (command.needs_machine) add_to_history(command.answer);
-        if (command.key.empty()) return;
-        keys.add(command.key, command.answer);
-        if (command.answer.is_gone) command.answer = keys.answer_to_retry(command.key);
+        if (!command.table) return;
+        command.table->settle(command.place, command.answer);
+        if (command.answer.is_gone) command.answer = command.table->answer_to_retry(command.place);
     }
 
     NodeApplyContext context_of(std::uint64_t offset) const {
@@ -235,27 +233,41 @@ class CommandRunner {
         return answer;
     }
 
-    static Conditions take_conditions(std::string_view& bytes) {
-        Reader in(bytes);
-        Conditions conditions;
-        codec::take(in, conditions, 0);
-        if (in.failed())
+    bool decide_by_conditions(PlannedCommand& command) {
+        ReadConditions conditions;
+        if (!conditions.take_from(command.bytes))
             throw std::runtime_error("this program cannot read the conditions of a command");
-        bytes.remove_prefix(bytes.size() - in.remaining());
-        return conditions;
+        const auto& [key, in_term, needs_version, sequence] = conditions;
+        KeyTable& table = sequence > 0 ? clients : keys;
+        const KeyTable::Place place = key.empty() ? KeyTable::none : table.find(key);
+        if (!key.empty() && !table.can_decide(place)) return false;
+        if (auto answer = answer_by(conditions, table, place)) {
+            command.end_with(std::move(*answer));
+        } else if (!key.empty()) {
+            command.place = table.claim(place, key, sequence, time_);
+            if (command.place == KeyTable::none)
+                command.end_with({.bytes = {}, .refusal = Answer::too_many_keys});
+            else
+                command.table = &table;
+        }
+        return true;
     }
 
     /// Nothing: they hold. A retry gets the first answer even if its term is over by now.
-    std::optional<Answer> answer_by(const Conditions& conditions, std::size_t promised_keys) {
-        const auto& [key, in_term, needs_version] = conditions;
-        if (!key.empty() && keys.find(key)) return keys.answer_to_retry(key);
+    std::optional<Answer> answer_by(const ReadConditions& conditions, const KeyTable& table,
+                                    KeyTable::Place place) const {
+        const auto& [key, in_term, needs_version, sequence] = conditions;
+        const bool is_known = place != KeyTable::none;
+        if (is_known && sequence == table[place].sequence) return table.answer_to_retry(place);
+        if (is_known && sequence < table[place].sequence)
+            return Answer{.bytes = {}, .refusal = Answer::old_sequence};
+        if (!is_known && sequence > 1)
+            return Answer{.bytes = {}, .refusal = Answer::forgotten_client};
         if (in_term && (in_term->term != position_.term || in_term->cluster != cluster_))
             return Answer{.bytes = {}, .refusal = Answer::term_is_over};
         if (needs_version > version_)
             return Answer{.bytes = describe_needed_version(needs_version, version_),
                           .refusal = Answer::version_is_too_low};
-        if (!key.empty() && !keys.make_room(time_, promised_keys))
-            return Answer{.bytes = {}, .refusal = Answer::too_many_keys};
         return std::nullopt;
     }
 

@@ -1,5 +1,8 @@
 // The idempotency keys of recent commands, with their answers. It is replicated state.
 //
+// A second table has the clients that number their commands [PhD 6.3]. A client's key is used again
+// with each higher sequence number. An idempotency key has the number 0, so it is used only once.
+//
 // Safety: which keys it has follows from the log alone. Which answers it has may differ between
 // replicas, because a database is not given its commands again after a restart. So nothing else
 // depends on the answers. A missing answer can be supplied later, from AnswerFile or by a peer.
@@ -8,22 +11,22 @@
 
 #include <deque>
 #include <map>
-#include <unordered_map>
 
 #include "../../api/request.hpp"
-#include "../../codec/codec.hpp"
+#include "key_rows.hpp"
 
 namespace little_raft::node::detail {
 
-/// Names the command that added a key to the table, on all replicas alike. The key alone would not
-/// do, because it may be used again after it has left the table. This is a stored format.
+/// Names the command that used a key, on all replicas alike. Key and number alone would not do,
+/// because they may be used again after they have left the table. This is a stored format.
 struct KeyUse {
     std::chrono::microseconds added = {};  ///< By the table's clock.
     std::string key = {};
+    std::uint64_t sequence = 0;
 
     friend bool operator==(const KeyUse&, const KeyUse&) = default;
     friend bool operator<(const KeyUse& a, const KeyUse& b) {
-        return std::tie(a.added, a.key) < std::tie(b.added, b.key);
+        return std::tie(a.added, a.key, a.sequence) < std::tie(b.added, b.key, b.sequence);
     }
 };
 
@@ -37,6 +40,8 @@ class KeyTable {
     using Microseconds = std::chrono::microseconds;
 
  public:
+    using Place = KeyRows::Place;
+    static constexpr Place none = KeyRows::none;
     /// Beyond this the oldest answers go, and their keys stay.
     static constexpr std::size_t answer_bytes_max = std::size_t{32} << 20;
 
@@ -49,88 +54,113 @@ class KeyTable {
     /// Called for each answer before the table keeps it, because version 0.3.0 has signed none.
     std::function<void(Answer&)> sign = [](Answer&) {};
 
-    bool empty() const { return stored_.entries.empty(); }
+    bool empty() const { return size() == 0; }
+    std::size_t size() const { return rows_.size(); }
     /// Rises whenever the table may have got a key without its answer.
     std::uint64_t losses() const { return losses_; }
 
-    /// Null if the key is new.
-    const Answer* find(std::string_view key) const {
-        const auto found = places_.find(key);
-        return found == places_.end() ? nullptr : &at(found->second).answer;
+    /// `none` if the key is new.
+    Place find(std::string_view key) const { return rows_.find(key); }
+    const KeyRow& operator[](Place place) const { return rows_[place]; }
+    KeyUse use_at(Place place) const {
+        return {rows_[place].added, rows_[place].key, rows_[place].sequence};
     }
+    /// Whether a command with this key and number is a retry.
+    bool has_seen(std::string_view key, std::uint64_t sequence) const {
+        const Place place = find(key);
+        return place != none && sequence <= rows_[place].sequence;
+    }
+    /// The first answer, or else a gone answer with its KeyUse.
+    Answer answer_to_retry(Place place) const {
+        if (!rows_[place].answer.is_gone) return rows_[place].answer;
+        return {.bytes = to_bytes(use_at(place)), .is_gone = true};
+    }
+
+    // ----- A new command takes these three steps -------------------------------------------------
+
+    /// False: first settle the earlier claims. `place` is the result of find(), as below.
+    bool can_decide(Place place) const {
+        return claims_ == 0 ||
+               (place == none ? claims_ < keys_max_ : states_[place] != State::claimed);
+    }
+
+    /// `time` is the entry's. Returns the key's place, or `none` if the table is full of keys that
+    /// are too young to go.
+    Place claim(Place place, std::string_view key, std::uint64_t sequence, Microseconds time) {
+        LITTLE_RAFT_ASSERT(can_decide(place), "no claim is replaced");
+        // The table's own clock never steps back, so a leader's that was ahead blocks nothing.
+        if (!empty()) clock_ += std::max(time - last_time_, Microseconds{});
+        last_time_ = time;
+        if (place != none) {
+            forget_answer(place);
+            rows_.renew(place);
+        } else if (size() < keys_max_) {
+            place = rows_.add(key);
+            rows_.change(place).answer.is_gone = true;
+            states_.emplace_back();
+        } else {
+            place = rows_.oldest();
+            if (clock_ - rows_[place].added < age_min_) return none;
+            forget_answer(place);
+            rows_.replace_key(place, key);
+        }
+        KeyRow& row = rows_.change(place);
+        row.added = clock_;
+        row.sequence = sequence;
+        states_[place] = State::claimed;
+        ++claims_;
+        if (first_kept_ == none) first_kept_ = place;
+        return place;
+    }
+
+    /// In the order of the claims.
+    void settle(Place place, Answer answer) {
+        LITTLE_RAFT_ASSERT(states_[place] == State::claimed, "a claim is settled once");
+        states_[place] = State::kept;
+        --claims_;
+        sign(answer);
+        if (!early_answers_.empty())
+            if (const auto early = early_answers_.extract(use_at(place)))
+                return keep(place, std::move(answer.is_gone ? early.mapped() : answer));
+        if (answer.is_gone) ++losses_;
+        if (!answer.is_gone && on_answer) on_answer(use_at(place), answer);
+        keep(place, std::move(answer));
+    }
+
+    // ----- Missing answers -----------------------------------------------------------------------
+
     /// Null if the answer is not here.
     const Answer* find_answer(const KeyUse& use) const {
-        if (const auto place = place_of(use); place && !at(*place).answer.is_gone)
-            return &at(*place).answer;
+        if (const Place place = place_of(use); place != none && !rows_[place].answer.is_gone)
+            return &rows_[place].answer;
         const auto found = early_answers_.find(use);
         return found == early_answers_.end() ? nullptr : &found->second;
     }
     /// Whether supply() would fill a gap with this answer.
     bool is_missing(const KeyUse& use) const {
-        const auto place = place_of(use);
-        return place && is_missing(*place);
-    }
-    /// The first answer, or else a gone answer with its KeyUse.
-    Answer answer_to_retry(std::string_view key) const {
-        LITTLE_RAFT_ASSERT(places_.contains(key), "a retry has a key that is in use");
-        const Entry& entry = at(places_.at(key));
-        if (!entry.answer.is_gone) return entry.answer;
-        return {.bytes = to_bytes(KeyUse{entry.added, entry.key}), .is_gone = true};
+        const Place place = place_of(use);
+        return place != none && is_missing(place);
     }
 
     /// Appends missing answers, from place `first` on, until `uses` has `count_max`. Returns the
     /// place at which to continue, or nothing at the end of the table. The first place is 0.
     std::optional<std::uint64_t> list_missing(std::uint64_t first, std::size_t count_max,
                                               std::vector<KeyUse>& uses) const {
-        for (std::uint64_t place = std::max(first, first_kept_); place < end(); ++place) {
+        for (auto place = static_cast<Place>(first); place < size(); ++place) {
             if (uses.size() >= count_max) return place;
-            if (is_missing(place)) uses.push_back({at(place).added, at(place).key});
+            if (is_missing(place)) uses.push_back(use_at(place));
         }
         return std::nullopt;
-    }
-
-    bool can_promise(std::size_t promised) const { return promised < keys_max_; }
-
-    /// `time` is the entry's. False: the table is full of keys that are too young to go.
-    /// `promised` keys of the same entry have their room, and are yet to be added.
-    bool make_room(Microseconds time, std::size_t promised = 0) {
-        LITTLE_RAFT_ASSERT(can_promise(promised), "no promised key has to go");
-        // The table's own clock never steps back, so a leader's that was ahead blocks nothing.
-        if (!empty()) stored_.clock += std::max(time - stored_.last_time, Microseconds{});
-        stored_.last_time = time;
-        if (stored_.entries.size() + promised < keys_max_) return true;
-        const Entry& oldest = stored_.entries.front();
-        if (stored_.clock - oldest.added < age_min_) return false;
-        answer_bytes_ -= oldest.answer.bytes.size();
-        places_.erase(oldest.key);
-        stored_.entries.pop_front();
-        first_kept_ = std::max(first_kept_, ++first_);
-        return true;
-    }
-
-    void add(std::string key, Answer answer) {
-        LITTLE_RAFT_ASSERT(!places_.contains(key), "a key is added once");
-        KeyUse use{stored_.clock, std::move(key)};
-        const auto early = early_answers_.extract(use);
-        if (answer.is_gone && early) answer = std::move(early.mapped());
-        sign(answer);
-        if (answer.is_gone) ++losses_;
-        if (!answer.is_gone && !early && on_answer) on_answer(use, answer);
-        stored_.entries.push_back({std::move(use.key), use.added, std::move(answer)});
-        index(end() - 1);
-        trim();
     }
 
     /// Takes an answer that the table lacks, or whose command is yet to come.
     void supply(KeptAnswer kept) {
         sign(kept.answer);
-        const auto place = place_of(kept.use);
-        if (!place && kept.use.added >= stored_.clock)
+        const Place place = place_of(kept.use);
+        if (place == none && kept.use.added >= clock_)
             early_answers_.emplace(std::move(kept.use), std::move(kept.answer));
-        if (!place || !is_missing(*place)) return;
-        answer_bytes_ += kept.answer.bytes.size();
-        stored_.entries[*place - first_].answer = std::move(kept.answer);
-        trim();
+        else if (place != none && is_missing(place))
+            keep(place, std::move(kept.answer));
     }
     /// As supply(), for an answer that AnswerFile does not have.
     void fill_gap(KeptAnswer kept) {
@@ -139,69 +169,88 @@ class KeyTable {
         supply(std::move(kept));
     }
 
-    /// An empty table takes no bytes, so that earlier programs can read the snapshot.
-    void save(std::string& bytes) const {
-        if (!empty()) append_bytes(bytes, stored_);
+    // ----- Snapshots -----------------------------------------------------------------------------
+
+    /// Returns a function that writes the table as it is now. Any thread may call that function.
+    auto begin_save() const {
+        LITTLE_RAFT_ASSERT(claims_ == 0, "a table is saved between two entries");
+        return [rows = rows_.begin_save(), clock = clock_, last_time = last_time_](Writer& out) {
+            out.nested(0, [&] {
+                codec::put(out, clock, 1);
+                codec::put(out, last_time, 1);
+                rows(out);
+            });
+        };
     }
-    /// Answers that the snapshot lacks are kept, or its gaps would spread to all replicas.
+    /// Without bytes, the table is empty. Answers that the snapshot lacks are kept, or its gaps
+    /// would spread to all replicas.
     void load(Reader& in) {
-        places_.clear();
-        Stored earlier = std::exchange(stored_, {});
-        answer_bytes_ = first_ = first_kept_ = 0;
+        Stored stored;
+        if (in.has_more()) codec::take(in, stored, 0);
+        KeyRows earlier = std::exchange(rows_, {});
+        clock_ = stored.clock;
+        last_time_ = stored.last_time;
+        answer_bytes_ = claims_ = 0;
         ++losses_;
-        if (in.has_more()) codec::take(in, stored_, 0);
-        for (Entry& entry : stored_.entries) sign(entry.answer);
-        for (std::uint64_t place = 0; place < end(); ++place) index(place);
-        for (Entry& entry : earlier.entries)
-            fill_gap({{entry.added, std::move(entry.key)}, std::move(entry.answer)});
+        for (KeyRow& row : stored.rows) {
+            sign(row.answer);
+            answer_bytes_ += row.answer.bytes.size();
+            const Place place = rows_.add(row.key);
+            rows_.change(place) = std::move(row);
+        }
+        states_.assign(size(), State::kept);
+        first_kept_ = rows_.oldest();
+        for (Place place = earlier.oldest(); place != none; place = earlier.next_newer(place)) {
+            KeyRow& row = earlier.change(place);
+            fill_gap({{row.added, std::move(row.key), row.sequence}, std::move(row.answer)});
+        }
         for (auto& [use, answer] : std::exchange(early_answers_, {}))
             supply({use, std::move(answer)});
     }
 
  private:
-    // These two are a stored format.
-    struct Entry {
-        std::string key;
-        Microseconds added = {};
-        Answer answer = {};
-    };
+    /// This is a stored format.
     struct Stored {
         Microseconds clock = {}, last_time = {};
-        std::deque<Entry> entries = {};  // The oldest comes first.
+        std::deque<KeyRow> rows = {};  // The oldest comes first.
     };
+    /// Of a row's answer.
+    enum class State : unsigned char { kept, claimed, dropped };
 
-    // An entry keeps its place when older entries leave.
-    const Entry& at(std::uint64_t place) const { return stored_.entries[place - first_]; }
-    std::uint64_t end() const { return first_ + stored_.entries.size(); }
-    std::optional<std::uint64_t> place_of(const KeyUse& use) const {
-        const auto found = places_.find(use.key);
-        if (found == places_.end() || at(found->second).added != use.added) return std::nullopt;
-        return found->second;
+    Place place_of(const KeyUse& use) const {
+        const Place place = find(use.key);
+        if (place == none) return none;
+        const KeyRow& row = rows_[place];
+        return row.added == use.added && row.sequence == use.sequence ? place : none;
     }
-    bool is_missing(std::uint64_t place) const {
-        return place >= first_kept_ && at(place).answer.is_gone;
-    }
-
-    void index(std::uint64_t place) {
-        places_.emplace(at(place).key, place);
-        answer_bytes_ += at(place).answer.bytes.size();
+    bool is_missing(Place place) const {
+        return states_[place] == State::kept && rows_[place].answer.is_gone;
     }
 
-    void trim() {
+    void keep(Place place, Answer&& answer) {
+        answer_bytes_ += answer.bytes.size();
+        rows_.change(place).answer = std::move(answer);
         while (answer_bytes_ > answer_bytes_max) {
-            Answer dropped{.bytes = {}, .is_gone = true};
-            std::swap(dropped, stored_.entries[first_kept_++ - first_].answer);
-            answer_bytes_ -= dropped.bytes.size();
+            states_[first_kept_] = State::dropped;
+            forget_answer(first_kept_);
         }
+    }
+
+    void forget_answer(Place place) {
+        if (place == first_kept_) first_kept_ = rows_.next_newer(place);
+        Answer& answer = rows_.change(place).answer;
+        answer_bytes_ -= answer.bytes.size();
+        const std::string freed = std::move(answer.bytes);
+        answer = {.bytes = {}, .is_gone = true};
     }
 
     std::size_t keys_max_;
     Microseconds age_min_;
-    Stored stored_;
-    std::unordered_map<std::string_view, std::uint64_t> places_;
-    std::uint64_t first_ = 0;       // The place of the oldest entry.
-    std::uint64_t first_kept_ = 0;  // The entries before this place have given up their answers.
-    std::size_t answer_bytes_ = 0;
+    Microseconds clock_ = {}, last_time_ = {};
+    KeyRows rows_;
+    std::vector<State> states_;
+    Place first_kept_ = none;  // The older rows have dropped their answers.
+    std::size_t answer_bytes_ = 0, claims_ = 0;
     std::map<KeyUse, Answer> early_answers_;  // Of commands that the log has yet to bring again.
     std::uint64_t losses_ = 0;
 };

@@ -24,7 +24,9 @@ inline constexpr std::uint64_t version_of_services = 3;
 inline constexpr std::uint64_t version_of_programs = 4;
 /// Checkpoints with subdirectories.
 inline constexpr std::uint64_t version_of_subdirectories = 5;
-inline constexpr std::uint64_t latest_cluster_version = version_of_subdirectories;
+/// Commands with sequence numbers.
+inline constexpr std::uint64_t version_of_sequences = 5;
+inline constexpr std::uint64_t latest_cluster_version = version_of_sequences;
 
 struct RaiseClusterVersion {
     std::uint64_t to = 0;
@@ -39,6 +41,11 @@ struct OrderedBatch {
 struct StampedBatch {
     SharedBytes commands = {};
     std::chrono::microseconds time = {};  ///< Since 1970.
+};
+
+/// A StampedBatch whose conditions may have sequence numbers.
+struct SequencedBatch {
+    StampedBatch batch = {};
 };
 
 /// The leader has found the machine's timer due.
@@ -66,6 +73,12 @@ struct BeginAtNodeVersion {
     std::uint64_t version = 0;
     std::string identity = {};
 };
+
+/// Null unless the variant holds either kind.
+auto* stamped_batch_in(auto& command) {
+    auto* sequenced = std::get_if<SequencedBatch>(&command);
+    return sequenced ? &sequenced->batch : std::get_if<StampedBatch>(&command);
+}
 
 /// One command of a batch.
 struct BatchItem {
@@ -101,7 +114,8 @@ struct Proposal {
     /// field.
     std::variant<CloseSession, OpenSession, Batch, detail::RaiseClusterVersion,
                  detail::OrderedBatch, detail::StampedBatch, detail::TimerTick, detail::VerifyState,
-                 detail::RecordPrograms, detail::RaiseNodeVersion, detail::BeginAtNodeVersion>
+                 detail::RecordPrograms, detail::RaiseNodeVersion, detail::BeginAtNodeVersion,
+                 detail::SequencedBatch>
         command = {};
 
     struct Id {
@@ -117,6 +131,7 @@ struct Proposal {
     std::uint64_t get_cluster_version() const {
         if (const auto* raise = std::get_if<detail::RaiseClusterVersion>(&command))
             return raise->to;
+        if (holds<detail::SequencedBatch>()) return detail::version_of_sequences;
         if (holds<detail::StampedBatch, detail::TimerTick, detail::VerifyState>())
             return detail::version_of_services;
         if (holds<detail::RecordPrograms, detail::RaiseNodeVersion, detail::BeginAtNodeVersion>())
@@ -128,19 +143,21 @@ struct Proposal {
     bool holds() const {
         return (std::holds_alternative<Kinds>(command) || ...);
     }
-    bool is_ordered() const { return holds<detail::StampedBatch, detail::OrderedBatch>(); }
+    bool is_ordered() const {
+        return holds<detail::StampedBatch, detail::SequencedBatch, detail::OrderedBatch>();
+    }
 
     /// For the leader, as it puts this into the log.
     void stamp(std::chrono::system_clock::time_point now) {
         const auto since_1970 =
             std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch());
-        if (auto* batch = std::get_if<detail::StampedBatch>(&command)) batch->time = since_1970;
+        if (auto* batch = detail::stamped_batch_in(command)) batch->time = since_1970;
         if (auto* tick = std::get_if<detail::TimerTick>(&command)) tick->time = since_1970;
         if (auto* raise = std::get_if<detail::RaiseNodeVersion>(&command)) raise->time = since_1970;
     }
     /// Of a batch. 0 if it has none.
     std::chrono::microseconds time() const {
-        const auto* batch = std::get_if<detail::StampedBatch>(&command);
+        const auto* batch = detail::stamped_batch_in(command);
         return batch ? batch->time : std::chrono::microseconds{};
     }
 
@@ -155,8 +172,7 @@ struct Proposal {
 
     /// Empty unless it is a batch.
     std::string_view commands() const {
-        if (const auto* stamped = std::get_if<detail::StampedBatch>(&command))
-            return stamped->commands;
+        if (const auto* stamped = detail::stamped_batch_in(command)) return stamped->commands;
         if (const auto* ordered = std::get_if<detail::OrderedBatch>(&command))
             return ordered->commands;
         const auto* batch = std::get_if<Batch>(&command);

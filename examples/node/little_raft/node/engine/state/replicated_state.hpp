@@ -91,6 +91,7 @@ class ReplicatedState {
 
     /// The lowest that can hold the state, so that a backup leads back to an earlier program.
     std::uint64_t version_after_recovery() const {
+        if (!runner_.clients.empty()) return version_of_sequences;
         if (cluster.node_version > first_node_version) return version_of_programs;
         return runner_.keys.empty() ? first_cluster_version : version_of_services;
     }
@@ -123,18 +124,18 @@ class ReplicatedState {
         cluster.ids.merge(ids);
     }
 
-    /// All but the user's state.
-    std::string save_own() const { return save_with(cluster); }
+    /// All but the user's state, as it is now. The result does most of the work.
+    SavedState begin_save() const { return save_with(cluster); }
     /// A backup names the lowest cluster version that it needs, so that an earlier release can
     /// restore it.
-    std::string save_own_for_backup() const {
+    SavedState begin_save_for_backup() const {
         ClusterState saved = cluster;
         saved.version = version_after_recovery();
         saved.programs.clear();
         return save_with(saved);
     }
 
-    /// Changes what one of those two has returned. False: it has that cluster version already.
+    /// Changes the bytes of one of those two. False: it has that cluster version already.
     static bool raise_version_in(std::string& own, std::uint64_t version) {
         Reader in(own);
         ClusterState saved;
@@ -156,6 +157,7 @@ class ReplicatedState {
         require_node_version(cluster.node_version, "the snapshot");
         runner_.set_version(cluster.node_version);
         runner_.keys.load(in);
+        runner_.clients.load(in);
         if (!in.complete()) throw_unreadable("the snapshot");
         runner_.set_cluster(to_hex(cluster.identity));
         runner_.clear_histories();
@@ -217,16 +219,15 @@ class ReplicatedState {
         const std::string_view commands = plan->entry.commands();
         std::string_view rest = commands.substr(batch_->bytes_decided);
         plan->commands.reserve(estimate_count(rest));
-        for (std::set<std::string> keys; !rest.empty();) {
+        while (!rest.empty()) {
             const CommandId id{entry.client.value, entry.sequence,
                                batch_->answers.size() + plan->commands.size() + 1};
             const BatchItem item = BatchItem::take_first(rest);
             PlannedCommand& command = plan->commands.emplace_back(id, item.bytes);
-            if (!runner_.decide(command, item.has_conditions, keys)) {
+            if (!runner_.decide(command, item.has_conditions)) {
                 plan->commands.pop_back();
                 break;
             }
-            if (!command.key.empty()) keys.insert(command.key);
             batch_->bytes_decided = commands.size() - rest.size();
         }
         return plan;
@@ -263,12 +264,21 @@ class ReplicatedState {
             throw std::runtime_error(explain_missing_version(service_.versions(), version, data));
     }
 
-    std::string save_with(const ClusterState& saved) const {
+    /// Empty tables at the end take no bytes, so that earlier programs can read the snapshot.
+    SavedState save_with(const ClusterState& saved) const {
         LITTLE_RAFT_ASSERT(!is_inside_entry(), "a state is saved between two entries");
-        std::string own = to_bytes(saved);
-        runner_.keys.save(own);
-        sessions_.save(own, [this](Answer& answer) { runner_.sign(answer); });
-        return own;
+        std::vector<decltype(runner_.keys.begin_save())> tables;
+        const bool has_clients = !runner_.clients.empty();
+        if (has_clients || !runner_.keys.empty()) tables.push_back(runner_.keys.begin_save());
+        if (has_clients) tables.push_back(runner_.clients.begin_save());
+        std::string sessions;
+        sessions_.save(sessions, [this](Answer& answer) { runner_.sign(answer); });
+        return [own = to_bytes(saved), tables = std::move(tables),
+                sessions = std::move(sessions)]() mutable {
+            Writer out(own);
+            for (const auto& save : std::exchange(tables, {})) save(out);
+            return std::move(own.append(sessions));
+        };
     }
 
     /// Exact if all commands are as large as the first.

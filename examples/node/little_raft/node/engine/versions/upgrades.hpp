@@ -33,7 +33,7 @@ class Upgrades {
 
     bool is_idle() const { return releases_.is_idle(); }
     void add_release(Call call) { releases_.add(std::move(call)); }
-    void expire(Time now, const std::string& why) { releases_.expire(now, why); }
+    void expire(Time now, const Why& why) { releases_.expire(now, why); }
 
     /// False while the calls of a new replica wait for the upgrades with which a new cluster
     /// begins.

@@ -31,11 +31,11 @@ class VersionReleases {
     }
 
     /// Ends the calls whose deadline is `now` or earlier.
-    void expire(Time now, const std::string& why) {
+    void expire(Time now, const Why& why) {
         for (Release& release : releases_) {
             if (release.call.deadline > now) continue;
-            const std::string reason =
-                why + (release.obstacles.empty() ? "" : "; ") + release.obstacles;
+            const Why reason =
+                why.followed_by((release.obstacles.empty() ? "" : "; ") + release.obstacles);
             if (release.version == 0)
                 release.call.fail(NodeError::not_done, "not done: " + reason);
             else
@@ -59,7 +59,8 @@ class VersionReleases {
         if (in_force >= (release.version > 0 ? release.version : survey.latest()))
             release.call.succeed();
         else if (release.version == 0 && survey.is_held_by_connected(released))
-            release.call.fail(NodeError::not_done, "not done: " + release.obstacles);
+            release.call.fail(NodeError::not_done,
+                              {Reason::needs_version, "not done: " + release.obstacles});
         return release.call.has_ended() ? 0 : release.version;
     }
 

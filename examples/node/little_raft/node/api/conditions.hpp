@@ -1,0 +1,54 @@
+// What decides whether a command is applied. It stands before the command's bytes.
+#ifndef LITTLE_RAFT_NODE_CONDITIONS_HPP
+#define LITTLE_RAFT_NODE_CONDITIONS_HPP
+
+#include "../codec/codec.hpp"
+#include "service_types.hpp"
+
+namespace little_raft::node::detail {
+
+/// This is a stored format.
+struct Conditions {
+    std::string key = {};
+    std::optional<NodeLeadership> in_term = {};
+    /// Version 0.2.0 ignores it. So before version_of_programs, only a command whose need is met
+    /// gets into the log.
+    std::uint64_t needs_version = 0;
+    std::uint64_t sequence = 0;  ///< Only in a SequencedBatch.
+};
+
+/// Writes the Conditions of these options, without a copy of the key.
+inline void append_conditions(std::string& bytes, const NodeSubmitOptions& how) {
+    Writer out(bytes);
+    const std::size_t size = size_of_bytes(how.key.size()) + least_size(how.in_term) +
+                             size_of_number(how.needs_version) + size_of_number(how.sequence);
+    out.nested(size, [&] {
+        out.bytes(how.key);
+        codec::put(out, how.in_term, 1);
+        out.number(how.needs_version).number(how.sequence);
+    });
+}
+
+/// Conditions whose key stays in the bytes that were read.
+struct ReadConditions {
+    std::string_view key = {};
+    std::optional<NodeLeadership> in_term = {};
+    std::uint64_t needs_version = 0, sequence = 0;
+
+    /// Removes them from the front. False: the bytes begin with no conditions.
+    bool take_from(std::string_view& bytes) {
+        Reader in(bytes);
+        in.nested([this](Reader& fields) {
+            if (fields.has_more()) key = fields.bytes();
+            if (fields.has_more()) codec::take(fields, in_term, 1);
+            if (fields.has_more()) needs_version = fields.number();
+            if (fields.has_more()) sequence = fields.number();
+        });
+        bytes.remove_prefix(bytes.size() - in.remaining());
+        return !in.failed();
+    }
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CONDITIONS_HPP

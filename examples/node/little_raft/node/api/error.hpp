@@ -1,0 +1,89 @@
+// Why a call of a Node has no answer.
+#ifndef LITTLE_RAFT_NODE_ERROR_HPP
+#define LITTLE_RAFT_NODE_ERROR_HPP
+
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace little_raft {
+
+struct NodeError : std::runtime_error {
+    /// What has become of the call. These four stay.
+    enum Kind {
+        not_done,  ///< It had no effect and never will. You may ask again.
+        unknown,   ///< It may have had its effect, or may have it yet, once at most.
+        refused,   ///< It had no effect, and it is no use to ask again.
+        threw,     ///< Your apply threw. What it had changed until then stays, on all replicas.
+    } kind;
+
+    /// The cause. Later versions may add reasons, so a switch needs a default.
+    enum class Reason {
+        other,
+        timeout,
+        no_leader,
+        overloaded,
+        stopping,          ///< This replica stops, or has stopped.
+        no_room,           ///< On the disks.
+        needs_version,     ///< Of the cluster or the machine, or a member's program is too old.
+        takes_no_part,     ///< This replica is no member, has lost data, or awaits a first start.
+        invalid,           ///< The command or its options.
+        term_is_over,      ///< See NodeSubmitOptions::in_term.
+        too_many_keys,     ///< The table of keys or of clients is full.
+        answer_is_gone,    ///< The command was certainly applied.
+        old_sequence,      ///< The client has sent a higher number since.
+        forgotten_client,  ///< The client must begin again, with a new key and the number 1.
+    };
+
+    NodeError(Kind how, const std::string& why, Reason cause = Reason::other)
+        : runtime_error(why), kind(how), reason_(cause) {}
+    static NodeError of_gone_answer() {
+        return {unknown, "it was applied, but its answer is gone", Reason::answer_is_gone};
+    }
+
+    Reason reason() const { return reason_; }
+    bool may_have_happened() const { return kind == unknown || kind == threw; }
+    /// The kind is `unknown`, but the command was certainly applied. Only its answer is missing.
+    bool is_answer_gone() const { return reason_ == Reason::answer_is_gone; }
+
+    /// The names of the enumerators, for logs and for clients.
+    const char* kind_name() const {
+        constexpr const char* names[] = {"not_done", "unknown", "refused", "threw"};
+        return names[kind];
+    }
+    const char* reason_name() const {
+        constexpr const char* names[] = {
+            "other",         "timeout",        "no_leader",     "overloaded",      "stopping",
+            "no_room",       "needs_version",  "takes_no_part", "invalid",         "term_is_over",
+            "too_many_keys", "answer_is_gone", "old_sequence",  "forgotten_client"};
+        return names[static_cast<int>(reason_)];
+    }
+
+ private:
+    Reason reason_;
+};
+
+namespace node::detail {
+
+using Reason = NodeError::Reason;
+
+/// The text and the reason of an error whose kind depends on the call.
+struct Why {
+    Why(std::string words = {}) : text(std::move(words)) {}
+    Why(const char* words) : text(words) {}
+    Why(Reason cause, std::string words) : reason(cause), text(std::move(words)) {}
+
+    friend Why operator+(const char* before, const Why& why) {
+        return {why.reason, before + why.text};
+    }
+    Why followed_by(const std::string& more) const { return {reason, text + more}; }
+
+    Reason reason = Reason::other;
+    std::string text;
+};
+
+}  // namespace node::detail
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_ERROR_HPP

@@ -1,0 +1,57 @@
+// The texts that the members advertise; see NodeOptions::advertise.
+#ifndef LITTLE_RAFT_NODE_ADVERTISEMENTS_HPP
+#define LITTLE_RAFT_NODE_ADVERTISEMENTS_HPP
+
+#include "engine_context.hpp"
+
+namespace little_raft::node::detail {
+
+template <Environment Env, class PeerInfo>
+class Advertisements {
+ public:
+    /// Both outlive this.
+    Advertisements(const EngineContext<Env>& context, const PeerInfo& peers)
+        : context_(context), peers_(peers) {}
+
+    /// A new replica does not know the members yet, so the sender need not be among them.
+    void on(ReplicaId from, Advertisement advertisement) {
+        if (advertisement.text.size() <= advertised_bytes_max)
+            heard_[from] = std::move(advertisement);
+    }
+
+    /// Called now and then. Returns NodeStatus::advertised.
+    std::map<ReplicaId, std::string> advance() {
+        std::erase_if(heard_, [this](const auto& entry) {
+            const Introduction* said = peers_.introduction_of(entry.first);
+            return !said || said->process != entry.second.process;
+        });
+        std::map<ReplicaId, std::string> texts;
+        for (const auto& [id, advertisement] : heard_)
+            if (context_.view.members().contains(id)) texts[id] = advertisement.text;
+        const std::string& own = context_.options.advertise;
+        if (own.empty()) return texts;
+        texts[context_.status.id] = own;
+        tell_members(own);
+        return texts;
+    }
+
+ private:
+    /// Any new connection may lead to a new process.
+    void tell_members(const std::string& text) {
+        const std::uint64_t connects = context_.counters.connects;
+        if (std::exchange(connects_, connects) != connects) told_.clear();
+        for (const auto& [id, address] : context_.view.members())
+            if (context_.view.is_connected(id) && told_.insert(id).second)
+                context_.send(id, Advertisement{text, peers_.introduction().process});
+    }
+
+    const EngineContext<Env>& context_;
+    const PeerInfo& peers_;
+    std::map<ReplicaId, Advertisement> heard_;
+    std::uint64_t connects_ = 0;
+    std::set<ReplicaId> told_;  // Since the last connect.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_ADVERTISEMENTS_HPP

@@ -1,0 +1,121 @@
+// The rows of a KeyTable: found by their keys, and ordered by their last use.
+#ifndef LITTLE_RAFT_NODE_KEY_ROWS_HPP
+#define LITTLE_RAFT_NODE_KEY_ROWS_HPP
+
+#include "../../api/service.hpp"
+#include "../../util/shared_vector.hpp"
+
+namespace little_raft::node::detail {
+
+/// This is a stored format.
+struct KeyRow {
+    std::string key = {};
+    std::chrono::microseconds added = {};
+    Answer answer = {};
+    std::uint64_t sequence = 0;
+};
+
+class KeyRows {
+ public:
+    /// From 0 to below size(). A row keeps its place.
+    using Place = std::uint32_t;
+    static constexpr Place none = UINT32_MAX;
+
+    std::size_t size() const { return rows_.size(); }
+    const KeyRow& operator[](Place place) const { return rows_[place]; }
+    /// Its key must stay.
+    KeyRow& change(Place place) { return rows_.change(place); }
+    Place oldest() const { return oldest_; }
+    Place next_newer(Place place) const { return neighbours_[place].newer; }
+
+    Place find(std::string_view key) const {
+        const std::uint32_t hash = hash_of(key);
+        for (std::size_t cell = wrap(hash);; cell = wrap(cell + 1)) {
+            const auto [its_hash, place] = index_[cell];
+            if (place == none || (its_hash == hash && rows_[place].key == key)) return place;
+        }
+    }
+
+    /// These three make a row the newest.
+    Place add(std::string_view key) {
+        const auto place = static_cast<Place>(size());
+        rows_.grow();
+        neighbours_.emplace_back();
+        if (2 * size() > index_.size())
+            for (const Cell cell : std::exchange(index_, std::vector<Cell>(2 * index_.size())))
+                if (cell.place != none) insert(cell);
+        set_key(place, key);
+        link(place);
+        return place;
+    }
+    void replace_key(Place place, std::string_view key) {
+        erase_from_index(place);
+        set_key(place, key);
+        renew(place);
+    }
+    void renew(Place place) {
+        const auto [older, newer] = neighbours_[place];
+        (older == none ? oldest_ : neighbours_[older].newer) = newer;
+        (newer == none ? newest_ : neighbours_[newer].older) = older;
+        link(place);
+    }
+
+    /// Returns a function that writes the rows as they are now, oldest first. Any thread may call
+    /// that function.
+    auto begin_save() const {
+        return [rows = rows_, neighbours = neighbours_, first = oldest_](Writer& out) {
+            out.number(rows.size());
+            for (Place place = first; place != none; place = neighbours[place].newer)
+                codec::put(out, rows[place], 1);
+        };
+    }
+
+ private:
+    struct Neighbours {
+        Place older = none, newer = none;
+    };
+    /// Of a hash table with linear probing. A std::unordered_map would need a second copy of each
+    /// key, because SharedVector moves the rows.
+    struct Cell {
+        std::uint32_t hash = 0;
+        Place place = none;
+    };
+
+    static std::uint32_t hash_of(std::string_view key) {
+        return static_cast<std::uint32_t>(std::hash<std::string_view>()(key));
+    }
+    std::size_t wrap(std::size_t cell) const { return cell & (index_.size() - 1); }
+
+    void link(Place place) {
+        neighbours_[place] = {newest_, none};
+        (newest_ == none ? oldest_ : neighbours_[newest_].newer) = place;
+        newest_ = place;
+    }
+
+    void set_key(Place place, std::string_view key) {
+        rows_.change(place).key = key;
+        insert({hash_of(key), place});
+    }
+    void insert(Cell added) {
+        std::size_t cell = wrap(added.hash);
+        while (index_[cell].place != none) cell = wrap(cell + 1);
+        index_[cell] = added;
+    }
+    /// The cells behind it are inserted again, so that no search ends at the gap.
+    void erase_from_index(Place place) {
+        std::size_t cell = wrap(hash_of(rows_[place].key));
+        while (index_[cell].place != place) cell = wrap(cell + 1);
+        index_[cell] = {};
+        for (cell = wrap(cell + 1); index_[cell].place != none; cell = wrap(cell + 1))
+            insert(std::exchange(index_[cell], {}));
+    }
+
+    SharedVector<KeyRow> rows_;
+    std::vector<Neighbours> neighbours_;
+    Place oldest_ = none, newest_ = none;
+    std::vector<Cell> index_ = std::vector<Cell>(2);  // A power of two, and at most half full.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_KEY_ROWS_HPP
