@@ -9,8 +9,10 @@
 //     dump       makes it write its counts
 #include <valgrind/callgrind.h>
 
+#include <charconv>
 #include <condition_variable>
 #include <deque>
+#include <numeric>
 
 #include "little_raft_node.hpp"
 #include "load.hpp"
@@ -78,42 +80,45 @@ bool watch([[maybe_unused]] auto& node, std::size_t count) {
 }
 
 /// Gives each command a new key, or the next number of a random client that has no command under
-/// way. It is a template, so that the program compiles with versions that lack these options.
-template <class Node>
+/// way.
 class Retriable {
  public:
-    static constexpr std::size_t client_count = 100'000;
+    Retriable() { std::iota(idle_.begin(), idle_.end(), 0); }
 
     void submit_with_key(Node& node, const Counter::Command& command, auto done) {
-        const auto handler = [done](auto result) { done(result.has_value()); };
-        if constexpr (requires { node.submit_then(command, handler, {.key = ""}); })
-            node.submit_then(command, handler, {.key = draw_key()});
+        submit_as(++keys_, 0, node, command, done);
     }
 
     void submit_with_sequence(Node& node, const Counter::Command& command, auto done) {
-        while (clients_.size() < client_count) {
-            idle_.push_back(static_cast<std::uint32_t>(clients_.size()));
-            clients_.emplace_back(draw_key(), 0);
-        }
         const std::uint32_t client = std::exchange(idle_[random_() % idle_.size()], idle_.back());
         idle_.pop_back();
-        const auto handler = [this, client, done](auto result) {
-            idle_.push_back(client);
-            done(result.has_value());
-        };
-        if constexpr (requires { node.submit_then(command, handler, {.sequence = 1}); }) {
-            auto& [key, sequence] = clients_[client];
-            node.submit_then(command, handler, {.key = key, .sequence = ++sequence});
-        }
+        submit_as(client, ++sequences_[client], node, command,
+                  [this, client, done](bool succeeded) {
+                      idle_.push_back(client);
+                      done(succeeded);
+                  });
     }
 
  private:
-    /// As long as a UUID.
-    std::string draw_key() { return fmt::format("{:020}{:016x}", random_(), random_()); }
+    static constexpr std::size_t client_count = 100'000, uuid_size = 36;
 
-    std::mt19937_64 random_;
-    std::vector<std::pair<std::string, std::uint64_t>> clients_;
-    std::vector<std::uint32_t> idle_;
+    /// As in a server, the key comes from a buffer that is used again and again.
+    void submit_as(std::uint32_t name, std::uint64_t sequence, Node& node,
+                   const Counter::Command& command, auto done) {
+#ifdef LITTLE_RAFT_NODE_CONDITIONS_HPP  // Earlier versions have no sequence numbers.
+        static little_raft::NodeSubmitOptions how;
+        how.key.assign(uuid_size, '-');
+        std::to_chars(how.key.data(), how.key.data() + uuid_size, name);
+        how.sequence = sequence;
+        node.submit_then(
+            command, [done](auto result) { done(result.has_value()); }, how);
+#endif
+    }
+
+    std::minstd_rand random_;
+    std::uint32_t keys_ = 0;
+    std::vector<std::uint32_t> sequences_ = std::vector<std::uint32_t>(client_count),
+                               idle_ = sequences_;
 };
 
 /// One thread keeps the futures, and always waits for the oldest.
@@ -190,7 +195,7 @@ class Client {
     Node& node_;
     bench::Load& load_;
     Form form_;
-    static inline Retriable<Node> retriable_;
+    static inline Retriable retriable_;
     const Counter::Command command_;
     std::promise<void> ended_;
 };

@@ -35,6 +35,10 @@ struct ReadConditions {
     std::optional<NodeLeadership> in_term = {};
     std::uint64_t needs_version = 0, sequence = 0;
 
+    static std::string_view key_in(std::string_view bytes) {
+        return Reader(Reader(bytes).bytes()).bytes();
+    }
+
     /// Removes them from the front. False: the bytes begin with no conditions.
     bool take_from(std::string_view& bytes) {
         Reader in(bytes);

@@ -133,6 +133,18 @@ class CommandRunner {
         shared_answers.clear();
     }
 
+    /// Called before each command of a SequencedBatch, with the rest of the batch. See
+    /// KeyRows::prefetch.
+    void look_ahead(const CommandId& id, std::string_view commands) const {
+        if (id.offset % KeyRows::prefetched_max != 1) return;
+        std::array<std::string_view, KeyRows::prefetched_max> names;
+        std::size_t count = 0;
+        for (std::size_t i = 0; i < names.size() && !commands.empty(); ++i)
+            if (const BatchItem item = BatchItem::take_first(commands); item.has_conditions)
+                names[count++] = ReadConditions::key_in(item.bytes);
+        clients.prefetch({names.data(), count});
+    }
+
     /// All three steps at once.
     Answer run(const CommandId& id, const BatchItem& item) {
         if (!item.has_conditions && !has_checks_) return run_unchecked(id, item.bytes);

@@ -2,6 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_KEY_ROWS_HPP
 #define LITTLE_RAFT_NODE_KEY_ROWS_HPP
 
+#include <span>
+
 #include "../../api/service.hpp"
 #include "../../util/shared_vector.hpp"
 
@@ -20,6 +22,7 @@ class KeyRows {
     /// From 0 to below size(). A row keeps its place.
     using Place = std::uint32_t;
     static constexpr Place none = UINT32_MAX;
+    static constexpr std::size_t prefetched_max = 32;
 
     std::size_t size() const { return rows_.size(); }
     const KeyRow& operator[](Place place) const { return rows_[place]; }
@@ -33,6 +36,33 @@ class KeyRows {
         for (std::size_t cell = wrap(hash);; cell = wrap(cell + 1)) {
             const auto [its_hash, place] = index_[cell];
             if (place == none || (its_hash == hash && rows_[place].key == key)) return place;
+        }
+    }
+
+    /// Brings what these keys need into the cache. One after the other, their cache misses would
+    /// cost more than all else that a small command does.
+    void prefetch(std::span<const std::string_view> keys) const {
+        std::array<Cell, prefetched_max> room;
+        const std::span cells(room.data(), std::min(keys.size(), room.size()));
+        for (std::size_t i = 0; i < cells.size(); ++i) {
+            cells[i].hash = hash_of(keys[i]);
+            __builtin_prefetch(&index_[wrap(cells[i].hash)]);
+        }
+        for (Cell& wanted : cells) {
+            std::size_t cell = wrap(wanted.hash);
+            while (index_[cell].place != none && index_[cell].hash != wanted.hash)
+                cell = wrap(cell + 1);
+            if ((wanted.place = index_[cell].place) == none) continue;
+            __builtin_prefetch(&rows_[wanted.place].key);
+            __builtin_prefetch(&rows_[wanted.place].sequence);
+            __builtin_prefetch(&neighbours_[wanted.place]);
+        }
+        for (const Cell wanted : cells) {
+            if (wanted.place == none) continue;
+            const auto [older, newer] = neighbours_[wanted.place];
+            __builtin_prefetch(rows_[wanted.place].key.data());
+            if (older != none) __builtin_prefetch(&neighbours_[older]);
+            if (newer != none) __builtin_prefetch(&neighbours_[newer]);
         }
     }
 

@@ -61,6 +61,7 @@ class KeyTable {
 
     /// `none` if the key is new.
     Place find(std::string_view key) const { return rows_.find(key); }
+    void prefetch(std::span<const std::string_view> keys) const { rows_.prefetch(keys); }
     const KeyRow& operator[](Place place) const { return rows_[place]; }
     KeyUse use_at(Place place) const {
         return {rows_[place].added, rows_[place].key, rows_[place].sequence};

@@ -186,6 +186,7 @@ class ReplicatedState {
         const std::string_view commands = entry.commands();
         for (std::string_view rest = commands.substr(batch_->bytes_decided); !rest.empty();) {
             const CommandId id{entry.client.value, entry.sequence, batch_->answers.size() + 1};
+            if (entry.holds<SequencedBatch>()) runner_.look_ahead(id, rest);
             add_answer(entry, runner_.run(id, BatchItem::take_first(rest)));
             if (!rest.empty() && should_pause()) {
                 batch_->bytes_decided = commands.size() - rest.size();
@@ -222,6 +223,7 @@ class ReplicatedState {
         while (!rest.empty()) {
             const CommandId id{entry.client.value, entry.sequence,
                                batch_->answers.size() + plan->commands.size() + 1};
+            if (entry.holds<SequencedBatch>()) runner_.look_ahead(id, rest);
             const BatchItem item = BatchItem::take_first(rest);
             PlannedCommand& command = plan->commands.emplace_back(id, item.bytes);
             if (!runner_.decide(command, item.has_conditions)) {

@@ -1,0 +1,201 @@
+#!/usr/bin/env python3
+"""Uses examples/service_starter as a new user does: in a copy outside the repository, with the commands of its README.md."""
+import http.client
+import importlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import ssl
+import subprocess
+import sys
+import threading
+
+import yaml
+from harness import TIMEOUT, Process, beside, reserve_network, run, scratch_directory, wait_until
+from starter import ROOT, publish, shell
+
+STARTER = ROOT / "examples/service_starter"
+README = (STARTER / "README.md").read_text()
+DEPLOYMENT = (ROOT / "examples/guide/node_deployment.md").read_text()
+NETWORK = reserve_network()
+TOKEN = "a-token-for-this-test"
+
+
+def blocks(language, page=README):
+    return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+
+
+def new_client(urls, **options):
+    return importlib.import_module("client").Client(urls, TOKEN, **options)
+
+
+def start(name, arguments):
+    return Process(["build/jobs", *arguments], stderr=open(f"{name}.log", "a"))
+
+
+def status_of(directory):
+    """None unless the replica is ready."""
+    done = subprocess.run(["build/jobs", "--dir", directory, "--admin", "status"], capture_output=True, text=True)
+    return done.stdout if done.returncode == 0 else None
+
+
+def builds_and_passes_its_tests():
+    build, test = blocks("bash")
+    shell(build)
+    shell("cmake --build build -j 1 --target little_raft_node_testing")  # Each step has a time limit.
+    assert "100% tests passed" in shell(test)
+    steps = yaml.safe_load(pathlib.Path(".github/workflows/test.yml").read_text())["jobs"]["test"]["steps"]
+    assert "100% tests passed" in shell("\n".join(step["run"] for step in steps if step.get("name") in ("Build", "Test")))
+
+
+def one_command_starts_three_replicas():
+    host = f"{NETWORK}.9"
+    for first_id in (1, 3):  # The second run finds the data of the first.
+        replicas = Process(["./run"], env=os.environ | {"HOST": host})
+        assert replicas.read_line().startswith("Three replicas run")
+        assert json.loads(shell(replicas.read_line() + " --silent")) == {"id": first_id, "task": "hello"}
+        assert "'waiting'" in run([sys.executable, "-c", blocks("python")[0].replace("127.0.0.1", host)])
+        replicas.send_signal(signal.SIGTERM)
+        replicas.wait(TIMEOUT)
+        assert not status_of("data/1")
+
+
+class Hosts:
+    """Three replicas with the command line of the manual's systemd unit."""
+
+    def __init__(self):
+        pathlib.Path("secret").write_text("a secret of this test's replicas")
+        run(["build/jobs", "--dir", "host1", "--init", "--id", "1", "--members", f"1={NETWORK}.1:7000"])
+        self.processes = {}
+        for n in (1, 2, 3):
+            self.start(n)
+
+    def start(self, n):
+        line = re.search(r"^ExecStart=\S+ (.*)", DEPLOYMENT, re.MULTILINE)[1]
+        names = {"/var/lib/locks": f"host{n}", "%H": f"{NETWORK}.{n}", "/etc/locks/secret": "secret"}
+        for old, new in (names | {host: f"{NETWORK}.{i}" for i, host in enumerate(["alpha", "beta", "gamma"], 1)}).items():
+            line = line.replace(old, new)
+        self.processes[n] = start(f"host{n}", [*line.split(), "--host", f"{NETWORK}.{n}", "--token-file", "token"])
+        wait_until(lambda: status_of(f"host{n}"), f"replica {n} is ready")
+
+    def leader(self):
+        pattern = rf"{NETWORK}\.(\d):7000 +leader"
+        return int(wait_until(lambda: re.search(pattern, status_of("host1") or ""), "a replica leads")[1])
+
+
+def serves_through_kills_and_a_replacement(hosts):
+    added, errors, is_over = [], [], threading.Event()
+
+    def add_jobs(name):
+        client = new_client([f"http://{NETWORK}.1:8000"])
+        try:
+            while not is_over.wait(0.005):
+                added.append(client.command("/add", {"task": f"{name} {len(added)}"}))
+        except Exception as error:
+            errors.append(error)
+
+    def make_progress():
+        wanted = len(added) + 30
+        wait_until(lambda: errors or len(added) > wanted, "jobs are added")
+
+    wait_until(lambda: len(new_client([f"http://{NETWORK}.1:8000"]).read("/replicas")) == 3, "all replicas are known")
+    workers = [beside(add_jobs, name) for name in "abcd"]
+    for is_replaced in (False, False, True):
+        make_progress()
+        victim = 1 if is_replaced else hosts.leader()
+        hosts.processes[victim].kill_group()
+        make_progress()
+        if is_replaced:
+            shutil.rmtree(f"host{victim}")
+        hosts.start(victim)
+    is_over.set()
+    for worker in workers:
+        worker.join()
+    assert not errors, errors
+    client = new_client([f"http://{NETWORK}.1:8000"])
+    assert client.read("/counts") == {"waiting": len(added), "taken": 0}
+    assert sorted(job["id"] for job in added) == list(range(1, len(added) + 1))
+
+
+def request(path, body, headers={}, method="POST"):
+    connection = http.client.HTTPConnection(f"{NETWORK}.2:8000", timeout=TIMEOUT)
+    connection.request(method, path, body, {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"} | headers)
+    response = connection.getresponse()
+    return response.status, json.loads(response.read())
+
+
+def refuses_bad_input(_):
+    before = request("/counts", None, method="GET")
+    for status, words, *asked in [
+            (400, "parse error", "/add", b"{\xff"), (400, "JSON object", "/add", "[]"), (400, "'task'", "/add", "{}"),
+            (400, "must be string", "/add", '{"task": 1}'), (400, "no field /x", "/take", '{"x": 1}'),
+            (400, "/id is no whole number", "/finish", '{"id": -1}'), (400, "nested", "/add", "[" * 100_000),
+            (400, "Sequence-Number", "/take", "{}", {"Client-Id": "a", "Sequence-Number": "1x"}),
+            (400, "255 bytes", "/take", "{}", {"Client-Id": "a" * 256, "Sequence-Number": "1"}),
+            (401, "Authorization", "/take", "", {"Authorization": "Bearer wrong"}), (404, "/nothing", "/nothing", "{}"),
+            (409, "forgotten", "/take", "{}", {"Client-Id": "a", "Sequence-Number": "2"}),
+            (411, "Content-Length", "/take", "", {"Content-Encoding": "gzip"}), (413, "too large", "/add", " " * 2**21)]:
+        got, body = request(*asked)
+        assert got == status and words in body["error"], (asked[0], status, got, body)
+    assert request("/counts", None, method="GET") == before
+
+
+def answers_a_retry_as_the_first_time(_):
+    answers = [request("/add", '{"task": "once"}', {"Client-Id": "b", "Sequence-Number": number}) for number in "1121"]
+    assert answers[0] == answers[1] != answers[2]
+    assert answers[3][0] == 409 and answers[3][1]["reason"] == "old_sequence"
+    client = new_client([f"http://{NETWORK}.2:8000"])
+    client._sequence = 7  # As if the cluster had forgotten this client.
+    assert client.command("/add", {"task": "anew"})["id"] == answers[2][1]["id"] + 1
+
+
+def runs_as_a_pod_with_tls():
+    host = f"{NETWORK}.8"
+    os.mkdir("tls")
+    shell(f"""openssl req -x509 -newkey ed25519 -nodes -subj /CN=jobs -addext subjectAltName=IP:{host} \
+        -keyout tls/tls.key -out tls/tls.crt && cp tls/tls.crt tls/ca.crt""")
+    manifests = [found for block in blocks("yaml", DEPLOYMENT) for found in yaml.safe_load_all(block)]
+    lines = {}
+    for manifest in (found for found in manifests if found["kind"] in ("Job", "StatefulSet")):
+        line = " ".join(manifest["spec"]["template"]["spec"]["containers"][0]["command"][1:])
+        line = re.sub(r"(\S+\.)?locks(?=:)|\[\$\(POD_IP\)\]", lambda found: "1=" * found[0].startswith("1=") + host, line)
+        lines[manifest["kind"]] = line.replace("/data/replica", "pod").replace("/tls/", "tls/").split()
+    run(["build/jobs", *lines["Job"]])
+    assert "needs --token-file" in shell(f"! build/jobs {' '.join(lines['StatefulSet'])} --host 0.0.0.0")
+    pod = start("pod", [*lines["StatefulSet"], "--host", host, "--token-file", "token",
+                        "--https-cert", "tls/tls.crt", "--https-key", "tls/tls.key"])
+    client = new_client([f"https://{host}:8000"], tls=ssl.create_default_context(cafile="tls/ca.crt"))
+    assert client.command("/take") is None
+    assert client.read("/replicas") == [f"https://{host}:8000"]
+    wait_until(lambda: subprocess.run(["curl", "-sf", f"http://{host}:8080/ready"], capture_output=True).returncode == 0, "ready")
+    client.close()
+    pod.terminate()
+    assert pod.wait(TIMEOUT) == 0
+
+
+def main():
+    with scratch_directory() as home:
+        os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX="clang++",
+                          CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
+        if shutil.which("ccache"):  # The base directory makes the paths equal in every run.
+            os.environ.update(CXX="ccache clang++", CCACHE_BASEDIR=str(home))
+        os.chdir(shutil.copytree(STARTER, home / "project"))
+        sys.path.insert(0, os.getcwd())
+        pathlib.Path("token").write_text(TOKEN + "\n")
+        checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls]
+        on_hosts = [serves_through_kills_and_a_replacement, refuses_bad_input, answers_a_retry_as_the_first_time]
+        for check in checks:
+            print(check.__name__, flush=True)
+            check()
+        hosts = Hosts()
+        for check in on_hosts:
+            print(check.__name__, flush=True)
+            check(hosts)
+    print("starter: {0} of {0} checks pass".format(len(checks + on_hosts)))
+
+
+if __name__ == "__main__":
+    main()
