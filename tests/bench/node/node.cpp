@@ -12,7 +12,6 @@
 #include <charconv>
 #include <condition_variable>
 #include <deque>
-#include <numeric>
 
 #include "little_raft_node.hpp"
 #include "load.hpp"
@@ -83,16 +82,21 @@ bool watch([[maybe_unused]] auto& node, std::size_t count) {
 /// way.
 class Retriable {
  public:
-    Retriable() { std::iota(idle_.begin(), idle_.end(), 0); }
+    Retriable() {
+        for (std::uint32_t name = 0; name < client_count; ++name) idle_.push_back({name, 0});
+    }
 
     void submit_with_key(Node& node, const Counter::Command& command, auto done) {
         submit_as(++keys_, 0, node, command, done);
     }
 
     void submit_with_sequence(Node& node, const Counter::Command& command, auto done) {
-        const std::uint32_t client = std::exchange(idle_[random_() % idle_.size()], idle_.back());
+        Numbered client = std::exchange(idle_[next_], idle_.back());
         idle_.pop_back();
-        submit_as(client, ++sequences_[client], node, command,
+        next_ = random_() % idle_.size();
+        __builtin_prefetch(&idle_[next_]);
+        ++client.sequence;
+        submit_as(client.name, client.sequence, node, command,
                   [this, client, done](bool succeeded) {
                       idle_.push_back(client);
                       done(succeeded);
@@ -101,6 +105,9 @@ class Retriable {
 
  private:
     static constexpr std::size_t client_count = 100'000, uuid_size = 36;
+    struct Numbered {
+        std::uint32_t name, sequence;
+    };
 
     /// As in a server, the key comes from a buffer that is used again and again.
     void submit_as(std::uint32_t name, std::uint64_t sequence, Node& node,
@@ -117,8 +124,8 @@ class Retriable {
 
     std::minstd_rand random_;
     std::uint32_t keys_ = 0;
-    std::vector<std::uint32_t> sequences_ = std::vector<std::uint32_t>(client_count),
-                               idle_ = sequences_;
+    std::vector<Numbered> idle_;
+    std::size_t next_ = 0;
 };
 
 /// One thread keeps the futures, and always waits for the oldest.

@@ -24,6 +24,30 @@ class KeyRows {
     static constexpr Place none = UINT32_MAX;
     static constexpr std::size_t prefetched_max = 32;
 
+    struct Neighbours {
+        Place older = none, newer = none;
+    };
+
+    /// It is cheap to make, and any thread may use it.
+    struct Copy {
+        SharedVector<KeyRow> rows;
+        std::vector<Neighbours> neighbours;
+        Place oldest;
+
+        /// As a container, with the oldest row first.
+        void put(Writer& out) const {
+            out.number(rows.size());
+            for (Place place = oldest; place != none; place = neighbours[place].newer)
+                codec::put(out, rows[place], 1);
+        }
+        std::size_t encoded_size() const {
+            std::size_t size = size_of_number(rows.size());
+            for (std::size_t place = 0; place < rows.size(); ++place)
+                size += least_size(rows[place]);
+            return size;
+        }
+    };
+
     std::size_t size() const { return rows_.size(); }
     const KeyRow& operator[](Place place) const { return rows_[place]; }
     /// Its key must stay.
@@ -53,14 +77,18 @@ class KeyRows {
             while (index_[cell].place != none && index_[cell].hash != wanted.hash)
                 cell = wrap(cell + 1);
             if ((wanted.place = index_[cell].place) == none) continue;
-            __builtin_prefetch(&rows_[wanted.place].key);
-            __builtin_prefetch(&rows_[wanted.place].sequence);
+            const KeyRow& row = rows_[wanted.place];
+            __builtin_prefetch(&row.key);
+            __builtin_prefetch(&row.answer);
+            __builtin_prefetch(&row.sequence);
             __builtin_prefetch(&neighbours_[wanted.place]);
         }
         for (const Cell wanted : cells) {
             if (wanted.place == none) continue;
             const auto [older, newer] = neighbours_[wanted.place];
-            __builtin_prefetch(rows_[wanted.place].key.data());
+            const std::string& key = rows_[wanted.place].key;
+            __builtin_prefetch(key.data());
+            __builtin_prefetch(key.data() + key.size());
             if (older != none) __builtin_prefetch(&neighbours_[older]);
             if (newer != none) __builtin_prefetch(&neighbours_[newer]);
         }
@@ -90,20 +118,9 @@ class KeyRows {
         link(place);
     }
 
-    /// Returns a function that writes the rows as they are now, oldest first. Any thread may call
-    /// that function.
-    auto begin_save() const {
-        return [rows = rows_, neighbours = neighbours_, first = oldest_](Writer& out) {
-            out.number(rows.size());
-            for (Place place = first; place != none; place = neighbours[place].newer)
-                codec::put(out, rows[place], 1);
-        };
-    }
+    Copy copy() const { return {rows_, neighbours_, oldest_}; }
 
  private:
-    struct Neighbours {
-        Place older = none, newer = none;
-    };
     /// Of a hash table with linear probing. A std::unordered_map would need a second copy of each
     /// key, because SharedVector moves the rows.
     struct Cell {

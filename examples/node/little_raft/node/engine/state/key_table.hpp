@@ -175,11 +175,14 @@ class KeyTable {
     /// Returns a function that writes the table as it is now. Any thread may call that function.
     auto begin_save() const {
         LITTLE_RAFT_ASSERT(claims_ == 0, "a table is saved between two entries");
-        return [rows = rows_.begin_save(), clock = clock_, last_time = last_time_](Writer& out) {
-            out.nested(0, [&] {
+        return [rows = rows_.copy(), clock = clock_, last_time = last_time_](Writer& out) {
+            const std::size_t size =
+                least_size(clock) + least_size(last_time) + rows.encoded_size();
+            out.reserve(size + size / 8);  // A little follows.
+            out.nested(size, [&] {
                 codec::put(out, clock, 1);
                 codec::put(out, last_time, 1);
-                rows(out);
+                rows.put(out);
             });
         };
     }
