@@ -3,12 +3,15 @@
 
 #include <httplib.h>
 #include <openssl/crypto.h>
+#include <sys/resource.h>
 
 #include <charconv>
+#include <cmath>
 #include <fstream>
 #include <little_raft_node.hpp>
 #include <little_raft_node_http.hpp>
 #include <nlohmann/json.hpp>
+#include <set>
 
 /// An empty optional is null.
 template <class T>
@@ -52,7 +55,7 @@ inline int status_of(const NodeError& error) {
     return is_final ? 409 : 504;
 }
 
-inline void on_exception(const Request&, Response& out, const std::exception_ptr& thrown) {
+inline void on_exception(const Request& in, Response& out, const std::exception_ptr& thrown) {
     try {
         std::rethrow_exception(thrown);
     } catch (const NodeError& error) {
@@ -62,8 +65,8 @@ inline void on_exception(const Request&, Response& out, const std::exception_ptr
                  {"reason", error.reason_name()}});
     } catch (const std::invalid_argument& mistake) {
         refuse(out, 400, mistake.what());
-    } catch (const std::out_of_range& missing) {
-        refuse(out, 404, missing.what());
+    } catch (const std::out_of_range&) {
+        refuse(out, 404, "nothing was found for " + in.path);
     } catch (const std::exception& wrong) {
         respond(out, 500, {{"error", wrong.what()}, {"kind", "unknown"}, {"reason", "other"}});
     } catch (...) {
@@ -81,17 +84,23 @@ inline void on_error(const Request& in, Response& out) {
 
 // ----- Requests ----------------------------------------------------------------------------------
 
-/// The library's conversion would ignore unknown fields, and change numbers that do not fit.
+/// The library's conversion would ignore unknown fields, change numbers that do not fit, and take
+/// an unknown name for the first enumerator.
 inline void require_kept(const json& given, const json& kept, const std::string& path) {
-    if (kept.is_number_integer() && given.dump() != kept.dump())
-        throw std::invalid_argument(path + " is no whole number in the allowed range");
+    const bool is_exact = kept.is_number_integer() || kept.is_string();
+    if (is_exact ? given.dump() != kept.dump()
+                 : kept.is_number() && !std::isfinite(kept.get<double>()))
+        throw std::invalid_argument(path + " cannot have the value " + given.dump());
     if (!given.is_structured()) return;
-    std::size_t place = 0;
+    std::set<std::string> kept_items;  // A set or a map changes their order.
+    if (given.is_array())
+        for (const json& item : kept) kept_items.insert(item.dump());
     for (const auto& item : given.items()) {
-        const std::string inner = path + "/" + item.key();
-        if (given.is_object() ? !kept.contains(item.key()) : place >= kept.size())
-            throw std::invalid_argument("the command has no field " + inner);
-        require_kept(item.value(), given.is_object() ? kept[item.key()] : kept[place++], inner);
+        if (given.is_array() && kept_items.contains(item.value().dump())) continue;
+        const json::json_pointer inner = json::json_pointer() / item.key();
+        if (!kept.contains(inner))
+            throw std::invalid_argument("the command has no field " + path + inner.to_string());
+        require_kept(item.value(), kept[inner], path + inner.to_string());
     }
 }
 
@@ -102,11 +111,16 @@ T parse(const std::string& body) {
         return true;
     };
     try {
-        const json given = body.empty() ? json::object() : json::parse(body, limit_depth);
+        json given = body.empty() ? json::object() : json::parse(body, limit_depth);
         if (!given.is_object()) throw std::invalid_argument("the body must be a JSON object");
         T value{};
         json kept = json::object();
-        if constexpr (!std::is_empty_v<T>) kept = given.get_to(value);
+        if constexpr (!std::is_empty_v<T>) {
+            const json blank = value;
+            for (const auto& field : blank.items())  // An optional field may be left out.
+                if (field.value().is_null()) given.emplace(field.key(), nullptr);
+            kept = given.get_to(value);
+        }
         require_kept(given, kept, "");
         return value;
     } catch (const json::exception& mistake) {
@@ -126,13 +140,15 @@ inline void take_sequence(const Request& in, little_raft::NodeSubmitOptions& how
 
 /// Called before the body is read. False: the request has got its response.
 inline bool admits(const Request& in, Response& out, const std::string& token) {
-    const std::string given = in.get_header_value("Authorization"), wanted = "Bearer " + token;
-    const bool has_token = given.size() == wanted.size() &&
-                           CRYPTO_memcmp(given.data(), wanted.data(), wanted.size()) == 0;
+    const std::string header = in.get_header_value("Authorization");
+    const std::string given =
+        strncasecmp(header.c_str(), "Bearer ", 7) == 0 ? header.substr(7) : "";
+    const bool has_token = given.size() == token.size() &&
+                           CRYPTO_memcmp(given.data(), token.data(), token.size()) == 0;
     // cpp-httplib 0.11 bounds only a plain body whose length is announced.
-    const bool is_bounded = !in.has_header("Transfer-Encoding") &&
-                            !in.has_header("Content-Encoding") &&
-                            (in.method == "GET" || in.has_header("Content-Length"));
+    const bool is_bounded =
+        !in.has_header("Transfer-Encoding") && !in.has_header("Content-Encoding") &&
+        (in.method == "GET" || in.method == "HEAD" || in.has_header("Content-Length"));
     if (!token.empty() && !has_token)
         refuse(out, 401, "the header Authorization: Bearer TOKEN is missing or wrong");
     else if (!is_bounded)
@@ -176,9 +192,11 @@ struct Settings {
     }
 
     std::string read_token() const {
-        std::string token;
-        if (!token_file.empty() && (!(std::ifstream(token_file) >> token) || token.size() < 16))
-            throw std::runtime_error("cannot read a token of 16 characters or more from " +
+        if (token_file.empty()) return {};
+        std::ifstream file(token_file);
+        std::string token, more;
+        if (!(file >> token) || token.size() < 16 || file >> more)
+            throw std::runtime_error("cannot read one word of 16 characters or more from " +
                                      token_file);
         return token;
     }
@@ -186,6 +204,11 @@ struct Settings {
 
 /// Throws what prevents that.
 inline std::unique_ptr<httplib::Server> listen(const Settings& settings) {
+    // Connections that wait must not take the descriptors that the replica needs.
+    if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &files);
+    }
     std::unique_ptr<httplib::Server> server;
     if (settings.key.empty())
         server = std::make_unique<httplib::Server>();
@@ -252,12 +275,16 @@ class HttpService {
         std::unique_ptr<httplib::Server> server;
         try {
             server = http::listen(settings_);
+            for (const auto& [path, handler] : commands_) server->Post(path, handler);
+            for (const auto& [path, handler] : reads_) server->Get(path, handler);
+        } catch (const std::regex_error& wrong) {
+            std::fprintf(stderr, "%s: a path is no regular expression: %s\n", program_,
+                         wrong.what());
+            return 1;
         } catch (const std::exception& wrong) {
             std::fprintf(stderr, "%s: %s\n", program_, wrong.what());
             return 1;
         }
-        for (const auto& [path, handler] : commands_) server->Post(path, handler);
-        for (const auto& [path, handler] : reads_) server->Get(path, handler);
         server->Get("/replicas", [this](const http::Request&, http::Response& out) {
             http::json urls = http::json::array();
             for (const auto& [id, url] : node.status().advertised) urls.push_back(url);

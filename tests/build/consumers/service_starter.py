@@ -58,6 +58,7 @@ def one_command_starts_three_replicas():
         assert replicas.read_line().startswith("Three replicas run")
         assert json.loads(shell(replicas.read_line() + " --silent")) == {"id": first_id, "task": "hello"}
         assert "'waiting'" in run([sys.executable, "-c", blocks("python")[0].replace("127.0.0.1", host)])
+        assert "run already" in shell("! ./run")
         replicas.send_signal(signal.SIGTERM)
         replicas.wait(TIMEOUT)
         assert not status_of("data/1")
@@ -132,7 +133,7 @@ def refuses_bad_input(_):
     for status, words, *asked in [
             (400, "parse error", "/add", b"{\xff"), (400, "JSON object", "/add", "[]"), (400, "'task'", "/add", "{}"),
             (400, "must be string", "/add", '{"task": 1}'), (400, "no field /x", "/take", '{"x": 1}'),
-            (400, "/id is no whole number", "/finish", '{"id": -1}'), (400, "nested", "/add", "[" * 100_000),
+            (400, "/id cannot have the value -1", "/finish", '{"id": -1}'), (400, "nested", "/add", "[" * 100_000),
             (400, "Sequence-Number", "/take", "{}", {"Client-Id": "a", "Sequence-Number": "1x"}),
             (400, "255 bytes", "/take", "{}", {"Client-Id": "a" * 256, "Sequence-Number": "1"}),
             (401, "Authorization", "/take", "", {"Authorization": "Bearer wrong"}), (404, "/nothing", "/nothing", "{}"),
@@ -150,6 +151,15 @@ def answers_a_retry_as_the_first_time(_):
     client = new_client([f"http://{NETWORK}.2:8000"])
     client._sequence = 7  # As if the cluster had forgotten this client.
     assert client.command("/add", {"task": "anew"})["id"] == answers[2][1]["id"] + 1
+
+
+def forked_clients_get_their_own_answers(_):
+    client = new_client([f"http://{NETWORK}.2:8000"])
+    client.command("/add", {"task": "before"})
+    if (child := os.fork()) == 0:
+        os._exit(client.command("/add", {"task": "child"})["task"] != "child")
+    assert os.waitpid(child, 0)[1] == 0
+    assert client.command("/add", {"task": "parent"})["task"] == "parent"
 
 
 def runs_as_a_pod_with_tls():
@@ -186,7 +196,8 @@ def main():
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
         checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls]
-        on_hosts = [serves_through_kills_and_a_replacement, refuses_bad_input, answers_a_retry_as_the_first_time]
+        on_hosts = [serves_through_kills_and_a_replacement, refuses_bad_input, answers_a_retry_as_the_first_time,
+                    forked_clients_get_their_own_answers]
         for check in checks:
             print(check.__name__, flush=True)
             check()

@@ -136,13 +136,15 @@ TEST_CASE("call_ends_keep_the_kind_of_an_error_and_end_once") {
                                                {{NodeError::threw, "d"}, true},
                                                {NodeError::of_gone_answer(), true}};
     const auto make = [](std::string_view bytes) { return bytes.size(); };
+    const node::detail::KeptOptions options{NodeOptions()};
     for (const auto& row : rows) {
         std::vector<NodeError> errors;
         node::Call calls[2] = {{node::Call::submit}, {node::Call::submit}};
-        Sum future = node::detail::end_in_future<std::size_t>(calls[0], make, {}, {});
+        Sum future = node::detail::end_in_future<std::size_t>(calls[0], make, {}, options);
         node::detail::end_in_handler<std::size_t>(
             calls[1], make,
-            [&](const NodeResult<std::size_t>& result) { errors.push_back(result.error()); }, {});
+            [&](const NodeResult<std::size_t>& result) { errors.push_back(result.error()); },
+            options);
         CHECK(!calls[0].calls_back);
         CHECK(calls[1].calls_back);
         for (node::Call& call : calls) {

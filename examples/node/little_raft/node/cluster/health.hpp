@@ -37,6 +37,7 @@ class SnapshotFailures {
         return lacked_room_ || in_a_row_ > tolerated ? in_a_row_ : 0;
     }
     const std::string& last() const { return last_; }
+    bool lacked_room() const { return lacked_room_; }
     /// Of the one under way.
     Duration age(Time now) const { return now - began_.value_or(now); }
     bool hangs(Time now) const { return age(now) >= std::chrono::minutes(1); }

@@ -31,25 +31,26 @@ class Advertisements {
         const std::string& own = context_.options.advertise;
         if (own.empty()) return texts;
         texts[context_.status.id] = own;
-        tell_members(own);
+        maybe_tell_members(own);
         return texts;
     }
 
  private:
-    /// Any new connection may lead to a new process.
-    void tell_members(const std::string& text) {
+    static constexpr std::chrono::seconds repeat_after{1};
+
+    /// A new connection may lead to a new process, and any message may be lost.
+    void maybe_tell_members(const std::string& text) {
         const std::uint64_t connects = context_.counters.connects;
-        if (std::exchange(connects_, connects) != connects) told_.clear();
-        for (const auto& [id, address] : context_.view.members())
-            if (context_.view.is_connected(id) && told_.insert(id).second)
-                context_.send(id, Advertisement{text, peers_.introduction().process});
+        if (std::exchange(connects_, connects) == connects && Env::now() < repeat_at_) return;
+        repeat_at_ = Env::now() + repeat_after;
+        context_.send_to_other_members(Advertisement{text, peers_.introduction().process});
     }
 
     const EngineContext<Env>& context_;
     const PeerInfo& peers_;
     std::map<ReplicaId, Advertisement> heard_;
     std::uint64_t connects_ = 0;
-    std::set<ReplicaId> told_;  // Since the last connect.
+    Time repeat_at_ = {};
 };
 
 }  // namespace little_raft::node::detail

@@ -68,6 +68,8 @@ class BasicBackups {
  private:
     enum class Step { none, reading, waiting, writing };
 
+    static Reason reason_at(Time now) { return now == never ? Reason::stopping : Reason::timeout; }
+
     void fail(NodeError::Kind how, const Why& why) {
         step_ = Step::none;
         job_.reset();
@@ -77,7 +79,7 @@ class BasicBackups {
     void maybe_begin(Time now) {
         if (now >= call_.deadline)
             return fail(NodeError::not_done,
-                        {Reason::timeout, "not done: the state was not free to be saved"});
+                        {reason_at(now), "not done: the state was not free to be saved"});
         if (!keeper_.is_at_rest()) return;
         const SnapshotHead<Membership> head{{status_.term, status_.last_applied}};
         auto backup = std::make_shared<typename Keeper::Storage::Draft>(call_.bytes, head);
@@ -100,7 +102,7 @@ class BasicBackups {
             call_.succeed();
         } else if (now >= call_.deadline) {
             call_.fail(NodeError::unknown,
-                       {Reason::timeout, "outcome unknown: the backup is still being written"});
+                       {reason_at(now), "outcome unknown: the backup is still being written"});
         }
     }
 

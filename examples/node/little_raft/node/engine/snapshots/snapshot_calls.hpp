@@ -33,8 +33,9 @@ class SnapshotCalls {
             if (status_.snapshot.index >= index) call.succeed();
             if (failures_.in_a_row() > failures)
                 call.fail(NodeError::unknown,
-                          "outcome unknown: the snapshot failed, and is tried again: " +
-                              failures_.last());
+                          {failures_.lacked_room() ? Reason::no_room : Reason::other,
+                           "outcome unknown: the snapshot failed, and is tried again: " +
+                               failures_.last()});
             failures = failures_.in_a_row();
         }
         std::erase_if(waiting_, [](const Waiting& one) { return one.call.has_ended(); });

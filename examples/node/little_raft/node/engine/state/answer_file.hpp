@@ -108,7 +108,7 @@ class AnswerFile {
     void append(const KeptAnswer& kept) {
         try {
             if (is_full()) begin_next_file();
-            write(kept, /*carried=*/1);
+            write(kept, carried_up_to_, /*carried=*/1);
             has_failed_ = false;
         } catch (const DiskError& error) {
             file_.reset();
@@ -119,8 +119,8 @@ class AnswerFile {
     }
 
     /// Busy clients fill the files, and an idle client's answer would leave with the older file. So
-    /// each answer takes along the answers of so many further places in the table.
-    void write(const std::optional<KeptAnswer>& kept, std::size_t carried) {
+    /// each answer takes along the answers of so many places in the table, from `place` on.
+    void write(const std::optional<KeptAnswer>& kept, KeyTable::Place place, std::size_t carried) {
         if (!file_) open();
         Extent extent = written_;
         std::string records = written_.bytes == 0 ? to_record(head_) : "";
@@ -129,7 +129,6 @@ class AnswerFile {
             extent.add(one.answer, written_.bytes + records.size());
         };
         if (kept) add(*kept);
-        KeyTable::Place place = carried_up_to_;
         for (; carries_over_ && carried > 0 && place < table_.size(); --carried, ++place)
             if (!table_[place].answer.is_gone) add({table_.use_at(place), table_[place].answer});
         file_->seek(written_.bytes);
@@ -147,7 +146,10 @@ class AnswerFile {
     }
 
     void begin_next_file() {
-        if (carries_over_) write(std::nullopt, table_.size());
+        // It is tried once, because it may be large.
+        const KeyTable::Place first = std::exchange(carried_up_to_, KeyTable::none);
+        if (carries_over_ && first != KeyTable::none) write(std::nullopt, first, table_.size());
+        if (carries_over_ && !file_) open();  // It cuts off what a failed write has left.
         file_.reset();
         if (Disk::exists(path_)) Disk::rename(path_, path_ + ".old");
         written_ = {};
