@@ -58,7 +58,7 @@ def one_command_starts_three_replicas():
         assert replicas.read_line().startswith("Three replicas run")
         assert json.loads(shell(replicas.read_line() + " --silent")) == {"id": first_id, "task": "hello"}
         assert "'waiting'" in run([sys.executable, "-c", blocks("python")[0].replace("127.0.0.1", host)])
-        assert "run already" in shell("! ./run")
+        assert "run already" in shell(f"! HOST={host} ./run")
         replicas.send_signal(signal.SIGTERM)
         replicas.wait(TIMEOUT)
         assert not status_of("data/1")

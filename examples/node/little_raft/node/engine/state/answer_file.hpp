@@ -146,7 +146,8 @@ class AnswerFile {
     }
 
     void begin_next_file() {
-        // It is tried once, because it may be large.
+        // It is tried once, because it may be large. After a failure, the next file takes these
+        // answers along, and a restart before that gets them from the other members.
         const KeyTable::Place first = std::exchange(carried_up_to_, KeyTable::none);
         if (carries_over_ && first != KeyTable::none) write(std::nullopt, first, table_.size());
         if (carries_over_ && !file_) open();  // It cuts off what a failed write has left.
