@@ -50,7 +50,10 @@ class AnswerExchange {
 
     void on(ReplicaId from, AnswerReply reply) {
         silent_.erase(from);
-        for (KeptAnswer& kept : reply.answers) table_of(kept.use).fill_gap(std::move(kept));
+        for (KeptAnswer& kept : reply.answers) {
+            KeyTable& table = table_of(kept.use);
+            table.fill_gap(std::move(kept));
+        }
         if (!round_ || round_->request.number != reply.number) return;
         round_->awaited.erase(from);
         round_->has_more |= reply.has_more;
