@@ -204,14 +204,14 @@ class StateFiles {
     /// The result makes and writes the front before its first bytes. So a small state is released
     /// before the keys are encoded.
     static WriteAt behind_front(const SavedState& make_front, const WriteAt& write) {
-        return [&make_front, write, begin = std::uint64_t{0}](std::uint64_t at,
-                                                              std::string_view bytes) mutable {
-            if (begin == 0) {
+        const auto begin = std::make_shared<std::uint64_t>();
+        return [&make_front, write, begin](std::uint64_t at, std::string_view bytes) {
+            if (*begin == 0) {
                 StreamWriter out(write, {Disk::tuning().block_bytes});
                 out.bytes(make_front()).flush();
-                begin = out.size();
+                *begin = out.size();
             }
-            if (!bytes.empty()) write(begin + at, bytes);
+            if (!bytes.empty()) write(*begin + at, bytes);
         };
     }
 
@@ -220,7 +220,7 @@ class StateFiles {
         if (service_.write_state && !service_.streams_off_loop) return encode_now(limits);
         if (service_.write_state)
             return {true, [this, limits](const WriteAt& write, const Release& release) {
-                        StreamWriter out(std::cref(write), limits);
+                        StreamWriter out(write, limits);
                         service_.write_state(out);
                         release();  // So a small state never waits for the disk.
                         out.flush();
@@ -230,7 +230,7 @@ class StateFiles {
                                 const WriteAt& write, const Release& release) mutable {
                     if (!saved) saved = service_.save();
                     release();
-                    StreamWriter(std::cref(write), limits).raw(saved()).flush();
+                    StreamWriter(write, limits).raw(saved()).flush();
                 }};
     }
 
