@@ -9,7 +9,8 @@ TYPES = {
     EXAMPLES / "node/little_raft_node.hpp": ["Node"],
     API / "machine_types.hpp": ["NodeApplyContext"],
     API / "options.hpp": ["NodeOptions"],
-    API / "request.hpp": ["NodeError", "NodeStatus"],
+    API / "error.hpp": ["NodeError"],
+    API / "request.hpp": ["NodeStatus"],
     API / "result.hpp": ["NodeResult"],
     API / "service_types.hpp": ["NodeSubmitOptions"],
 }
@@ -32,7 +33,7 @@ def public_members(source: str, name: str) -> set[str]:
 def check_reference() -> None:
     names = found(r'"(--[a-z][a-z-]*)"', "".join(file.read_text() for file in API.glob("command_line*.hpp")))
     names |= found(r"(?:\bm\.|\bM::)(\w+)", (API / "machine_concepts.hpp").read_text())
-    names |= found(r"^        (\w+), +///<", (API / "request.hpp").read_text())  # The kinds of NodeError.
+    names |= found(r"^        (\w+),(?: +///<|$)", (API / "error.hpp").read_text())  # The kinds and reasons of NodeError.
     for header, types in TYPES.items():
         for name in types:
             names |= public_members(header.read_text(), name)

@@ -58,7 +58,9 @@ Values drawn_values(const Setup& setup) {
         // Only NodeTestCluster sets this.
         test_hooks,
         // Drawn. Schedules with upgrades draw `hold_version` for each process.
-        priority, hold_version] = NodeOptions();
+        priority, hold_version,
+        // It has no influence on the replica. nodes/services.cpp tests it.
+        advertise] = NodeOptions();
     Values values;
     auto add = [&](const char* name, auto value) {
         values[name] = static_cast<std::int64_t>(value);
