@@ -8,6 +8,7 @@ from harness import run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE_WITH_UNIT = ROOT / "examples/guide/node_deployment.md"
+UNIT = ROOT / "examples/deployment/locks.service"
 APT_GET = re.compile(r"^sudo apt-get install (.*)\n", re.MULTILINE)
 
 
@@ -55,10 +56,11 @@ def without_apt_get(block: str) -> str:
 
 def check_unit(text: str) -> None:
     """No service manager runs. tests/node/processes/deployment.py runs ExecStart, and stops the program with SIGTERM."""
-    [unit] = re.findall(r"^```ini\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    unit = UNIT.read_text()
     [name] = re.findall(r"^sudo systemctl enable --now (\S+)$", text, re.MULTILINE)
     [program] = re.findall(r"^ExecStart=/(\S+)", unit, re.MULTILINE)
     [(user, mode, directory)] = re.findall(r"^sudo install -d -o (\S+) -m (\d+) /(\S+)$", text, re.MULTILINE)
+    assert name == UNIT.stem, "the page enables another unit"
     assert not re.search(r"^(KillSignal|ExecStop)=", unit, re.MULTILINE), "deployment.py stops the program with SIGTERM"
 
     root = pathlib.Path("host").resolve()

@@ -1,4 +1,4 @@
-"""The recipes of guide/node_deployment.md as they are written there, on pods that are real replicas: recipes.py TEST."""
+"""The functions of examples/deployment/kubernetes.sh, on pods that are real replicas: recipes.py TEST."""
 import contextlib
 import os
 import pathlib
@@ -14,13 +14,7 @@ from kubelet import Kubelet
 from rotation import issue, make_authority
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGE = (HERE.parents[1] / "examples/guide/node_deployment.md").read_text()
-
-
-def recipe(heading):
-    section = PAGE.partition(f"\n### {heading}\n")[2].partition("\n### ")[0]
-    script, = re.findall(r"```bash\n(.*?)```", section, re.DOTALL)
-    return script
+DEPLOYMENT = HERE.parents[1] / "examples/deployment"
 
 
 def edit_manifest(old, new):
@@ -30,8 +24,7 @@ def edit_manifest(old, new):
 
 
 def write_files():
-    for text, name in re.findall(r"```yaml\n(# (\S+)\n.*?)```", PAGE, re.DOTALL):
-        pathlib.Path(name).write_text(text)
+    shutil.copytree(DEPLOYMENT, ".", dirs_exist_ok=True)
     make_authority("authority")
     issue("tls", "authority")
     for old, new in ("ca", "ca.crt"), ("cert", "tls.crt"), ("key", "tls.key"):
@@ -39,37 +32,34 @@ def write_files():
 
 
 class Installation:
-    """Three pods after the recipe "Install", and the words that they have acknowledged."""
+    """Three pods after create_cluster, and the words that they have acknowledged."""
 
     def __init__(self, plane, kubelet):
         self.plane, self.kubelet, self.words = plane, kubelet, []
         exec_in_pod = shlex.join([sys.executable, str(HERE / "pod_paths.py"), kubelet.network])
         kubectl = shlex.join([str(TOOLS / "kubectl"), "--kubeconfig", str(plane.config), "--cache-dir", "cache"])
         self.functions = (f'kubectl() {{ if [[ $1 == exec ]]; then {exec_in_pod} "${{@:2}}"; else {kubectl} "$@"; fi; }}\n'
-                          + recipe("Shell functions"))
-        self.follow("Install")
+                          "source kubernetes.sh\n")
+        self.shell("create_cluster")
         self.check(voters=3)
 
     def command(self, script):
         """As in a terminal: a command that reads standard input swallows the rest, and an error does not end the shell."""
         return ["bash", "-c", 'exec bash -u <<<"$0"', self.functions + script]
 
-    def begin(self, script, **variables):
+    def begin(self, script):
         with open("background.log", "w") as log:
-            return Process(self.command(script), stdout=log, stderr=log, env=os.environ | variables)
+            return Process(self.command(script), stdout=log, stderr=log)
 
-    def shell(self, script, **variables):
-        return run(self.command(script), env=os.environ | variables)
+    def shell(self, script):
+        return run(self.command(script))
 
-    def follow(self, heading, **variables):
-        return self.shell(recipe(heading), **variables)
-
-    def refuses(self, heading, **variables):
+    def refuses(self, script):
         try:
-            self.follow(heading, **variables)
+            self.shell(script)
         except AssertionError as failure:
             return str(failure)
-        raise AssertionError(f"the recipe '{heading}' succeeds")
+        raise AssertionError(f"'{script}' succeeds")
 
     def uids(self, kind):
         return {name: item["metadata"]["uid"] for name, item in self.plane.objects(kind).items()}
@@ -109,35 +99,36 @@ class Installation:
 
 
 def test_growth_and_shrinking(site):
-    site.follow("Grow")
+    site.shell("grow_to 5")
     site.check(voters=5)
     claims, pods = site.claims(), site.uids("pods")
     site.shell("kubectl apply -f locks.yaml")
     site.wait_for_controller()
+    assert "Use shrink" in site.refuses("grow_to 4")
     assert site.shell("pod_count") == "5" and site.uids("pods") == pods
 
-    assert "--replicas 5" in site.follow("Stop all replicas")
+    assert "--replicas 5" in site.shell("stop_all")
     assert not site.uids("pods")
     site.shell("kubectl scale statefulset locks --replicas 3 && wait_for_pods")
     pods = site.uids("pods")
-    assert "There are 5 voters" in site.refuses("Replace a volume", N="0")
-    assert "There are 5 voters" in site.refuses("Upgrade or restart")
+    assert "There are 5 voters" in site.refuses("replace_volume 0")
+    assert "There are 5 voters" in site.refuses("roll_out")
     assert site.uids("pods") == pods
-    site.follow("Grow")
+    site.shell("grow_to 5")
     site.check(voters=5)
     assert site.claims() == claims
 
-    site.follow("Shrink")
+    site.shell("shrink")
     site.check(voters=4)
     del claims["data-locks-4"]
     assert site.claims() == claims
-    site.follow("Grow")
+    site.shell("grow_to 5")
     site.check(voters=5)
 
     site.shell(f"admin 0 remove {site.ids()[4]}")  # As after a removal that failed, and took effect later.
     site.hold_unready("locks-4", ready=4)
     site.hold_unready("locks-1", ready=3)
-    shrink = site.begin(recipe("Shrink"))
+    shrink = site.begin("shrink")
     wait_until(lambda: "locks-0 condition met" in pathlib.Path("background.log").read_text(), "it waits for the pods")
     site.wait_for_controller()
     assert shrink.poll() is None and site.shell("pod_count") == "5"
@@ -150,10 +141,10 @@ def test_dead_machine(site):
     ids = site.ids()
     site.hold_unready("locks-1", ready=2)
     site.kubelet.on_dead_machine.add(site.uids("pods")["locks-1"])
-    replacement = site.begin(recipe("Replace a volume"), N="1")
+    replacement = site.begin("replace_volume 1")
     wait_until(lambda: site.is_being_deleted("locks-1") and 1 not in site.kubelet.replicas, "the deletion is stuck")
     site.kubelet.held_unready.clear()
-    site.follow("Release a pod on a dead host", N="1")
+    site.shell("release_pod 1")
     assert replacement.wait(TIMEOUT) == 0
     site.check(voters=3)
     assert site.ids()[1] != ids[1]
@@ -162,11 +153,11 @@ def test_dead_machine(site):
 def test_volumes(site):
     claims, ids = site.claims(), site.ids()
     site.hold_unready("locks-1", ready=2)
-    assert "no majority" in site.refuses("Replace a volume", N="0")
+    assert "no majority" in site.refuses("replace_volume 0")
     assert site.claims() == claims
     site.kubelet.held_unready.clear()
     site.shell("wait_for_pods")
-    site.follow("Replace a volume", N="0")
+    site.shell("replace_volume 0")
     site.check(voters=3)
     assert site.ids()[0] != ids[0]
 
@@ -174,14 +165,14 @@ def test_volumes(site):
     site.check(voters=2)
     site.shell("kubectl scale statefulset locks --replicas 3")
     wait_until(lambda: site.kubelet.replicas.get(2), "the pod runs again").says("empty its directory")
-    site.follow("Replace a volume", N="2")
+    site.shell("replace_volume 2")
     site.check(voters=3)
 
     site.shell("wait_for_pods")
     for voters in 2, 1:
-        site.follow("Shrink")
+        site.shell("shrink")
         site.check(voters)
-    assert "without a voter" in site.refuses("Shrink")
+    assert "without a voter" in site.refuses("shrink")
     site.check(voters=1)
     assert list(site.claims()) == ["data-locks-0"]
 
@@ -190,7 +181,7 @@ def test_upgrade(site):
     pods, ids = site.uids("pods"), site.ids()
     site.hold_unready("locks-1", ready=2)
     edit_manifest("image: locks:1", "image: locks:2")
-    upgrade = site.begin(recipe("Upgrade or restart"))
+    upgrade = site.begin("roll_out")
     wait_until(lambda: pathlib.Path("background.log").read_text().count("disruption budget") >= 2, "evictions are refused")
     site.wait_for_controller()
     assert site.uids("pods") == pods
@@ -218,34 +209,35 @@ def test_older_stateful_set(site):
     site.shell("kubectl apply -f locks.yaml")
     site.wait_for_controller()
     claims, pods = site.claims(), site.uids("pods")
-    assert "Replace locks.yaml first" in site.refuses("Take over an older StatefulSet")
+    assert "Replace locks.yaml first" in site.refuses("take_over")
     shutil.copy("current.yaml", "locks.yaml")
-    site.follow("Take over an older StatefulSet")
+    site.shell("take_over")
     site.wait_for_controller()
     assert site.shell("pod_count") == "3" and site.uids("pods") == pods
     assert site.shell("kubectl get statefulset locks -o jsonpath='{.spec.updateStrategy.type}'") == "OnDelete"
-    site.follow("Stop all replicas")
+    site.shell("stop_all")
     site.shell("kubectl scale statefulset locks --replicas 3 && wait_for_pods")
     site.check(voters=3)
     assert site.claims() == claims
 
     # A StatefulSet from `kubectl create` lacks this annotation.
     site.shell("kubectl annotate statefulset locks kubectl.kubernetes.io/last-applied-configuration-")
-    site.follow("Take over an older StatefulSet")
+    site.shell("take_over")
     assert site.shell("pod_count") == "3"
 
 
 def test_recovery(site):
-    assert "Stop all replicas first" in site.refuses("Work on a stopped replica", N="2")
+    assert "Stop all replicas first" in site.refuses("inspect 2")
     assert site.kubelet.replicas[2].insist("list").split()[-1] == site.words[-1]
-    site.follow("Stop all replicas")
+    site.shell("stop_all")
     site.shell("kubectl delete pvc/data-locks-0")
-    inspection = site.follow("Work on a stopped replica", N="2")
+    inspection = site.shell("inspect 2")
     assert "damage: none" in inspection
-    site.follow("Recover from a lost majority", N="2", ID=re.search(r"replica: (\d+)", inspection)[1], OTHERS="1")
+    survivor = re.search(r"replica: (\d+)", inspection)[1]
+    site.shell(f"recover_from 2 {survivor} 1")
     site.check(voters=3)
 
-    site.follow("Stop all replicas")
+    site.shell("stop_all")
     interrupted = site.begin("offline 0 sh -c 'echo working; sleep 600'")
     wait_until(lambda: "working" in pathlib.Path("background.log").read_text(), "the command runs")
     os.killpg(interrupted.pid, signal.SIGINT)
@@ -253,24 +245,25 @@ def test_recovery(site):
 
 
 def test_backup(site):
-    site.follow("Back up")
+    site.shell("back_up")
     archive, in_backup = pathlib.Path("locks-backup.tar"), list(site.words)
     content = archive.read_bytes()
     assert archive.stat().st_mode & 0o777 == 0o600
     site.check(voters=3)
-    assert "Stop all replicas first" in site.refuses("Restore a backup", VOLUMES="0 1 2")
+    assert "Stop all replicas first" in site.refuses("restore_backup 0 1 2")
 
-    site.follow("Stop all replicas")
-    site.refuses("Back up")
-    site.shell("admin() { true; }\n" + recipe("Back up") + "true")  # Only the copy fails.
+    site.shell("stop_all")
+    site.refuses("back_up")
+    site.shell("admin() { true; }; back_up; true")  # Only the copy fails.
     assert archive.read_bytes() == content
 
     site.shell("echo damaged >backup; tar -cf locks-backup.tar backup")
-    site.refuses("Restore a backup", VOLUMES="0 1 2")
+    site.refuses("restore_backup 0 1 2")
     assert len(list(pathlib.Path("volumes").glob("*/replica"))) == 3
     archive.write_bytes(content)
-    site.shell(recipe("Restore a backup").partition("offline 0 mv")[0] + ")", VOLUMES="0 1")  # It is interrupted.
-    site.follow("Restore a backup", VOLUMES="0 1 2")
+    interruption = "source <(sed 's/offline 0 mv.*/fail interrupted/' kubernetes.sh)"
+    assert "interrupted" in site.refuses(f"{interruption}; restore_backup 0 1")
+    site.shell("restore_backup 0 1 2")
     assert len(list(pathlib.Path("volumes").glob("*/replica.old-*"))) == 3
     site.words = in_backup
     site.check(voters=3)

@@ -19,13 +19,13 @@ from starter import ROOT, publish, shell
 
 STARTER = ROOT / "examples/service_starter"
 README = (STARTER / "README.md").read_text()
-DEPLOYMENT = (ROOT / "examples/guide/node_deployment.md").read_text()
+DEPLOYMENT = ROOT / "examples/deployment"
 NETWORK = reserve_network()
 TOKEN = "a-token-for-this-test"
 
 
-def blocks(language, page=README):
-    return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+def blocks(language):
+    return re.findall(rf"^```{language}\n(.*?)^```$", README, re.MULTILINE | re.DOTALL)
 
 
 def new_client(urls, **options):
@@ -75,7 +75,7 @@ class Hosts:
             self.start(n)
 
     def start(self, n):
-        line = re.search(r"^ExecStart=\S+ (.*)", DEPLOYMENT, re.MULTILINE)[1]
+        line = re.search(r"^ExecStart=\S+ (.*)", (DEPLOYMENT / "locks.service").read_text(), re.MULTILINE)[1]
         names = {"/var/lib/locks": f"host{n}", "%H": f"{NETWORK}.{n}", "/etc/locks/secret": "secret"}
         for old, new in (names | {host: f"{NETWORK}.{i}" for i, host in enumerate(["alpha", "beta", "gamma"], 1)}).items():
             line = line.replace(old, new)
@@ -167,7 +167,7 @@ def runs_as_a_pod_with_tls():
     os.mkdir("tls")
     shell(f"""openssl req -x509 -newkey ed25519 -nodes -subj /CN=jobs -addext subjectAltName=IP:{host} \
         -keyout tls/tls.key -out tls/tls.crt && cp tls/tls.crt tls/ca.crt""")
-    manifests = [found for block in blocks("yaml", DEPLOYMENT) for found in yaml.safe_load_all(block)]
+    manifests = [found for file in DEPLOYMENT.glob("locks*.yaml") for found in yaml.safe_load_all(file.read_text())]
     lines = {}
     for manifest in (found for found in manifests if found["kind"] in ("Job", "StatefulSet")):
         line = " ".join(manifest["spec"]["template"]["spec"]["containers"][0]["command"][1:])

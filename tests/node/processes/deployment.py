@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""--auto-join with real processes, and the command lines of guide/node_deployment.md."""
+"""--auto-join with real processes, and the command lines of examples/deployment and guide/node_deployment.md."""
 import json
 import os
 import pathlib
@@ -17,12 +17,15 @@ from history import Workload
 from processes import ends, main, offline, with_lasting_leader
 from rotation import change_authority, issue, make_authority, put_in_force, secret_rounds
 
-GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_deployment.md").read_text()
+EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "examples"
+GUIDE = (EXAMPLES / "guide/node_deployment.md").read_text()
+UNIT, INIT_MANIFEST, MANIFEST, FUNCTIONS = ((EXAMPLES / "deployment" / name).read_text()
+                                            for name in ("locks.service", "locks-init.yaml", "locks.yaml", "kubernetes.sh"))
 SETTINGS = {"WORDS_TIMEOUT": "1500", "WORDS_SNAPSHOT_EVERY": "30", "WORDS_ELECTION_TIMEOUT": "300"}
 
 
-def in_guide(pattern):
-    (found,) = set(re.findall(pattern, GUIDE))
+def found_in(text, pattern):
+    (found,) = set(re.findall(pattern, text))
     return found
 
 
@@ -56,14 +59,21 @@ def other_name(c, i):
     return f"{c.network}.{i}_{c.network}.{i}:{PORT}"
 
 
+def test_page_shows_the_deployment_files(_: object) -> None:
+    """The page has the manifests without their comments, and some lines of the unit."""
+    manifests = [re.sub(r"(?m)^ *#.*\n", "", manifest) for manifest in (INIT_MANIFEST, MANIFEST)]
+    assert re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL) == manifests
+    assert set(found_in(GUIDE, r"(?s)```ini\n(.*?)```").splitlines()) <= set(UNIT.splitlines())
+
+
 def test_systemd_unit(c):
     def on(i, line):
         hosts = {"%H": i, "$(hostname)": i, "alpha": 1, "beta": 2, "gamma": 3}
         addresses = {f"{name}:7000": c.address(number) for name, number in hosts.items()}
         return filled_in(line, {**addresses, "/var/lib/locks": f"data{i}", "/etc/locks/": "", '"': ""})
 
-    assert in_guide("Restart=(.*)\n") == "always", "to systemd, SIGHUP and SIGPIPE are clean ends"
-    unit = in_guide("ExecStart=(.*)")
+    assert found_in(UNIT, "Restart=(.*)\n") == "always", "to systemd, SIGHUP and SIGPIPE are clean ends"
+    unit = found_in(UNIT, "ExecStart=(.*)")
     for i in 2, 3:
         start(c, i, on(i, unit))
     c[2].says("A new cluster needs --init")
@@ -71,10 +81,10 @@ def test_systemd_unit(c):
     drawn = c[2].status("replica")
     c[2].kill()
     start(c, 2, on(2, unit))
-    assert run(on(1, in_guide("sudo -u locks (.* --init .*)"))).returncode == 0
+    assert run(on(1, found_in(GUIDE, "sudo -u locks (.* --init .*)"))).returncode == 0
     start(c, 1, on(1, unit))
     assert all_vote(c)[2] == drawn
-    wait_until(lambda: run(on(3, in_guide("sudo -u locks (.* --admin .*)"))).returncode == 0, "it is ready")
+    wait_until(lambda: run(on(3, found_in(GUIDE, "sudo -u locks (.* --admin .*)"))).returncode == 0, "it is ready")
     assert c[3].insist("append word") == "1"
 
     for i in 1, 2:  # Without a majority, nobody is replaced.
@@ -95,7 +105,7 @@ def test_systemd_unit(c):
     ids = c[2].status("members")
     start(c, 1, on(1, unit.replace("/var/lib/locks", "unmounted1"))).says("stop it and empty its directory")
     assert c[2].status("members") == ids
-    ends(Replica([*on(1, unit), "--id", "1"]), int(in_guide("RestartPreventExitStatus=(.*)")), "--auto-join excludes --id")
+    ends(Replica([*on(1, unit), "--id", "1"]), int(found_in(UNIT, "RestartPreventExitStatus=(.*)")), "--auto-join excludes --id")
 
 
 def test_auto_join_refuses_another_address_than_init(c):
@@ -176,7 +186,7 @@ class StatefulSet:
 
     def __init__(self, c):
         self.c = c
-        commands = re.findall(r'command: (\["locks".*?"\])\n', GUIDE, re.DOTALL)
+        commands = re.findall(r'command: (\["locks".*?"\])\n', INIT_MANIFEST + MANIFEST, re.DOTALL)
         init, self.command = (" ".join(json.loads(words)) for words in commands)
         assert run(self.on(1, init)).returncode == 0
 
@@ -188,7 +198,7 @@ class StatefulSet:
                                 "/tls/tls.key": "live/key"})
 
     def passes(self, i, probe):
-        path, port = in_guide(probe + r"Probe: {httpGet: {path: (\S+), port: (\d+)")
+        path, port = found_in(MANIFEST, probe + r"Probe: {httpGet: {path: (\S+), port: (\d+)")
         return responds(f"http://{self.c.network}.{i}:{port}{path}")
 
     def start(self, *pods):
@@ -223,7 +233,7 @@ def test_stateful_set(c):
                 pods.start(i)
             load.goes_on()
         assert all_vote(c) == ids
-        admin = pods.on(1, in_guide("kubectl exec .* -- (.* --admin)"))
+        admin = pods.on(1, found_in(FUNCTIONS, "kubectl exec .* -- (.* --admin)"))
         assert ids[5] in run([*admin, "status"]).stdout
         wait_until(lambda: run([*admin, "remove", ids[5]]).returncode == 0, "the last pod is removed")
         pods.delete(5)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The HTTP port as its real clients see it: Chromium and promtool. Also the alert rules of guide/node_monitoring.md."""
+"""The HTTP port as its real clients see it: Chromium and promtool. Also the alert rules of examples/deployment."""
 import contextlib
 import json
 import pathlib
@@ -15,8 +15,7 @@ from http_port import HTTP_PORT, flood, get, metrics, start, start_all, user_met
 from processes import main
 from rotation import issue, make_authority
 
-GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_monitoring.md").read_text()
-RULES, = re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)
+RULES = (pathlib.Path(__file__).resolve().parents[3] / "examples/deployment/alerts.yaml").read_text()
 MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
 
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""The formulas of guide/node_room.md."""
+"""The formulas of guide/node_operations.md."""
 import pathlib
 import re
 
 from room import MIB, main_with_own_mounts, start, volumes
 
-GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_room.md").read_text()
+GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_operations.md").read_text()
 
 
 def by_formula(row, snapshot, log_limit):

@@ -1,0 +1,53 @@
+# Alert rules for Prometheus. They assume that the job `locks` scrapes all replicas of one cluster.
+# For kv_server, change the prefix little_raft_ to kv_.
+groups:
+  - name: locks
+    rules:
+      # This alert also fires when all replicas are down, or when service discovery lists none.
+      - alert: NoReplicaReady
+        expr: absent(little_raft_ready{job="locks"} == 1)
+        for: 1m
+        annotations: {summary: "The cluster does not serve"}
+      - alert: ReplicaDown
+        expr: up{job="locks"} == 0
+        for: 2m
+        annotations: {summary: "This replica does not respond"}
+      - alert: ReplicaNotReady
+        expr: little_raft_ready{job="locks"} == 0
+        for: 2m
+        annotations: {summary: "This replica does not serve; /ready says why"}
+      - alert: MemberNotConnected
+        expr: little_raft_member_connected{job="locks"} == 0
+        for: 2m
+        annotations: {summary: "The cluster has less redundancy"}
+      # The term of a single replica would mislead, because a new replica's term jumps from 0 without any election.
+      - alert: LeaderKeepsChanging
+        expr: changes(max by (job) (little_raft_term{job="locks"})[10m:15s]) > 3
+        annotations: {summary: "The term has changed more than three times in ten minutes"}
+      - alert: ReplicasDiverged
+        expr: little_raft_diverged_members{job="locks"} > 0
+        annotations: {summary: "apply is not deterministic, or a state is damaged. The replicas stay ready"}
+      - alert: SnapshotsFail
+        expr: little_raft_snapshot_failures{job="locks"} > 0
+        annotations: {summary: "The log grows until commands are refused"}
+      - alert: DiskNearlyFull
+        expr: little_raft_disk_free_bytes{job="locks"} < little_raft_disk_wanted_bytes{job="locks"}
+        for: 5m
+        annotations: {summary: "The next snapshot may not fit"}
+      - alert: DiskFull
+        expr: little_raft_disk_full{job="locks"} == 1
+        annotations: {summary: "This replica refuses commands until there is room"}
+      - alert: ClocksDiffer
+        expr: abs(little_raft_member_clock_lead_seconds{job="locks"}) > 1
+        for: 2m
+        annotations: {summary: "The clocks of this replica and that member are more than a second apart"}
+      - alert: ReplicaOverloaded  # kv_server does not have this metric.
+        expr: rate(little_raft_overload_refusals_total{job="locks"}[2m]) > 0
+        for: 5m
+        annotations: {summary: "This replica keeps refusing calls, because it gets more than the cluster can do"}
+      - alert: CertificateExpires
+        expr: little_raft_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
+        annotations: {summary: "The certificate ends within a week"}
+      - alert: ClientCertificateExpires  # Only kv_server has this metric.
+        expr: kv_client_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
+        annotations: {summary: "The certificate of the clients' port ends within a week"}
