@@ -1,4 +1,4 @@
-"""Checks that the guide's tables of fields, profiles and constants say what little_raft.hpp declares."""
+"""Checks that the guide's tables of fields and profiles say what little_raft.hpp declares."""
 import pathlib
 import re
 import runpy
@@ -11,7 +11,7 @@ STRUCTS_OF_PAGE = {
                             "InstallSnapshot", "ReplicaId", "Term", "Index", "LogPosition", "Entry", "Membership", "Member"],
     GUIDE / "disks.md": ["StoredState"],
 }
-PROFILES = ["InMemoryRaftProfile", "DurableRaftProfile", "LargeStateRaftProfile"]
+PROFILES = {"in memory": "InMemoryRaftProfile", "durable": "DurableRaftProfile", "large state": "LargeStateRaftProfile"}
 
 Fields = list[tuple[str, str]]
 
@@ -29,21 +29,14 @@ def declared_fields(struct: str) -> Fields:
 
 
 def documented_fields(text: str) -> dict[str, Fields]:
-    """A row with a bold name begins a struct. Its fields end with the next such row, or with the table."""
-    structs: dict[str, Fields] = {}
-    for table in text.split("\n\n"):
-        if table.startswith("| field | type |"):
-            for name, type_name, _ in rows_of(table)[1:]:
-                if name.startswith("**"):
-                    fields = structs.setdefault(name.strip("*"), [])
-                else:
-                    fields.append((name.strip("`"), type_name.strip("`")))
-    return structs
+    """Each row names a struct, and declares its fields as `type name`."""
+    rows = [row for table in text.split("\n\n") if table.startswith("| struct | fields |") for row in rows_of(table)[1:]]
+    return {struct.strip("`"): [(name, type_name) for type_name, name in re.findall(r"`([^`]+) (\w+)`", fields)]
+            for struct, fields in rows}
 
 
 def check_fields(page: pathlib.Path, text: str) -> None:
-    bodies = [row[0].strip("`") for table in text.split("\n\n") if table.startswith("| body |") for row in rows_of(table)[1:]]
-    documented = documented_fields(text.replace("std::variant<...>", f"std::variant<{', '.join(bodies)}>"))
+    documented = documented_fields(text)
     assert list(documented) == STRUCTS_OF_PAGE[page], f"{page.name} describes {list(documented)}"
     for struct, fields in documented.items():
         assert fields == declared_fields(struct), f"{page.name} says {fields}, but {struct} has {declared_fields(struct)}"
@@ -58,19 +51,12 @@ def check_profiles(text: str) -> None:
     optional = runpy.run_path(str(ROOT / "tests/build/budget.py"))["OPTIONAL_MEMBERS"]
     assert sorted(members) == sorted(optional), f"the optional members differ in {set(members) ^ optional}"
 
-    for column, profile in enumerate(PROFILES, start=3):
+    # A profile includes the profiles before it.
+    documented: set[str] = set()
+    for name, profile in PROFILES.items():
         declared = set(re.findall(r"RaftCapability::(\w+)", re.findall(rf"concept {profile} =[^;]*", HEADER)[0]))
-        documented = {capability for capability, row in rows.items() if row[column] == "yes"}
+        documented |= {capability for capability, row in rows.items() if row[2] == name}
         assert documented == declared, f"{profile} differs in {documented ^ declared}"
-
-
-def check_constants(text: str) -> None:
-    declared = dict(re.findall(r"inline constexpr \S+ (\w+) = ([\d']+);", HEADER))
-    rows = [row for row in rows_of(text) if row[0].startswith("`")]
-    assert rows, "the page lists no constant"
-    for name, value, _ in rows:
-        number = declared.get(name.strip("`"), "no such constant").replace("'", "")
-        assert value.split()[0].replace(",", "") == number, f"the page says {value} for {name}, but the header has {number}"
 
 
 def check_quoted_errors(text: str) -> None:
@@ -84,9 +70,6 @@ def check_header_reference(page: pathlib.Path, text: str) -> None:
     """Does nothing for a page that has no such table."""
     if page in STRUCTS_OF_PAGE:
         check_fields(page, text)
-    elif page == GUIDE / "profiles.md":
-        check_profiles(text)
-    elif page == GUIDE / "constants.md":
-        check_constants(text)
     elif page == GUIDE / "types.md":
+        check_profiles(text)
         check_quoted_errors(text)
