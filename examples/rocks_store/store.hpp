@@ -71,7 +71,7 @@ class Store {
     static rocksdb::Options portable_options() {
         rocksdb::BlockBasedTableOptions tables;
         tables.format_version = 5;
-        tables.checksum = rocksdb::kCRC32c;
+        tables.checksum = rocksdb::kXXH3;  // Some builds of RocksDB compute CRC32C in software.
         rocksdb::Options options;
         options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
         options.compression = rocksdb::kSnappyCompression;

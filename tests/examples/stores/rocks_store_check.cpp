@@ -21,6 +21,6 @@ TEST_CASE("the files have a format that RocksDB 7.8 reads") {
     const rocksdb::ColumnFamilyOptions& stored = families.at(0).options;
     const auto* tables = stored.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
     CHECK(tables->format_version == 5);
-    CHECK(tables->checksum == rocksdb::kCRC32c);
+    CHECK(tables->checksum == rocksdb::kXXH3);
     CHECK(stored.compression == rocksdb::kSnappyCompression);
 }
