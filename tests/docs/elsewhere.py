@@ -12,6 +12,7 @@ ELSEWHERE = {
     "tests/bench/node/large": ["node-large"],
     "tests/bench/node/overload": ["node-loads", "manual"],
     "tests/bench/node/ratchet": ["node-ratchet"],
+    "tests/bench/node/service": ["manual"],
     "tests/bench/node/run": ["node-loads", "manual"],
     "tests/bench/ratchet": ["ratchet"],
     "tests/compat/run": ["compat", "manual"],

@@ -9,6 +9,7 @@ ROOT = HERE.parents[2]
 OUT = ROOT / ".build/bench/node"
 # Checkouts of version 0.2.0 and earlier need msgpack-cxx.
 NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "deb:libfmt-dev", "valgrind"]
+NODE_LIBRARIES = ["-lssl", "-lcrypto", "-lfmt"]
 
 
 def progress(text: str) -> None:
@@ -39,12 +40,21 @@ def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = (), ma
     need(*NODE_PACKAGES)
     folder = OUT / hashlib.sha256(bytes(checkout) + " ".join(macros).encode()).hexdigest()[:8]
     flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node", *macros]
-    return build(folder / name, [HERE / f"{name}.cpp", engine], flags, ["-lssl", "-lcrypto", "-lfmt", *libraries])
+    return build(folder / name, [HERE / f"{name}.cpp", engine], flags, [*NODE_LIBRARIES, *libraries])
 
 
 def large() -> Path:
     need("rocksdb", "deb:util-linux-extra")
     return node(ROOT, "large", ("-lrocksdb",))
+
+
+def service() -> Path:
+    need(*NODE_PACKAGES, "httplib", "pkgconf", "deb:nlohmann-json3-dev", "deb:wrk")
+    flags, libraries = (subprocess.check_output(["pkg-config", part, "cpp-httplib"], text=True).split()
+                        for part in ("--cflags", "--libs"))
+    engine = node(ROOT).with_name("engine.o")
+    flags += ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{ROOT}", f"-I{ROOT}/examples/node"]
+    return build(OUT / "jobs", [ROOT / "examples/service_starter/main.cpp"], flags, [str(engine), *libraries, *NODE_LIBRARIES])
 
 
 def canonical(name: str = "canonical") -> Path:

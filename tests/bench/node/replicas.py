@@ -80,6 +80,9 @@ class Replica:
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split("VmHWM:")[1].split()[0]) / 1024
 
+    def forget_peak(self) -> None:
+        Path(f"/proc/{self.process.pid}/clear_refs").write_text("5")
+
     def require_running(self) -> None:
         if self.process.poll() is not None:
             raise Failure(f"a replica ended with status {self.process.returncode}")
