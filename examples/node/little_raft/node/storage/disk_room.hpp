@@ -56,7 +56,7 @@ class DiskRoom {
     RoomReport report() const {
         const std::uint64_t free = free_;
         return {free == unlimited_room ? std::nullopt : std::optional(free), wanted(),
-                level() == RoomLevel::full, holds_up_log(), level() >= RoomLevel::little};
+                level() == RoomLevel::full, holds_up_log()};
     }
     bool is_outdated(Time now) const {
         const std::chrono::milliseconds lasts{level() < RoomLevel::little ? 1000 : 100};

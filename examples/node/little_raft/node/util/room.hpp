@@ -44,7 +44,6 @@ struct RoomReport {
     std::optional<std::uint64_t> free = {};
     std::uint64_t wanted = 0;  ///< With less, the room is little.
     bool is_full = false, holds_up_log = false;
-    bool is_little = false;  ///< Although all was removed that could go at once.
 };
 
 /// In bytes.
