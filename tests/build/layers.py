@@ -9,8 +9,8 @@ EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 NODE, KV = EXAMPLES / "node/little_raft/node", EXAMPLES / "kv"
 PARTS = [NODE / name for name in "util codec storage transport cluster operations".split()]
 # The layer "." has the remaining files of the folder.
-ENGINE = [NODE / "engine" / name for name in """state snapshots state_keeper.hpp peer_messages.hpp engine_context.hpp calls checks
-          versions machine.hpp setup.hpp . offline.hpp loop.hpp engine_impl.hpp""".split()]
+ENGINE = [NODE / "engine" / name for name in """calls/time_slice.hpp state snapshots state_keeper.hpp peer_messages.hpp
+          engine_context.hpp calls checks versions machine.hpp setup.hpp . offline.hpp loop.hpp engine_impl.hpp""".split()]
 STACKS = {
     NODE: PARTS + [NODE / "api", *ENGINE, NODE / "testing"],
     KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],

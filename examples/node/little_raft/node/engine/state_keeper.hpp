@@ -6,6 +6,7 @@
 #include "../cluster/environment.hpp"
 #include "../cluster/health.hpp"
 #include "../cluster/snapshot_turns.hpp"
+#include "calls/time_slice.hpp"
 #include "snapshots/state_digests.hpp"
 
 namespace little_raft::node::detail {
@@ -193,7 +194,15 @@ class StateKeeper {
         if (!thread_) return std::nullopt;
         return MachineExecutor::Thread{
             [thread = thread_.get()](std::function<void()> job) { thread->post(std::move(job)); },
-            [thread = thread_.get()] { thread->drain(); }, loop_.wake, Env::now};
+            [thread = thread_.get()] { thread->drain(); }, loop_.wake, Env::now, run_slice};
+    }
+
+    /// After each slice, the loop hears of the progress, and can end the work.
+    static Duration run_slice(const std::function<bool()>& step) {
+        TimeSlice<Env> slice(std::chrono::milliseconds(10));
+        while (step())
+            if (slice.is_over_promptly()) break;
+        return Env::now() - slice.began;
     }
 
     void watch_thread() {

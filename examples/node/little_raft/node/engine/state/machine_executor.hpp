@@ -21,6 +21,8 @@ class MachineExecutor {
         std::function<void()> drain;  ///< Waits for all that was posted.
         std::function<void()> wake_loop;
         Time (*now)();
+        /// Repeats `step` until it returns false or a time slice is over. Returns the time taken.
+        Duration (*run_slice)(const std::function<bool()>& step);
     };
 
     explicit MachineExecutor(std::optional<Thread> thread = {}) : thread_(std::move(thread)) {}
@@ -119,6 +121,8 @@ class MachineExecutor {
 
     /// Work that has several steps ends early then.
     bool is_closed() const { return is_closed_; }
+
+    Duration run_slice(const std::function<bool()>& step) const { return thread_->run_slice(step); }
 
     /// For a line in the log. It is dropped if the loop has ended.
     void tell_loop(std::function<void()> tell) {

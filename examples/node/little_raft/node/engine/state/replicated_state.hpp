@@ -178,9 +178,6 @@ class ReplicatedState {
         std::shared_ptr<Plan> plan = {};
     };
 
-    /// After each slice, the loop hears of the progress, and can end the work.
-    static constexpr std::chrono::milliseconds thread_slice{10};
-
     /// True: all commands are applied, as for the next.
     bool apply_here(const Proposal& entry, const auto& should_pause) {
         const std::string_view commands = entry.commands();
@@ -237,16 +234,15 @@ class ReplicatedState {
 
     /// In the machine's thread. Returns how long it took.
     Duration execute_slice(Plan& plan, const NodeApplyContext& context) {
-        const Time began = executor_.now();
-        Duration took = {};
-        for (std::size_t bytes = 0; plan.executed < plan.commands.size();) {
+        std::size_t bytes = 0;
+        const auto has_more = [&] { return plan.executed < plan.commands.size(); };
+        if (!has_more()) return {};
+        return executor_.run_slice([&] {
             PlannedCommand& command = plan.commands[plan.executed++];
             runner_.execute(command, context);
             bytes += command.answer.bytes.size();
-            took = executor_.now() - began;
-            if (took >= thread_slice || bytes > kept_answer_bytes_max_) break;
-        }
-        return took;
+            return has_more() && bytes <= kept_answer_bytes_max_;
+        });
     }
 
     void add_answer(const Proposal& entry, Answer&& answer) {
