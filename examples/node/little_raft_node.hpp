@@ -25,6 +25,7 @@
 
 #include "little_raft/node/api/administer.hpp"
 #include "little_raft/node/api/call_ends.hpp"
+#include "little_raft/node/api/command_buffer.hpp"
 #include "little_raft/node/api/command_line.hpp"
 #include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft/node/api/leader_work.hpp"
@@ -458,7 +459,7 @@ class Node {
     }
 
     void ask_with_command(Call& call, const Command& command, Timeout timeout) {
-        call.bytes = engine_.take_spare_buffer();
+        const node::detail::BorrowedCommandBuffer buffer(call.bytes);
         if (encode(call, command)) ask(call, timeout);
     }
 
@@ -469,7 +470,7 @@ class Node {
             return refuse(call, "a sequence number needs a key, which names the client");
         if (how.needs_version > latest_version())
             return refuse(call, "needs_version is above this program's node_version");
-        call.bytes = engine_.take_spare_buffer();
+        const node::detail::BorrowedCommandBuffer buffer(call.bytes);
         call.frees_room = how.frees_room;
         call.has_sequence = how.sequence > 0;
         call.has_conditions = !how.key.empty() || how.in_term || how.needs_version > 1;

@@ -37,10 +37,8 @@ TEST_CASE("inbox_keeps_the_order_and_the_bytes_of_calls") {
     for (int round = 1; round <= 4; ++round) {
         const std::string name = std::to_string(round), large = name + std::string(5000, 'x');
         box.put({Call::backup, name});
-        for (const std::string& command : {"a" + name, large, std::string()}) {
+        for (const std::string& command : {"a" + name, large, std::string()})
             box.put({Call::submit, command});
-            CHECK(box.inbox.take_spare_buffer().empty());
-        }
         box.put({Call::read});
         box.put({Call::submit, "b" + name});
         CHECK(box.wakes == round);

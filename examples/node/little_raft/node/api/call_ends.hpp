@@ -41,10 +41,11 @@ struct KeptOptions : NodeOptions, std::enable_shared_from_this<KeptOptions> {
     explicit KeptOptions(NodeOptions options) : NodeOptions(std::move(options)) {}
 };
 
-/// Nobody is there to catch what a user's callback throws, so that is logged.
-void call_and_log(const std::weak_ptr<const KeptOptions>& options, auto&& callback) {
+/// Nobody is there to catch what a user's callback throws, so that is logged. `find_options`
+/// returns a pointer, which may be null.
+void call_and_log(const auto& find_options, auto&& callback) {
     auto log = [&] {
-        const auto alive = options.lock();
+        const auto alive = find_options();
         return Logger{alive ? naming_cluster(alive->on_event, alive->cluster) : nullptr};
     };
     try {
@@ -54,6 +55,18 @@ void call_and_log(const std::weak_ptr<const KeptOptions>& options, auto&& callba
     } catch (...) {
         log().error("a callback threw");
     }
+}
+
+/// Calls `to(result)`. An answer usually comes straight from the loop, which keeps the options
+/// alive. An error may come from any thread, and its callback may destroy the node.
+template <class Callback, class Result>
+void call_back(Callback& to, Result result, bool is_answer, const KeptOptions& options) {
+    if (is_answer && CallbackNesting::is_outside())
+        return detail::call_and_log([&] { return &options; }, [&] { to(std::move(result)); });
+    CallbackNesting::call([result = std::move(result), to = std::move(to),
+                           of_node = options.weak_from_this()]() mutable {
+        detail::call_and_log([&] { return of_node.lock(); }, [&] { to(std::move(result)); });
+    });
 }
 
 template <class T>
@@ -93,10 +106,7 @@ std::future<T> end_in_future(Call& call, Make make, std::function<void(std::futu
                      const NodeError* error, std::string_view bytes) mutable {
         std::promise<T> promise;
         detail::fulfil(promise, make, error, bytes);
-        CallbackNesting::call([ready = promise.get_future(), to = std::move(callback),
-                               of_node = options.weak_from_this()]() mutable {
-            detail::call_and_log(of_node, [&] { to(std::move(ready)); });
-        });
+        detail::call_back(callback, promise.get_future(), !error, options);
     };
     return {};
 }
@@ -126,11 +136,7 @@ void end_in_handler(Call& call, Make make, Handler handler, const KeptOptions& o
     call.calls_back = true;
     call.ended = [make = std::move(make), handler = std::move(handler), &options](
                      const NodeError* error, std::string_view bytes) mutable {
-        CallbackNesting::call([result = detail::to_result<T>(make, error, bytes),
-                               to = std::move(handler),
-                               of_node = options.weak_from_this()]() mutable {
-            detail::call_and_log(of_node, [&] { to(std::move(result)); });
-        });
+        detail::call_back(handler, detail::to_result<T>(make, error, bytes), !error, options);
     };
 }
 

@@ -25,6 +25,9 @@ class CallbackNesting {
         std::function<bool(UniqueFunction<void()>&)> take;
     };
 
+    /// Neither within a callback that call() has begun, nor in the machine's thread.
+    static bool is_outside() { return depth_ == 0 && !diversion_; }
+
     template <class Callback>
     static void call(Callback callback) {
         if (!diversion_) return call_here(std::move(callback));

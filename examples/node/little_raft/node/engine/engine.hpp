@@ -28,8 +28,6 @@ class Engine {
     LITTLE_RAFT_NODE_INLINE ~Engine();
 
     LITTLE_RAFT_NODE_INLINE void ask(Call&& call);
-    /// An empty string for the next command, which may have room already.
-    LITTLE_RAFT_NODE_INLINE std::string take_spare_buffer();
     LITTLE_RAFT_NODE_INLINE NodeStatus status() const;
     LITTLE_RAFT_NODE_INLINE void export_metrics(std::function<std::string()> hook);
     LITTLE_RAFT_NODE_INLINE int wait();

@@ -202,9 +202,6 @@ LITTLE_RAFT_NODE_INLINE void Engine::halt() {
 }
 
 LITTLE_RAFT_NODE_INLINE void Engine::ask(Call&& call) { parts_->loop.ask(std::move(call)); }
-LITTLE_RAFT_NODE_INLINE std::string Engine::take_spare_buffer() {
-    return parts_->loop.take_spare_buffer();
-}
 LITTLE_RAFT_NODE_INLINE NodeStatus Engine::status() const { return parts_->loop.status(); }
 
 LITTLE_RAFT_NODE_INLINE void Engine::export_metrics(std::function<std::string()> hook) {

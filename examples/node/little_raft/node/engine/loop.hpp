@@ -61,7 +61,7 @@ class BasicLoop {
                     std::move(on_end)) {}
     BasicLoop(const BasicLoop&) = delete;
 
-    /// From any thread, like the next two.
+    /// From any thread, like the next.
     void ask(Call&& call) {
         const Inbox::Put put = inbox_.put(call);
         if (put == Inbox::Put::full) {
@@ -72,7 +72,6 @@ class BasicLoop {
             call.fail(NodeError::not_done,
                       {Reason::stopping, "not done: this replica has stopped"});
     }
-    std::string take_spare_buffer() { return inbox_.take_spare_buffer(); }
     NodeStatus status() {
         std::lock_guard lock(mutex_);
         return published_;

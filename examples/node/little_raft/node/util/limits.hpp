@@ -17,6 +17,9 @@ namespace detail {
 
 inline constexpr std::size_t key_bytes_max = 255, advertised_bytes_max = 1024;
 
+/// Up to this size, copying a command costs less than allocating for it.
+inline constexpr std::size_t small_command_bytes_max = 2048;
+
 /// What version 0.1.0b understands; see cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
 

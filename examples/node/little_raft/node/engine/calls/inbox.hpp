@@ -36,11 +36,6 @@ class Inbox {
         return Put::taken;
     }
 
-    std::string take_spare_buffer() {
-        std::lock_guard lock(mutex_);
-        return std::move(spare_buffer_);  // What is left was empty, and stays so.
-    }
-
     /// On the loop. In the order in which they were put, it calls `on_command(command, bytes)`, as
     /// for Proposer::add, and `on_other(call)`.
     void take_each(const auto& on_command, const auto& on_other) {
@@ -86,8 +81,6 @@ class Inbox {
         std::string small_commands;
         std::vector<std::pair<Call, std::size_t>> others;  // Each after so many commands.
     };
-    /// Up to this size, a copy into the shared buffer costs less than an allocation.
-    static constexpr std::size_t small_command_bytes_max = 2048;
     /// The memory of a larger burst is given back.
     static constexpr std::size_t kept_calls_max = 8192, kept_bytes_max = std::size_t{1} << 20;
 
@@ -98,21 +91,19 @@ class Inbox {
     }
 
     void put_command(Call& call) {
-        // Safety: if push_back threw, the bytes left behind would be taken for the next command's.
+        // Safety: if emplace_back threw, the bytes left behind would be taken for the next
+        // command's.
         if (waiting_.commands.size() == waiting_.commands.capacity())
             waiting_.commands.reserve(2 * waiting_.commands.size() + 1);
         const std::size_t size = call.bytes.size();
         std::unique_ptr<std::string> own_bytes;
-        if (size > small_command_bytes_max) {
+        if (size > small_command_bytes_max)
             own_bytes = std::make_unique<std::string>(std::move(call.bytes));
-        } else {
+        else
             waiting_.small_commands += call.bytes;
-            call.bytes.clear();
-            spare_buffer_ = std::move(call.bytes);
-        }
-        waiting_.commands.push_back({call.deadline, std::move(call.ended), size,
-                                     std::move(own_bytes), call.has_conditions, call.frees_room,
-                                     call.has_sequence});
+        waiting_.commands.emplace_back(call.deadline, std::move(call.ended), size,
+                                       std::move(own_bytes), call.has_conditions, call.frees_room,
+                                       call.has_sequence);
     }
 
     std::size_t bytes_max_;
@@ -122,7 +113,6 @@ class Inbox {
     std::mutex mutex_;  // Of those below.
     Contents waiting_;
     std::size_t bytes_ = 0;
-    std::string spare_buffer_;
     bool is_closed_ = false;
 };
 

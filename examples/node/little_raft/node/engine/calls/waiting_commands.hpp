@@ -12,13 +12,24 @@
 namespace little_raft::node::detail {
 
 struct PendingCommand {
+    PendingCommand(Time due, CallEnd&& end, std::size_t bytes,
+                   std::unique_ptr<std::string> own = {}, bool conditions = false,
+                   bool frees = false, bool sequence = false)
+        : deadline(due),
+          ended(std::move(end)),
+          size(bytes),
+          own_bytes(std::move(own)),
+          has_conditions(conditions),
+          frees_room(frees),
+          has_sequence(sequence) {}
+
     Time deadline;
     CallEnd ended;
     std::size_t size;
-    std::unique_ptr<std::string> own_bytes = {};  ///< Null: they are in a shared buffer.
-    bool has_conditions = false;                  ///< See BatchItem.
-    bool frees_room = false;
-    bool has_sequence = false;
+    std::unique_ptr<std::string> own_bytes;  ///< Null: they are in a shared buffer.
+    bool has_conditions;                     ///< See BatchItem.
+    bool frees_room;
+    bool has_sequence;
 
     /// What its conditions need.
     std::uint64_t cluster_version() const {
