@@ -4,11 +4,14 @@
 //     leads             whether it is the leader
 //     fill              writes all entries
 //     catch_up          waits until it has applied all that was committed
+//     settle            waits until no snapshot is under way, and returns free memory to the system
 //     pace RATE         from now on it begins so many writes a second, and a read every 10 ms
 //     report            what it has seen since the last report
 //     pause             ends the load, and waits for its answers
 //     sample            the hash of a thousand entries
 //     admin LINE        see little_raft::administer
+#include <malloc.h>
+
 #include <fstream>
 #include <iostream>
 #include <random>
@@ -191,6 +194,8 @@ class Program {
             fill();
         else if (order == "catch_up")
             node_.read([](const Machine&) { return 0; }, never_late).get();
+        else if (order == "settle")
+            settle();
         else if (order == "pace")
             rate_ = std::stod(argument);
         else if (order == "pause")
@@ -213,6 +218,12 @@ class Program {
             for (; answers.size() > window; answers.pop_front()) answers.front().get();
         }
         for (auto& answer : answers) answer.get();
+    }
+
+    void settle() {
+        do std::this_thread::sleep_for(std::chrono::milliseconds(500));
+        while (!node_.status().snapshot_work.empty());
+        ::malloc_trim(0);
     }
 
     void pause() {
@@ -276,10 +287,12 @@ void serve(const NodeOptions& options, std::uint64_t entries) {
 int main(int argc, char** argv) {
     std::uint64_t entries = 1000;
     bool on_disk = false;
-    const NodeOptions options = node_options(
-        argc, argv,
-        {.secret = "only for measuring on loopback", .timeout = std::chrono::minutes(1)},
-        {.flags = {{"--entries N", &entries}, {"--on-disk", &on_disk}}});
+    const NodeOptions options =
+        node_options(argc, argv,
+                     {.secret = "only for measuring on loopback",
+                      .timeout = std::chrono::minutes(1),
+                      .change_timeout = std::chrono::minutes(10)},
+                     {.flags = {{"--entries N", &entries}, {"--on-disk", &on_disk}}});
     try {
         on_disk ? serve<OnDisk>(options, entries) : serve<InMemory>(options, entries);
     } catch (const std::exception& error) {
