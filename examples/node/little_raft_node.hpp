@@ -484,6 +484,7 @@ class Node {
     }
 
     std::shared_ptr<const KeptOptions> options_;
+    KeptOptions::Owner owner_{*options_};
     const M* machine_;  // The engine owns it.
     std::shared_ptr<node::detail::LeaderWork> leader_work_ =
         std::make_shared<node::detail::LeaderWork>();

@@ -39,6 +39,29 @@ TEST_CASE("node_thread_pool") {
     }
 }
 
+TEST_CASE("node_destroyed_in_a_callback_that_throws_tells_its_hook_nothing") {
+    Scratch scratch;
+    std::atomic<bool> is_destroyed = false;
+    std::atomic<int> late_events = 0;
+    NodeOptions made = options(scratch, 1, 1);
+    made.on_event = [&](const auto&) { late_events += is_destroyed; };
+    auto of_machine = std::make_shared<int>();
+    const std::weak_ptr<int> life = of_machine;
+    auto owner = std::make_unique<Node<Streamed>>(
+        made, Streamed{.before_apply = [kept = std::move(of_machine)] {}});
+    std::promise<void> has_submitted;
+    owner->submit("x", [&](auto) {
+        has_submitted.get_future().wait();
+        owner.reset();
+        is_destroyed = true;
+        throw std::runtime_error("late");
+    });
+    has_submitted.set_value();
+    REQUIRE(eventually([&] { return life.expired(); }));
+    CHECK(is_destroyed);
+    CHECK(late_events == 0);
+}
+
 TEST_CASE("node_destroyed_in_a_callback") {
     Scratch scratch;
     Pool pool;

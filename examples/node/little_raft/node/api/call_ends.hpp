@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_CALL_ENDS_HPP
 #define LITTLE_RAFT_NODE_CALL_ENDS_HPP
 
+#include <atomic>
 #include <future>
 
 #include "callbacks.hpp"
@@ -39,14 +40,22 @@ struct DecodeAnswer {
 /// They live until all calls have ended, but a callback may run or go on after that.
 struct KeptOptions : NodeOptions, std::enable_shared_from_this<KeptOptions> {
     explicit KeptOptions(NodeOptions options) : NodeOptions(std::move(options)) {}
+
+    /// A member of the Node. After its destructor, what the event hook refers to may be gone.
+    struct Owner {
+        ~Owner() { options.outlive_node = true; }
+        const KeptOptions& options;
+    };
+    mutable std::atomic<bool> outlive_node = false;
 };
 
 /// Nobody is there to catch what a user's callback throws, so that is logged. `find_options`
 /// returns a pointer, which may be null.
 void call_and_log(const auto& find_options, auto&& callback) {
     auto log = [&] {
-        const auto alive = find_options();
-        return Logger{alive ? naming_cluster(alive->on_event, alive->cluster) : nullptr};
+        const auto options = find_options();
+        const bool has_node = options && !options->outlive_node;
+        return Logger{has_node ? naming_cluster(options->on_event, options->cluster) : nullptr};
     };
     try {
         callback();
