@@ -1,4 +1,4 @@
-// Moves the leadership to the healthy voter with the highest --priority. The manual has the rules
+// Moves the leadership to the healthy voter with the highest --priority. Operators read about it
 // in node_operations.md. This file reads no clock and does no I/O: the Driver tells it what
 // happens, sends its notice to the other replicas, and carries out its answers.
 //

@@ -1,5 +1,5 @@
 // When a replica takes a snapshot, for Node and kv_server. The manual has the rules on the page
-// architecture.md. This file reads no clock and calls nothing: the Driver asks it after each
+// node_reference.md. This file reads no clock and calls nothing: the Driver asks it after each
 // poll, and carries out the answer.
 #ifndef LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
 #define LITTLE_RAFT_NODE_SNAPSHOT_SCHEDULE_HPP
