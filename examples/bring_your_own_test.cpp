@@ -77,6 +77,9 @@ struct BankTest : little_raft::testing::Subject<Bank> {
         return {number, account(), account(), static_cast<std::int64_t>(random.below(100))};
     }
     static bool equal(const Bank& a, const Bank& b) { return a.balances == b.balances; }
+    static void raft_submit(Bank& bank, const Transfer& transfer) {
+        bank.pending.push_back(transfer);
+    }
     static std::string invariant(const Bank& bank) {
         std::int64_t sum = 0;
         for (const auto& account : bank.balances) sum += account.second;

@@ -15,8 +15,7 @@
 
 #include "little_raft/node/util/requirements.hpp"
 // The other includes must follow that check.
-#include "little_raft/node/testing/record_files.hpp"
-#include "little_raft/node/testing/search.hpp"
+#include "little_raft/node/testing/checks.hpp"
 #include "little_raft/node/testing/typed_subject.hpp"
 #ifndef LITTLE_RAFT_NODE_TESTING_COMPILED
 #include "little_raft/node/testing/record_files_impl.hpp"
@@ -27,7 +26,9 @@ namespace little_raft::testing {
 
 /// M is as for Node<M>. The generator takes a Random& and returns a command, or is an
 /// rc::Gen<M::Command>. It may take the version in force as a second argument, a std::uint64_t.
-/// LITTLE_RAFT_SEED and LITTLE_RAFT_SCHEDULES override the settings.
+/// To choose ids that exist, it may take a `const M&` as its last argument. A function that takes
+/// only a `const M&` may return an rc::Gen. LITTLE_RAFT_SEED and LITTLE_RAFT_SCHEDULES override the
+/// settings.
 template <class M, class Generator>
 NodeCheck check_node(Generator generator, const NodeCheckSettings& settings = {}) {
     using namespace node::detail::simulation;

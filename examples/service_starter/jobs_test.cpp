@@ -7,9 +7,10 @@
 
 using namespace little_raft::testing;
 
-Jobs::Command draw_command(Random& random) {
+Jobs::Command draw_command(Random& random, const Jobs& jobs) {
     if (random.one_in(3)) return Take{};
-    if (random.one_in(2)) return Finish{random.below(12)};
+    if (random.one_in(10)) return Finish{random.below(12)};  // Clients also send wrong ids.
+    if (!jobs.taken.empty() && random.one_in(2)) return Finish{random.pick(jobs.taken).first};
     return Add{"task " + std::to_string(random.below(100))};
 }
 

@@ -13,7 +13,7 @@ struct StoreTest : Subject<Store> {
         return build<Put>(set(&Put::id, just(id)), set(&Put::key, inRange(0, 5)), set(&Put::value));
     }
     static auto state(const Store& store) { return store.values; }
-    static std::string show(const Put& put) { return rc::toString(std::pair(put.key, put.value)); }
+    static void raft_submit(Store& store, const Put& put) { store.pending.push_back(put); }
 };
 
 TEST_CASE("replicas agree although messages are dropped, duplicated and reordered") {

@@ -32,6 +32,8 @@ enum class Mistake {
     same_ids,
     counts_reports,
     large_value,
+    large_overwrite,
+    keeps_pending,
     throws,
     coin,
     returns_current_state,
@@ -61,12 +63,17 @@ struct Store {
 
     void apply_transition(const Put& put) {
         if (mistake == Mistake::throws && put.value >= 50) throw std::runtime_error("too large");
+        if (mistake == Mistake::large_overwrite && values.contains(put.key) && put.value >= 990)
+            throw std::runtime_error("cannot overwrite " + std::to_string(put.key) + " with " +
+                                     std::to_string(put.value));
         values[put.key] = mistake == Mistake::unsteady ? ++calls_of_all_machines : put.value;
         if (mistake == Mistake::coin && coins.one_in(4)) ++writes;
         if (mistake == Mistake::nan) average = std::nan("");
         ++writes;
     }
-    std::vector<Put> get_pending_transitions() { return {}; }
+    std::vector<Put> get_pending_transitions() {
+        return mistake == Mistake::keeps_pending ? pending : std::exchange(pending, {});
+    }
     void register_transition_state(std::uint64_t, little_raft::TransitionState) {
         if (mistake == Mistake::counts_reports) ++writes;
     }
@@ -89,12 +96,17 @@ struct Store {
     std::map<int, int> values;
     int writes = 0;
     double average = 0;
+    std::vector<Put> pending;
     std::optional<little_raft::Snapshot<SnapshotData>> saved;
 };
 
 struct StoreTest : Subject<Store> {
-    static rc::Gen<Put> generator(std::uint64_t id) {
+    static rc::Gen<Put> generator(std::uint64_t id, const Store& store) {
         using namespace rc::gen;
+        if (mistake == Mistake::large_overwrite && store.values.empty())
+            return construct<Put>(just(id), just(12345), just(0));
+        if (mistake == Mistake::large_overwrite)
+            return construct<Put>(just(id), just(store.values.begin()->first), inRange(0, 1000));
         if (mistake == Mistake::empty_range) return construct<Put>(just(id), inRange(0, 0));
         if (mistake == Mistake::filter)
             return construct<Put>(just(id),
@@ -105,6 +117,7 @@ struct StoreTest : Subject<Store> {
     static auto state(const Store& store) {
         return std::tie(store.values, store.writes, store.average);
     }
+    static void raft_submit(Store& store, const Put& put) { store.pending.push_back(put); }
     static std::string show(const Put& put) {
         return std::to_string(put.key) + " = " + std::to_string(put.value);
     }
@@ -350,8 +363,35 @@ TEST_CASE("a long step keeps its rare events, and all events of the replica that
     CHECK(to_html(record).find("installs a snapshot</li>") != std::string::npos);
 }
 
+TEST_CASE("transitions that were drawn from the state shrink") {
+    const Result result = check_store(Mistake::large_overwrite, network, some(2000));
+    CHECK_MESSAGE(says(result, "cannot overwrite 12345 with 990"), result.text);
+    CHECK(result.shortest.schedule.size() < 15);
+}
+
+TEST_CASE("a generator without the machine comes first, and has the same shrinks") {
+    struct Both : StoreTest {
+        using StoreTest::generator;
+        static rc::Gen<Put> generator(std::uint64_t id) { return generator(id, Store()); }
+    };
+    static_assert(!SubjectTraits<Both>::sees_state);
+    mistake = Mistake::none;
+    const Case what{{}, {{Step::propose, 0, 0}}, {{.seed = 7}}};
+    CHECK(detail::count_shrinks<Both>(what, 1) > 0);
+    CHECK(detail::count_shrinks<Both>(what, 1) == detail::count_shrinks<StoreTest>(what, 1));
+}
+
+TEST_CASE("a pending list that is never cleared fails before any schedule") {
+    const Result result = check_store(Mistake::keeps_pending, network, some(100));
+    CHECK_FALSE(result.passed);
+    CHECK_MESSAGE(says(result, "get_pending_transitions does not clear its list"), result.text);
+}
+
 TEST_CASE("a state is printed whatever it consists of") {
-    struct Opaque {};
+    class Opaque {
+     public:
+        virtual ~Opaque() = default;
+    };
     const std::map<std::string, std::vector<int>> lists = {{"a", {1, 2}}};
     const std::optional<int> nothing;
     CHECK(detail::printed(std::tuple(lists, nothing, std::optional(1.5), Opaque{},
@@ -372,7 +412,7 @@ TEST_CASE("state comes before an operator== that the machine happens to have") {
         bool operator==(const AlwaysEqual&) const { return true; }
     };
     struct Test : Subject<AlwaysEqual> {
-        static rc::Gen<Put> generator(std::uint64_t id) { return StoreTest::generator(id); }
+        static rc::Gen<Put> generator(std::uint64_t id) { return StoreTest::generator(id, {}); }
         static const void* state(const AlwaysEqual& store) { return &store; }
     };
     CHECK(!SubjectTraits<Test>::equal({}, {}));

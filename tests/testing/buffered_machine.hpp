@@ -103,8 +103,11 @@ struct BufferedSubject : Subject<BufferedMachine<S>> {
     static constexpr bool members_change = Traits::members_change;
 
     static BufferedMachine<S> machine() { return BufferedMachine<S>(new_machine<S>()); }
-    static T transition(Random& random, std::uint64_t number) {
+    static T transition(Random& random, std::uint64_t number) requires(!Traits::sees_state) {
         return Traits::transition(random, number);
+    }
+    static T transition(Random& random, std::uint64_t number, const BufferedMachine<S>& state) {
+        return Traits::transition(random, number, {}, &state.inner());
     }
     static bool equal(const BufferedMachine<S>& a, const BufferedMachine<S>& b) {
         return Traits::equal(a.inner(), b.inner());

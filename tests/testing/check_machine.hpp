@@ -78,7 +78,7 @@ Check check_machine(ContractSettings settings = {}) {
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         std::vector<typename Traits::T> transitions;
         for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left) {
-            transitions.push_back(Traits::transition(random, ++number));
+            transitions.push_back(detail::draw_after<S>(transitions, random, ++number));
         }
         if (std::string what = detail::divergence<S>(transitions); !what.empty()) {
             detail::shrink(transitions, 3, [&](const auto& candidate) {

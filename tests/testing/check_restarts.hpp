@@ -100,7 +100,7 @@ class RestartTrial {
                 return;
             }
         }
-        log_.push_back(Traits::transition(random, log_.size() + 1));
+        log_.push_back(draw_after<S>(log_, random, log_.size() + 1));
         note("apply_transition of " + Traits::show(log_.back()));
         apply(machine, last() - 1, last());
     }
@@ -119,7 +119,7 @@ class RestartTrial {
     /// A leader's snapshot, of some transitions that this machine never sees.
     void install(M& machine, Random& random) {
         for (std::uint64_t left = 1 + random.below(3); left > 0; --left)
-            log_.push_back(Traits::transition(random, log_.size() + 1));
+            log_.push_back(draw_after<S>(log_, random, log_.size() + 1));
         note("set_snapshot");
         typename Traits::Given snapshot{position_of(last()), {}};
         snapshot.data =

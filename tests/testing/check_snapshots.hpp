@@ -231,9 +231,11 @@ Check check_snapshots(ContractSettings settings = {}) {
     std::uint64_t number = 0;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         std::vector<SnapshotStep> steps;
+        std::vector<typename Traits::T> saved;
         for (std::uint64_t left = random.below(settings.length + 1); left > 0; --left) {
             auto part = static_cast<typename SnapshotStep::Part>(random.below(3));
-            steps.push_back({part, Traits::transition(random, ++number)});
+            steps.push_back({part, detail::draw_after<S>(saved, random, ++number)});
+            if (part == SnapshotStep::before) saved.push_back(steps.back().transition);
         }
         std::uint64_t chunk = 1 + random.below(20);
         std::string what = detail::any_snapshot_fault<S>(steps, chunk);

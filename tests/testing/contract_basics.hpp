@@ -89,6 +89,20 @@ auto machine_after(const std::vector<typename SubjectTraits<S>::T>& transitions)
     return machine;
 }
 
+/// A subject that sees the state gets a machine that has applied `earlier`.
+template <class S>
+typename SubjectTraits<S>::T draw_after(
+    [[maybe_unused]] const std::vector<typename SubjectTraits<S>::T>& earlier, Random& random,
+    std::uint64_t number) {
+    if constexpr (SubjectTraits<S>::sees_state) {
+        const auto machine = machine_after<S>(earlier);
+        SubjectTraits<S>::await_state(*machine);
+        return SubjectTraits<S>::transition(random, number, {}, machine.get());
+    } else {
+        return SubjectTraits<S>::transition(random, number);
+    }
+}
+
 /// Returns its data when it is durable, for machines of every kind.
 template <class S>
 auto create_snapshot(typename S::Machine& machine, LogPosition at, const Membership& membership) {

@@ -54,7 +54,7 @@ typename SubjectTraits<S>::D draw_data(Random& random, std::uint64_t& number) {
         if (random.one_in(4)) return D{};
         auto machine = new_machine<S>();
         for (std::uint64_t left = random.below(20); left > 0; --left) {
-            Traits::apply(*machine, Traits::transition(random, ++number),
+            Traits::apply(*machine, Traits::transition(random, ++number, {}, machine.get()),
                           {Term{1}, Index{20 - left}});
         }
         D data = create_snapshot<S>(*machine, {Term{1}, Index{20}}, {});

@@ -59,6 +59,13 @@ struct MachineModel {
         return S::digest(*state.machine);
     }
     static std::string show(const Input& input) { return Traits::show(*input.transition); }
+    static std::string show([[maybe_unused]] const State& state) {
+        if constexpr (Traits::shows_machine || Traits::has_state) {
+            return Traits::show_state(*state.machine);
+        } else {
+            return "?";
+        }
+    }
 };
 
 /// Whether any order explains the answers. What was refused or never taken has no effect and is

@@ -41,7 +41,7 @@
 #include <utility>
 #include <vector>
 
-#include "little_raft.hpp"  // Its inline namespace must be known before this one is opened.
+#include "printed.hpp"
 
 namespace little_raft::testing {
 
@@ -112,7 +112,7 @@ std::string show_with(const What& what) {
         text << what;
         return text.str();
     } else {
-        return "?";
+        return testing::detail::printed(what);
     }
 }
 

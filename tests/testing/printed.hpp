@@ -1,4 +1,4 @@
-// Prints the value that a subject's `state` returns.
+// Prints states, transitions and answers for reports.
 #pragma once
 
 #include <iterator>
@@ -8,14 +8,27 @@
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <variant>
 
-// It has a namespace `testing` within its inline one, which must be seen first.
-#include "little_raft.hpp"
+#include "alternatives.hpp"
+#include "fields.hpp"
 
 namespace little_raft::testing::detail {
 
-/// Prints numbers, strings, types with an operator<<, and containers, tuples and optionals of
-/// these. Any other value is a question mark.
+/// A pointer may dangle and differs from run to run. An array of characters may lack its end mark.
+template <class Value>
+concept PointerOrArray = std::is_pointer_v<std::decay_t<Value>> || std::is_null_pointer_v<Value> ||
+    requires(const Value& value, typename Value::element_type* element) {
+    element = value.get();
+};
+
+template <class... Types>
+const std::variant<Types...>& as_variant(const std::variant<Types...>& value) {
+    return value;
+}
+
+/// Prints numbers, strings, times, types with an operator<<, and plain structs, containers, tuples,
+/// variants and optionals of these. Any other value is a question mark.
 template <class Value>
 void print_value(std::ostream& out, const Value& value) {
     [[maybe_unused]] const char* separator = "";
@@ -24,14 +37,28 @@ void print_value(std::ostream& out, const Value& value) {
         separator = ", ";
         detail::print_value(out, element);
     };
-    if constexpr (std::is_convertible_v<Value, std::string_view>) {
+    if constexpr (PointerOrArray<Value>) {
+        out << '?';
+    } else if constexpr (std::is_convertible_v<const Value&, std::string_view>) {
         out << '"' << std::string_view(value) << '"';
-    } else if constexpr (std::is_arithmetic_v<Value>) {
+    } else if constexpr (std::is_arithmetic_v<Value> && requires { out << +value; }) {
         out << +value;
     } else if constexpr (requires { out << value; }) {
         out << value;
     } else if constexpr (std::is_enum_v<Value>) {
-        out << +static_cast<std::underlying_type_t<Value>>(value);
+        print_element(static_cast<std::underlying_type_t<Value>>(value));
+    } else if constexpr (requires { value.time_since_epoch().count(); }) {
+        print_element(value.time_since_epoch());
+    } else if constexpr (requires {
+                             typename Value::period;
+                             value.count();
+                         }) {
+        print_element(value.count());
+    } else if constexpr (IsOrExtendsVariant<Value>) {
+        const auto& variant = detail::as_variant(value);
+        if (variant.valueless_by_exception()) return void(out << '?');
+        out << detail::name_of_held(variant) << ' ';
+        std::visit(print_element, variant);
     } else if constexpr (requires { std::begin(value) != std::end(value); }) {
         out << '{';
         for (const auto& element : value) print_element(element);
@@ -40,9 +67,15 @@ void print_value(std::ostream& out, const Value& value) {
         out << '(';
         std::apply([&](const auto&... elements) { (print_element(elements), ...); }, value);
         out << ')';
-    } else if constexpr (requires { value.has_value(), *value; }) {
+    } else if constexpr (requires { value.has_value(), &*value; }) {
         if (value.has_value()) return print_element(*value);
         out << "none";
+    } else if constexpr (has_plain_members<Value>()) {
+        out << '{';
+        detail::with_members(value, [&](const auto&... members) { (print_element(members), ...); });
+        out << '}';
+    } else if constexpr (std::is_aggregate_v<Value> && std::is_empty_v<Value>) {
+        out << "{}";
     } else {
         out << '?';
     }

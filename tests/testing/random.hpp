@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 
 // It has a namespace `testing` within its inline one, which must be seen first.
 #include "little_raft.hpp"
@@ -28,6 +29,12 @@ class Random {
     std::uint64_t below(std::uint64_t bound) { return next() % bound; }
     /// The same, as a position in a container of this size.
     std::size_t index(std::size_t size) { return as_size(below(size)); }
+    /// An element of a container. Precondition: the container is not empty.
+    template <class Container>
+    const auto& pick(const Container& container) {
+        return *std::next(std::begin(container),
+                          static_cast<std::ptrdiff_t>(index(std::size(container))));
+    }
     /// True once in so many times.
     bool one_in(std::uint64_t times) { return below(times) == 0; }
 

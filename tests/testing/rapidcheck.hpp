@@ -71,6 +71,7 @@ class RapidcheckSearch {
     }
 
     Coverage coverage;            ///< Of the generated cases, without their shrinks.
+    ChangeCounts changes;         ///< Of the same cases.
     std::uint64_t schedules = 0;  ///< How many cases were generated.
     std::size_t generated_steps = 0;
     Case found;            ///< The first case that failed.
@@ -83,6 +84,7 @@ class RapidcheckSearch {
         if (!trial.is_shrunk && !outcome.failed()) {
             ++schedules;
             coverage.add(ended.coverage);
+            changes.add(ended.changes);
             generated_steps = trial.what.schedule.size();
         }
         bool is_same_failure = ended.law() == trial.law && !ended.generator_failed;
@@ -103,6 +105,9 @@ class RapidcheckSearch {
     rc::detail::Configuration configuration_;
 };
 
+inline constexpr const char* generator_advice =
+    "\nLook in the generator for an empty range, or a filter that is too strict.\n";
+
 /// The report of the case that a search has shrunk.
 template <class S>
 Result report_smallest(const RapidcheckSearch& search, const Settings& settings) {
@@ -117,9 +122,7 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
         result.passed = false;
         result.failed = index;
         result.shortest = smallest;
-        result.text =
-            search.outcome.exception.value_or("") +
-            "\nLook in the generator for an empty range, or a filter that is too strict.\n";
+        result.text = search.outcome.exception.value_or("") + generator_advice;
     } else {
         result.passed = false;
         result.failed = index;
@@ -138,6 +141,14 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
 
 template <class S>
 Result run_rapidcheck(InjectedFaults faults, Settings settings) {
+    try {
+        if (Result result = check_hand_over<S>(settings); !result.passed) return result;
+    } catch (const rc::GenerationFailure& failure) {
+        Result result;
+        result.passed = false;
+        result.text = failure.what() + std::string(generator_advice);
+        return result;
+    }
     Watch watch;
     if (settings.title.empty()) settings.title = type_name<S>();
     settings.title += " with " + faults.to_text();
@@ -155,8 +166,8 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
         // Test frameworks do not print the text of a check that passes.
         std::fprintf(stderr, "little_raft: %s: %s", settings.title.c_str(), result.text.c_str());
     } else {
-        result.text =
-            summary(search.schedules, search.coverage, SubjectTraits<S>::absent(), settings);
+        result.text = summary(search.schedules, search.coverage, search.changes,
+                              SubjectTraits<S>::absent(), settings);
     }
     if (verdict.is<rc::detail::FailureResult>()) {
         result.text += "To reproduce it, run the test with RC_PARAMS=\"" +

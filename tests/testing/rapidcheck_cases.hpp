@@ -78,11 +78,21 @@ template <class S>
 struct GeneratedTransition {
     using T = typename S::Machine::Transition;
 
+    static rc::Gen<T> generator(std::uint64_t number,
+                                [[maybe_unused]] const typename S::Machine* state) {
+        if constexpr (SubjectTraits<S>::generates_by_state) {
+            return S::generator(number, *state);
+        } else {
+            return S::generator(number);
+        }
+    }
+
     /// Follows `shrinks` as far as they exist: the generator may have changed since they were kept.
     static rc::Shrinkable<T> draw(Random& random, std::uint64_t number,
-                                  const std::vector<std::uint32_t>& shrinks) {
-        rc::Shrinkable<T> drawn = draw_with_retries(random, [number](const rc::Random& source) {
-            rc::Shrinkable<T> candidate = S::generator(number)(source, rc::kNominalSize);
+                                  const std::vector<std::uint32_t>& shrinks,
+                                  const typename S::Machine* state) {
+        rc::Shrinkable<T> drawn = draw_with_retries(random, [&](const rc::Random& source) {
+            rc::Shrinkable<T> candidate = generator(number, state)(source, rc::kNominalSize);
             candidate.value();  // A generator fails only when its value is asked for.
             return candidate;
         });
@@ -101,6 +111,7 @@ struct TrialOutcome {
     std::optional<std::string> exception;  ///< What the user's code threw.
     Coverage coverage;
     bool generator_failed = false;  ///< The exception came from drawing a transition.
+    ChangeCounts changes = {};
 
     bool failed() const { return failure || exception; }
     std::optional<Law> law() const { return failure ? std::optional(failure->law) : std::nullopt; }
@@ -113,8 +124,8 @@ struct TrialSubject {
     TrialOutcome (*run)(const Case&) = nullptr;
     /// The same case, in steps that keep their meaning when other steps are deleted.
     Case (*exact)(const Case&) = nullptr;
-    /// How many shrinks a transition has.
-    std::size_t (*count_shrinks)(const TransitionChoice&, std::uint64_t number) = nullptr;
+    /// How many shrinks a transition of the case has.
+    std::size_t (*count_shrinks)(const Case&, std::uint64_t number) = nullptr;
 };
 
 /// A case while rapidcheck works on it.
@@ -243,7 +254,7 @@ class TrialShrinks {
         }
         for (; transition_ < next.what.transitions.size(); ++transition_, shrink_ = 0) {
             TransitionChoice& choice = next.what.transitions[transition_];
-            if (shrink_ == 0) shrinks_ = subject_.count_shrinks(choice, transition_ + 1);
+            if (shrink_ == 0) shrinks_ = subject_.count_shrinks(next.what, transition_ + 1);
             if (shrink_ == shrinks_) continue;
             choice.shrinks.push_back(shrink_++);
             return next;
@@ -305,8 +316,11 @@ template <class S>
 TrialOutcome run_trial(const Case& what) {
     try {
         Simulator<S> simulator(what.configuration, nullptr, what.transitions);
-        simulator.run(what.schedule);
-        return {simulator.failure(), std::nullopt, simulator.coverage()};
+        ChangeCounts changes;
+        if (simulator.run(what.schedule))
+            count_changes<S>(simulator.ghost(), simulator.shared_state().clients.transitions(),
+                             changes);
+        return {simulator.failure(), std::nullopt, simulator.coverage(), false, changes};
     } catch (const rc::GenerationFailure& failure) {
         return {std::nullopt, failure.what(), {}, true};
     } catch (...) {
@@ -332,15 +346,32 @@ Case exact_case(const Case& what) {
     return exact;
 }
 
+/// A generator that sees the state has shrinks only for that state, so the case runs to find it.
 template <class S>
-std::size_t count_shrinks([[maybe_unused]] const TransitionChoice& choice,
-                          [[maybe_unused]] std::uint64_t number) {
-    if constexpr (SubjectTraits<S>::draws || !SubjectTraits<S>::generates) {
-        return 0;
-    } else {
+std::size_t count_shrinks(const Case& what, std::uint64_t number) {
+    using Traits = SubjectTraits<S>;
+    const TransitionChoice& choice = what.transitions[as_size(number - 1)];
+    [[maybe_unused]] const auto count = [&](const auto* state) {
         Random random(choice.seed);
         return rc::seq::length(
-            GeneratedTransition<S>::draw(random, number, choice.shrinks).shrinks());
+            GeneratedTransition<S>::draw(random, number, choice.shrinks, state).shrinks());
+    };
+    if constexpr (Traits::draws || !Traits::generates) {
+        return 0;
+    } else if constexpr (!Traits::sees_state) {
+        return count(static_cast<const typename Traits::M*>(nullptr));
+    } else {
+        std::optional<Simulator<S>> simulator;
+        try {
+            simulator.emplace(what.configuration, nullptr, what.transitions).run(what.schedule);
+        } catch (...) {
+            if (!simulator) return 0;  // Otherwise the transitions before the exception can shrink.
+        }
+        const auto& clients = simulator->shared_state().clients;
+        if (number > clients.drawn_at().size()) return 0;
+        CommittedMachine<S> machine;
+        return count(&machine.at(clients.drawn_at()[as_size(number - 1)], simulator->ghost(),
+                                 clients.transitions()));
     }
 }
 

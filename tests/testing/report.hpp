@@ -13,6 +13,7 @@
 #include <system_error>
 #include <vector>
 
+#include "fields.hpp"
 #include "invariants.hpp"
 #include "record.hpp"
 #include "schedule.hpp"
@@ -23,11 +24,7 @@ namespace little_raft::testing {
 /// The name of a type as one would write it, less namespaces that cannot be written.
 template <class T>
 std::string type_name() {
-    // "... [with T = Name; ...]" or "... [T = Name]".
-    std::string_view text = __PRETTY_FUNCTION__;
-    text.remove_prefix(text.find("T = ") + 4);
-    text = text.substr(0, text.find_first_of(";]"));
-    std::string name(text);
+    std::string name(detail::compiler_name_of<T>());
     for (std::string_view hidden : {"{anonymous}::", "(anonymous namespace)::", "v0::"}) {
         for (auto at = name.find(hidden); at != std::string::npos; at = name.find(hidden))
             name.erase(at, hidden.size());

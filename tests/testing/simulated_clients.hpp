@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "committed_machine.hpp"
 #include "fingerprint.hpp"
 #include "history.hpp"
 #include "invariants.hpp"
@@ -35,14 +36,17 @@ class SimulatedClients {
         : seed_(seed), choices_(std::move(choices)), calls_(1) {}
 
     /// Draws transition 0, which nobody proposes. Call it once, before all else.
-    void start() { transitions_.push_back(T{draw(0)}); }
+    void start() { transitions_.push_back(T{draw(0, nullptr)}); }
 
     /// Draws a transition for replica i, and returns its number.
     std::uint64_t new_transition(Ghost& ghost, std::size_t i) {
         std::uint64_t number = ghost.proposed(i);
-        T transition = draw(number);
+        const Index committed{ghost.committed().size()};
+        const typename Traits::M* state = nullptr;
+        if constexpr (Traits::sees_state) state = &committed_.at(committed, ghost, transitions_);
+        T transition = draw(number, state);
         for (std::uint64_t k = 0; is_known(transition.get_id()) && k < 100; ++k)
-            transition = draw(mix(number, k));
+            transition = draw(mix(number, k), state);
         const bool had_failed = ghost.failure().has_value();
         ghost.require(Law::committed_once, !is_known(transition.get_id()),
                       "the subject draws the same id again and again", i);
@@ -55,6 +59,7 @@ class SimulatedClients {
             highest_id_ =
                 number == 1 ? transition.get_id() : (std::max)(highest_id_, transition.get_id());
         }
+        if constexpr (Traits::sees_state) drawn_at_.push_back(committed);
         transitions_.push_back(std::move(transition));
         calls_.push_back({number, ++moment_, std::nullopt, std::nullopt, false, false});
         return number;
@@ -91,6 +96,9 @@ class SimulatedClients {
     // ----- Transitions and their numbers
 
     const T& transition(std::uint64_t number) const { return transitions_[as_size(number)]; }
+    const std::vector<T>& transitions() const { return transitions_; }
+    /// If the subject sees the state: the commit index at which each proposed transition was drawn.
+    const std::vector<Index>& drawn_at() const { return drawn_at_; }
 
     /// Most ids are the number itself, or lie at a fixed distance from it.
     std::uint64_t number_of(const Id& id) const {
@@ -125,14 +133,14 @@ class SimulatedClients {
         return testing::number_of(membership);
     }
 
-    T draw(std::uint64_t number) {
+    T draw(std::uint64_t number, const typename Traits::M* state) {
         if (number > 0 && number <= choices_.size()) {
             const TransitionChoice& choice = choices_[as_size(number - 1)];
             Random random(choice.seed);
-            return Traits::transition(random, number, choice.shrinks);
+            return Traits::transition(random, number, choice.shrinks, state);
         }
         Random random(mix(seed_, number));
-        return Traits::transition(random, number);
+        return Traits::transition(random, number, {}, state);
     }
 
     /// An id above all earlier ids is new, so rising ids need no search.
@@ -150,6 +158,8 @@ class SimulatedClients {
     std::uint64_t moment_ = 0;               // Of the last call or answer.
     std::conditional_t<std::is_integral_v<Id>, Id, std::monostate> highest_id_{};
     std::uint64_t changes_ = 0;
+    CommittedMachine<S> committed_;
+    std::vector<Index> drawn_at_;
 };
 
 }  // namespace little_raft::testing::detail

@@ -11,6 +11,10 @@
 //   get_id() from it.
 // - `generator(number)`: the same as an rc::Gen, whose transitions shrink. Without either member,
 //   rc::Arbitrary is asked. Both need "rapidcheck.hpp".
+// - `transition(random, number, machine)` or `generator(number, machine)`: the same, with the
+//   committed state as a `const Machine&`, from which to choose ids that exist.
+// - `raft_submit(machine, transition)`: adds it to what get_pending_transitions returns, as your
+//   clients do. The kit then checks that the machine hands over each transition once.
 // - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
 //   ignored if there is a `digest` or an `equal`. In a subject that makes its transitions without
 //   `generator`, it is also ignored if the machine has an `operator==`, even an inherited one.
@@ -24,7 +28,7 @@
 // - `using Storage` and `open(directory)`, a std::unique_ptr<Storage>: your own disk. It is opened
 //   again after each crash; after a power loss the directory is as it was at the last sync or load.
 // - `invariant(machine)`: a text that says what is wrong with it; empty: nothing.
-// - `show(transition)`: for people. Left out, its id, if that can be shown.
+// - `show(transition)`: for people. Left out, the members of a plain struct, or else its id.
 // - `show(machine)`: for people, who then see which state is wrong, and how.
 // - `static constexpr bool async_disk = true`: a share of the schedules runs on disks that sync
 //   while their replicas go on, for who has an AsyncStorage. It costs another compilation, and has
@@ -115,11 +119,27 @@ struct SubjectTraits {
     static constexpr bool hears_positions = requires(M & machine) {
         machine.register_raft_position(LogPosition{});
     };
-    static constexpr bool draws = requires(Random & random, std::uint64_t number) {
+    static constexpr bool draws_blindly = requires(Random & random, std::uint64_t number) {
         { S::transition(random, number) } -> std::convertible_to<T>;
     };
-    static constexpr bool generates = requires(std::uint64_t number) {
+    static constexpr bool generates_blindly = requires(std::uint64_t number) {
         requires std::same_as<typename decltype(S::generator(number))::ValueType, T>;
+    };
+    /// Beside a form without the machine, a form with it may be an unrelated helper.
+    static constexpr bool draws_by_state =
+        requires(Random & random, std::uint64_t number, const M& machine) {
+        requires !draws_blindly && !generates_blindly;
+        { S::transition(random, number, machine) } -> std::convertible_to<T>;
+    };
+    static constexpr bool generates_by_state = requires(std::uint64_t number, const M& machine) {
+        requires !draws_blindly && !generates_blindly && !draws_by_state;
+        requires std::same_as<typename decltype(S::generator(number, machine))::ValueType, T>;
+    };
+    static constexpr bool draws = draws_blindly || draws_by_state;
+    static constexpr bool generates = generates_blindly || generates_by_state;
+    static constexpr bool sees_state = draws_by_state || generates_by_state;
+    static constexpr bool submits = requires(M & machine, const T& transition) {
+        S::raft_submit(machine, transition);
     };
     static constexpr bool makes = requires {
         { S::machine() } -> std::same_as<M>;
@@ -180,6 +200,7 @@ struct SubjectTraits {
         add(async_disk || stores, "async_disk");
         add(snapshotting, "snapshots of the machine");
         add(members_change, "members_change");
+        add(submits, "raft_submit");
         return names;
     }
 
@@ -191,13 +212,24 @@ struct SubjectTraits {
         }
     }
 
-    /// `shrinks` are those of a TransitionChoice.
+    /// `shrinks` are those of a TransitionChoice. A subject that sees the state gets `state`, or a
+    /// new machine if that is null.
     static T transition(Random& random, std::uint64_t number,
-                        [[maybe_unused]] const std::vector<std::uint32_t>& shrinks = {}) {
-        if constexpr (draws) {
+                        [[maybe_unused]] const std::vector<std::uint32_t>& shrinks = {},
+                        [[maybe_unused]] const M* state = nullptr) {
+        if constexpr (sees_state) {
+            if (!state) {
+                const std::unique_ptr<M> unused(new M(machine()));
+                await_state(*unused);
+                return transition(random, number, shrinks, unused.get());
+            }
+        }
+        if constexpr (draws_by_state) {
+            return S::transition(random, number, *state);
+        } else if constexpr (draws) {
             return S::transition(random, number);
         } else if constexpr (generates) {
-            return detail::GeneratedTransition<S>::draw(random, number, shrinks).value();
+            return detail::GeneratedTransition<S>::draw(random, number, shrinks, state).value();
         } else {
             return DrawTransition<T>::draw(random);
         }
@@ -297,6 +329,10 @@ struct SubjectTraits {
     static std::string show(const T& transition) {
         if constexpr (shows) {
             return S::show(transition);
+        } else if constexpr (detail::has_several_members<T>() || detail::IsOrExtendsVariant<T>) {
+            constexpr std::size_t length_max = 200;
+            const std::string text = detail::printed(transition);
+            return text.size() > length_max ? text.substr(0, length_max) + "..." : text;
         } else if constexpr (std::is_arithmetic_v<Id>) {
             return std::to_string(transition.get_id());
         } else if constexpr (std::convertible_to<Id, std::string>) {

@@ -36,11 +36,13 @@ constexpr auto mistake_in_transitions() {
     else if constexpr (requires { &S::transition; })
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's transition is not "
-            "static Transition transition(Random&, std::uint64_t number)");
+            "static Transition transition(Random&, std::uint64_t number), with an optional "
+            "const Machine& at the end");
     else if constexpr (has_wrong_generator<S>)
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's generator is not "
-            "static rc::Gen<Transition> generator(std::uint64_t id)");
+            "static rc::Gen<Transition> generator(std::uint64_t id), with an optional "
+            "const Machine& at the end");
     else if constexpr (!has_rapidcheck)
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject has no public transition(random, number); write it, or include "
@@ -110,6 +112,10 @@ constexpr auto mistake_in_optional_members() {
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's show is not static std::string show(const Transition&) nor "
             "show(const Machine&)");
+    else if constexpr (!Traits::submits && requires { &S::raft_submit; })
+        return LITTLE_RAFT_SUBJECT_MISTAKE(
+            "the subject's raft_submit is not static void raft_submit(Machine&, const "
+            "Transition&)");
     else
         return Noop{};
 }

@@ -20,6 +20,8 @@
 #include <utility>
 #include <vector>
 
+#include "committed_machine.hpp"
+#include "hand_over.hpp"
 #include "invariants.hpp"
 #include "random.hpp"
 #include "record.hpp"
@@ -599,14 +601,15 @@ inline std::string shrinking_text(std::size_t steps_before, const Result& result
 
 /// The text of a check that passed. `absent` names the optional members that the subject lacks.
 inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
-                           const std::string& absent, const Settings& settings) {
+                           const ChangeCounts& changes, const std::string& absent,
+                           const Settings& settings) {
     auto counts = [&](std::initializer_list<Event> events) {
         std::string line;
         for (Event event : events) {
             line += line.empty() ? "" : ", ";
             line += std::to_string(coverage[event]) + ' ' + name_of(event);
         }
-        return line + ".\n";
+        return line + '.';
     };
     std::string text = std::to_string(schedules) + " schedules of seed " +
                        std::to_string(settings.seed) + " broke no law.\n";
@@ -615,12 +618,25 @@ inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
     } else {
         text += "Work: " + counts({Event::step, Event::election_won, Event::proposed,
                                    Event::snapshot_installed});
-        text += "Faults: " + counts({Event::drop, Event::duplicate, Event::overtaken, Event::crash,
-                                     Event::blocked});
-        text += "Set LITTLE_RAFT_COUNTERS=1 to see all counters.\n";
+        text += "\nFaults: " + counts({Event::drop, Event::duplicate, Event::overtaken,
+                                       Event::crash, Event::blocked});
+        text += " Set LITTLE_RAFT_COUNTERS=1 to see all counters.\n";
     }
+    text += changes.report();
     if (absent.empty()) return text;
     return text + "Not checked, since the subject does not have them: " + absent + ".\n";
+}
+
+/// The check of get_pending_transitions, which comes before the schedules.
+template <class S>
+Result check_hand_over([[maybe_unused]] const Settings& settings) {
+    Result result;
+    if constexpr (SubjectTraits<S>::submits) {
+        Watch watch;
+        result.text = find_hand_over_fault<S>(settings.seed);
+        result.passed = result.text.empty();
+    }
+    return result;
 }
 
 }  // namespace detail
@@ -654,6 +670,7 @@ struct Block {
     std::uint64_t schedules = 0;
     std::optional<std::uint64_t> failed;
     Failure failure;
+    detail::ChangeCounts changes;
 };
 
 template <class S>
@@ -675,7 +692,11 @@ Block run_block(const Settings& settings, std::uint64_t first, std::uint64_t end
         Simulator<S> simulator(drawn.configuration);
         bool passed = simulator.run(drawn.schedule);
         block.coverage.add(simulator.coverage());
-        if (passed) continue;
+        if (passed) {
+            detail::count_changes<S>(simulator.ghost(),
+                                     simulator.shared_state().clients.transitions(), block.changes);
+            continue;
+        }
         block.failed = index;
         block.failure = *simulator.failure();
     }
@@ -702,7 +723,9 @@ Result run_blocks(const Settings& settings) {
     threading::run(settings.threads, work);
 
     Result result;
+    detail::ChangeCounts changes;
     for (const Block& block : blocks) {
+        changes.add(block.changes);
         result.coverage.add(block.coverage);
         result.schedules += block.schedules;
         if (!block.failed) continue;
@@ -712,8 +735,8 @@ Result run_blocks(const Settings& settings) {
         told.schedules = result.schedules;
         return told;
     }
-    result.text =
-        detail::summary(result.schedules, result.coverage, SubjectTraits<S>::absent(), settings);
+    result.text = detail::summary(result.schedules, result.coverage, changes,
+                                  SubjectTraits<S>::absent(), settings);
     if (!settings.wants_all_events || settings.schedules < 1'000) return result;
     for (const std::string& name : result.coverage.missing(impossible_for<S>())) {
         result.passed = false;
@@ -729,6 +752,7 @@ template <class S>
 Result check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());
     if constexpr (detail::SubjectCheck<S>::passes) {
+        if (Result result = detail::check_hand_over<S>(settings); !result.passed) return result;
         return swarm_detail::run_blocks<S>(settings);
     } else {
         return {};

@@ -1,4 +1,4 @@
-// errors: 7
+// errors: 8
 // expect: a subject is a struct that derives from Subject<Machine>
 // expect: a StateMachine needs void apply_transition
 // expect: the subject has no public transition
@@ -6,6 +6,7 @@
 // expect: the subject needs a public static auto state
 // expect: the subject's invariant is not static std::string invariant
 // expect: the subject's observe is not static Answer observe
+// expect: the subject's raft_submit is not static void raft_submit
 // Each subject has one mistake and gives one error. They share a file, because the kit is slow to
 // parse.
 #include "tests/testing/swarm.hpp"
@@ -40,6 +41,10 @@ struct ObserveLacksTransition : Correct {
     static int observe(const DigestMachine&) { return 0; }
 };
 
+struct SubmitLacksMachine : Correct {
+    static void raft_submit(const Command&) {}
+};
+
 void use() {
 #ifdef FIXED
     SubjectTraits<Correct>::check();
@@ -51,5 +56,6 @@ void use() {
     check<Draws>();
     check<InvariantReturnsBool>();
     check<ObserveLacksTransition>();
+    check<SubmitLacksMachine>();
 #endif
 }

@@ -73,7 +73,7 @@ TEST_CASE("reads_a_checked_in_record") {
     require_report(check_node_upgrade<Ledger<>>(records / "ledger-1.golden"),
                    {changed_command,
                     "In the record, command 1 under version 1 answers {63, {1}, 0}. Now it answers "
-                    "{61, {1}, 0}:\n   1  #0 {1, 64}\n"});
+                    "{61, {1}, 0}:\n   1  Deposit {1, 64}\n"});
 }
 
 TEST_CASE("reads_a_checked_in_record_with_timers_and_an_upgrade") {
@@ -116,6 +116,15 @@ TEST_CASE("a_record_is_never_overwritten") {
     require_report(record_node<Ledger<>>(draw_command, file.path, {.rounds = 2}),
                    {"the file exists with other contents"});
     CHECK(file.read() == text);
+}
+
+TEST_CASE("a_record_with_other_texts_for_reports_is_the_same_record") {
+    const RecordFile file;
+    file.record<OldLedger>(draw_old_command, {.rounds = 2});
+    internal::ReleaseRecord record = internal::RecordText::parse(file.read());
+    record.lists.front().inputs.front().text = "#0 {1, 64}";
+    file.write(internal::RecordText::of(record));
+    require_pass(record_node<OldLedger>(draw_old_command, file.path, {.rounds = 2}), "already");
 }
 
 TEST_CASE("a_failed_recording_leaves_no_file") {

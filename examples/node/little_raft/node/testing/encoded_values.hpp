@@ -5,11 +5,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 
 #include "../codec/codec.hpp"
 #include "../util/printable.hpp"
-#include "scheduler.hpp"
+#include "kit_parts.hpp"
 
 namespace little_raft::node::detail::simulation {
 

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "../codec/loss_check.hpp"
+#include "change_counter.hpp"
 #include "known_members.hpp"
 #include "record_comparison.hpp"
 #include "recorder.hpp"
@@ -44,6 +45,14 @@ class ListReplay {
     std::size_t count_inputs() const { return snapshots_.back().count - snapshots_.front().count; }
     std::size_t count_snapshots() const { return snapshots_.size(); }
 
+    /// For a list whose replay has passed.
+    void count_changes(ChangeCounts& counts) const {
+        ChangeCounter<Copy> counter(
+            subject_, [this] { return first_machine(); }, counts);
+        for (const RecordedInput& input : std::span(inputs_).subspan(snapshots_.front().count))
+            counter.run({input.kind, input.command}, input.context());
+    }
+
     /// These two throw ReplayFailure. An object serves for one call.
     void check_recorded_versions() {
         const Copy replayed = replay_log();
@@ -73,8 +82,18 @@ class ListReplay {
         detail += end > 0 ? ":\n" : ".\n";
         if (first > 0) detail += "      ...\n";
         for (std::size_t place = first; place < end; ++place)
-            detail += numbered_line(place, inputs_[place].text);
+            detail += numbered_line(place, text_of(place));
         throw ReplayFailure{fault, std::move(detail)};
+    }
+
+    /// Records of version 0.3.0 show an alternative as a number from 0, such as "#0".
+    std::string text_of(std::size_t place) const {
+        const RecordedInput& input = inputs_[place];
+        if (input.text.find('#') == input.text.npos || setup_.command_loss.find_loss(input.command))
+            return input.text;
+        const std::string text =
+            describe_input(subject_, {input.kind, input.command}, input.version);
+        return text == undecodable_command ? input.text : text;
     }
 
     std::string name_of(std::size_t place) const {
@@ -142,9 +161,13 @@ class ListReplay {
 
     /// A new machine is at node_version_min. If that has changed, the replay begins with a
     /// snapshot, as a replica would.
-    Copy replay_log() {
+    Copy first_machine() const {
         const bool begins_alike = subject_.version_min == record_.version_min;
-        Copy replayed = begins_alike ? Copy(subject_) : load(snapshots_.front());
+        return begins_alike ? Copy(subject_) : load(snapshots_.front());
+    }
+
+    Copy replay_log() {
+        Copy replayed = first_machine();
         std::size_t place = snapshots_.front().count;
         for (const RecordedSnapshot& snapshot : snapshots_) {
             for (; place < snapshot.count; ++place) replay(place, replayed);

@@ -5,7 +5,7 @@
 
 #include <thread>
 
-#include "machine_copy.hpp"
+#include "change_counter.hpp"
 #include "scheduler.hpp"
 #include "shrink.hpp"
 
@@ -20,20 +20,39 @@ class MachineCheck {
 
     testing::NodeCheck run() {
         for (std::uint64_t round = 0; round < settings_.rounds; ++round) {
-            const CommandList commands = draw_inputs(subject_, settings_.seed, round);
+            const CommandList commands = draw(round);
             if (const auto finding = check_.find_fault(commands))
                 return shrink_and_report(commands, *finding);
+            lists_.push_back(commands);
         }
         return find_slow_clock();
     }
 
+    /// After a run that has passed.
+    std::string describe_coverage() const {
+        ChangeCounts counts;
+        for (const CommandList& commands : lists_) {
+            ChangeCounter<Copy> counter(
+                subject_, [this] { return Copy(subject_); }, counts);
+            const std::vector<NodeApplyContext> contexts = contexts_of(subject_, commands);
+            for (std::size_t i = 0; i < commands.size(); ++i) counter.run(commands[i], contexts[i]);
+        }
+        return describe_changes(subject_, counts);
+    }
+
  private:
+    using Copy = decltype(std::declval<const Check&>().apply_all({}));
+
+    CommandList draw(std::uint64_t round) const {
+        return resolve_inputs<Copy>(subject_, draw_inputs(subject_, settings_.seed, round));
+    }
+
     /// A clock that counts seconds shows only when one has passed.
     testing::NodeCheck find_slow_clock() const {
-        std::vector<std::pair<CommandList, decltype(check_.apply_all({}))>> tried;
+        std::vector<std::pair<CommandList, Copy>> tried;
         const std::uint64_t count = std::min<std::uint64_t>(settings_.rounds, Check::copies_max);
         for (std::uint64_t round = settings_.rounds - count; round < settings_.rounds; ++round) {
-            const CommandList commands = draw_inputs(subject_, settings_.seed, round);
+            const CommandList commands = draw(round);
             tried.emplace_back(commands, check_.apply_all(commands));
         }
         if (!tried.empty()) std::this_thread::sleep_for(1020ms);
@@ -73,6 +92,7 @@ class MachineCheck {
     const Subject& subject_;
     testing::NodeCheckSettings settings_;
     Check check_{subject_};
+    std::vector<CommandList> lists_;  // That have passed.
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -113,6 +113,31 @@ struct MachineCopy {
     }
 };
 
+/// Replaces the placeholders of a generator that takes the machine. Copy is MachineCopy or
+/// DatabaseCopy. The list ends where the machine fails, and the check of the list reports that.
+template <class Copy>
+CommandList resolve_inputs(const Subject& subject, CommandList list) {
+    if (!subject.resolve_command) return list;
+    const std::vector<NodeApplyContext> contexts = contexts_of(subject, list);
+    std::optional<Copy> copy;
+    for (std::size_t place = 0; place < list.size(); ++place) {
+        try {
+            if (place == 0)
+                copy.emplace(subject);
+            else
+                copy->run(list[place - 1], contexts[place - 1]);
+        } catch (...) {
+            list.resize(place);
+            break;
+        }
+        MachineInput& input = list[place];
+        if (input.kind == MachineInput::command)
+            input.bytes =
+                subject.resolve_command(input.bytes, contexts[place].version, copy->instance);
+    }
+    return list;
+}
+
 inline std::optional<std::string> find_state_difference(const MachineCopy& a,
                                                         const MachineCopy& b) {
     const Subject& subject = *a.subject;

@@ -54,7 +54,8 @@ inline bool has_needed_upgrades(const Subject& subject, const CommandList& list)
 }
 
 /// Later rounds have longer lists. Each list passes through all versions of the machine. Every
-/// second list spends at least half of its commands under the highest version.
+/// second list spends at least half of its commands under the highest version. The commands
+/// may be placeholders: see resolve_inputs.
 inline CommandList draw_inputs(const Subject& subject, std::uint64_t seed, std::uint64_t round) {
     Random random(mix(seed, round));
     CommandList list(1 + random.index(4 * (round + 1)));

@@ -36,7 +36,15 @@ class ObservedMachine final : public WatchedMachine {
         return service;
     }
 
-    std::string encode(const ObservedCommand& command) const override { return to_bytes(command); }
+    /// A client calls this when it submits, so a generator sees this replica's present state.
+    std::string encode(const ObservedCommand& command) const override {
+        const Subject& subject = world_.subject;
+        if (!subject.resolve_command) return to_bytes(command);
+        ObservedCommand resolved = command;
+        resolved.users =
+            subject.resolve_command(command.users, subject.version_min, state_.users());
+        return to_bytes(resolved);
+    }
     std::optional<WallTime> own_timer() const override { return state_.own_timer(); }
     bool has_state_of(const WatchedMachine& other) const override {
         return world_.subject.have_same_state(

@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-#include "record_files.hpp"
+#include "checks.hpp"
 #include "upgrade_check.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -27,13 +27,28 @@ inline void create_file(const std::filesystem::path& file, const std::string& te
     throw std::system_error(error, std::generic_category());
 }
 
+/// The texts for reports do not count, because versions of this library word them differently.
+inline bool is_recorded_in(const std::string& contents, const ReleaseRecord& record) {
+    const auto without_texts = [](ReleaseRecord stripped) {
+        for (RecordedList& list : stripped.lists)
+            for (RecordedInput& input : list.inputs) input.text.clear();
+        return to_bytes(stripped);
+    };
+    try {
+        return without_texts(RecordText::parse(contents)) == without_texts(record);
+    } catch (const std::runtime_error&) {
+        return false;
+    }
+}
+
 /// Returns what it has done, or throws why it has not written the file.
 inline std::string record_and_write(const Subject& subject, const std::filesystem::path& file,
                                     const testing::NodeRecordSettings& settings) {
     if (settings.rounds == 0) throw std::runtime_error("`rounds` must be at least 1");
     const std::string text = RecordText::of(record_release(subject, settings));
     const ReleaseRecord record = RecordText::parse(text);
-    const testing::NodeCheck replay = UpgradeCheck(subject, record, file.string(), {}).run();
+    UpgradeCheck check(subject, record, file.string(), {});
+    const testing::NodeCheck replay = check.run();
     if (!replay)
         throw std::runtime_error(
             "the machine fails the replay of its own record. It is not deterministic, or does not "
@@ -41,9 +56,10 @@ inline std::string record_and_write(const Subject& subject, const std::filesyste
             replay.text);
     if (!std::filesystem::exists(file)) {
         create_file(file, text);
-        return "wrote " + replay.text;
+        return "wrote " + replay.text + describe_changes(subject, check.changes);
     }
-    if (node::to_text(read_whole_file(file)) == text) return "already recorded in " + replay.text;
+    if (is_recorded_in(read_whole_file(file), record))
+        return "already recorded in " + replay.text + describe_changes(subject, check.changes);
     throw std::runtime_error(
         "the file exists with other contents, and may be the record of an earlier release. Choose "
         "a new name, or delete the file if that release was never deployed");
@@ -75,7 +91,11 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck check_record(
         return {false,
                 fmt::format("Cannot read the record {}: {}", whole_path(file), thrown.what())};
     }
-    return UpgradeCheck(subject, record, file.string(), settings).run();
+    UpgradeCheck check(subject, record, file.string(), settings);
+    testing::NodeCheck result = check.run();
+    check.changes.drop_unused_at_end();
+    if (result) result.text += describe_changes(subject, check.changes);
+    return result;
 }
 // NOLINTEND(misc-definitions-in-headers)
 

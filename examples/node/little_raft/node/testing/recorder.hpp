@@ -38,8 +38,10 @@ template <class Copy>
 class ListRecorder {
  public:
     /// `founded_at` is as in RecordedList.
-    ListRecorder(const Subject& subject, const CommandList& commands, std::uint64_t founded_at)
-        : subject_(subject), commands_(commands), list_{.founded_at = founded_at} {}
+    ListRecorder(const Subject& subject, const CommandList& drawn, std::uint64_t founded_at)
+        : subject_(subject),
+          commands_(resolve_inputs<Copy>(subject, drawn)),
+          list_{.founded_at = founded_at} {}
 
     RecordedList run() && {
         add_snapshot(subject_.version_min);
@@ -77,7 +79,7 @@ class ListRecorder {
     }
 
     const Subject& subject_;
-    const CommandList& commands_;
+    const CommandList commands_;
     Copy copy_{subject_};
     RecordedList list_;
     std::size_t snapshot_bytes_ = 0;

@@ -8,15 +8,10 @@
 #include <map>
 
 #include "../util/limits.hpp"
-#if __has_include(<little_raft_testing/random.hpp>)
-#include <little_raft_testing/random.hpp>
-#else
-#include "../../../../../tests/testing/random.hpp"
-#endif
+#include "kit_parts.hpp"
 
 namespace little_raft::node::detail::simulation {
 
-using testing::mix, testing::Random;
 using namespace std::chrono_literals;
 using Action = std::function<void()>;
 

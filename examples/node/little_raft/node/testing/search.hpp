@@ -2,9 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_SEARCH_HPP
 #define LITTLE_RAFT_NODE_SEARCH_HPP
 
-#include "linkage.hpp"
+#include "checks.hpp"
 #include "schedule.hpp"
-#include "subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
@@ -27,10 +26,6 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& s
                                                                 Schedule schedule,
                                                                 RunResult failure,
                                                                 Duration shrink_time);
-
-/// Tries the machine alone, and then in clusters unless it needs real files.
-LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(
-    const Subject& subject, const testing::NodeCheckSettings& settings);
 
 }  // namespace little_raft::node::detail::simulation
 

@@ -105,8 +105,12 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& s
 inline std::size_t least_block_bytes(const Subject& subject) {
     constexpr std::size_t samples = 16, commands_per_run = 400, blocks_max = 2'000;
     std::size_t largest = 0;
-    for (std::uint64_t seed = 0; seed < samples; ++seed)
-        largest = std::max(largest, subject.make_command(seed).size());
+    for (std::uint64_t seed = 0; seed < samples; ++seed) {
+        std::string command = subject.make_command(seed);
+        if (subject.resolve_command)
+            command = subject.resolve_command(command, subject.version_min, subject.make_machine());
+        largest = std::max(largest, command.size());
+    }
     const std::size_t initial = subject.make_machine().service.save()().size();
     return std::min((initial + commands_per_run * largest) / blocks_max, Tuning().chunk_bytes);
 }
@@ -114,11 +118,12 @@ inline std::size_t least_block_bytes(const Subject& subject) {
 inline testing::NodeCheck check_database(const Subject& subject,
                                          const testing::NodeCheckSettings& settings) {
     if (!subject.can_be_compared()) return {false, cannot_be_compared};
-    testing::NodeCheck check = MachineCheck<DatabaseCheck>(subject, settings).run();
+    MachineCheck<DatabaseCheck> alone(subject, settings);
+    testing::NodeCheck check = alone.run();
     if (check)
-        check.text =
-            fmt::format("{} lists of commands from seed {}, with {} kills", settings.rounds,
-                        settings.seed, settings.rounds * DatabaseCheck::kills_per_list);
+        check.text = fmt::format(
+            "{} lists of commands from seed {}, with {} kills{}", settings.rounds, settings.seed,
+            settings.rounds * DatabaseCheck::kills_per_list, alone.describe_coverage());
     return check;
 }
 
@@ -130,7 +135,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
         if (const char* text = std::getenv(name); text && !parse(text, *number))
             return {false, fmt::format("{} takes a number, not '{}'", name, text)};
     if (subject.is_on_disk) return check_database(subject, settings);
-    if (auto alone = MachineCheck<MemoryCheck>(subject, settings).run(); !alone) return alone;
+    MachineCheck<MemoryCheck> alone(subject, settings);
+    if (testing::NodeCheck check = alone.run(); !check) return check;
     const Subject simulated = with_version_in_state(subject);
     const std::size_t least_bytes = least_block_bytes(simulated);
     std::uint64_t answers = 0, recoveries = 0;
@@ -147,8 +153,9 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
         recoveries += result.has_recovered;
     }
     return {true, fmt::format("{} schedules from seed {}: {} commands were answered, and {} "
-                              "clusters had the disks to recover",
-                              settings.schedules, settings.seed, answers, recoveries)};
+                              "clusters had the disks to recover{}",
+                              settings.schedules, settings.seed, answers, recoveries,
+                              alone.describe_coverage())};
 }
 // NOLINTEND(misc-definitions-in-headers)
 

@@ -6,6 +6,7 @@
 
 #include "../api/request.hpp"
 #include "../codec/shape.hpp"
+#include "kit_parts.hpp"
 
 namespace little_raft::testing {
 
@@ -51,10 +52,13 @@ inline constexpr const char* cannot_be_compared =
     "Copies of this on-disk machine cannot be compared: let apply return what it has found in the "
     "database, or write an operator==.";
 
+inline constexpr const char* undecodable_command = "<it cannot be decoded>";
+
 struct Subject {
     struct Instance {
         std::shared_ptr<void> machine;
         Service service;
+        const std::uint64_t* version = nullptr;  ///< In force, if it is a part of the state.
 
         Answer apply(std::string_view command, const NodeApplyContext& context) const {
             return service.apply_in_context ? service.apply_in_context(command, context)
@@ -91,6 +95,11 @@ struct Subject {
     std::function<std::string(std::uint64_t seed)> make_command;
     /// For a version in force. make_command draws for the lowest version.
     std::function<std::string(std::uint64_t seed, std::uint64_t version)> make_command_for;
+    /// Only if the generator takes the machine. The two functions above then return a placeholder
+    /// with the seed, and this function draws the command once the state is known.
+    std::function<std::string(std::string_view placeholder, std::uint64_t version, const Instance&)>
+        resolve_command;
+    std::function<HeldAlternative(std::string_view command)> alternative_of;
     std::function<std::string(std::string_view command)> describe_command;
     /// The same text for equal answers.
     std::function<std::string(const Answer&)> describe_answer;

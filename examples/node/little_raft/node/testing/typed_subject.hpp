@@ -8,27 +8,67 @@
 
 namespace little_raft::node::detail::simulation {
 
-/// A second parameter with a default value is not the version.
-template <class Generator, class Command>
-concept DrawsByVersion = !std::is_invocable_r_v<Command, Generator&, Random&> &&
-                         std::is_invocable_r_v<Command, Generator&, Random&, std::uint64_t>;
+enum class GeneratorForm {
+    plain,
+    by_version,
+    by_state,
+    by_version_and_state,
+    rapidcheck,
+    rapidcheck_by_state,
+    unknown,
+};
 
-template <class Command, class Generator>
-Command generate(Generator& generator, std::uint64_t seed, [[maybe_unused]] std::uint64_t version) {
-    constexpr int rapidcheck_size = 100;
-    if constexpr (std::is_invocable_r_v<Command, Generator&, Random&>) {
-        Random random(seed);
+/// The order matters. A parameter with a default value is neither the version nor the machine, and
+/// a second parameter of type `auto` is the version.
+template <class M, class Generator>
+constexpr GeneratorForm form_of_generator() {
+    using Command = typename M::Command;
+    using std::is_invocable_r_v, std::uint64_t;
+    if constexpr (is_invocable_r_v<Command, Generator&, Random&>)
+        return GeneratorForm::plain;
+    else if constexpr (is_invocable_r_v<Command, Generator&, Random&, uint64_t>)
+        return GeneratorForm::by_version;
+    else if constexpr (requires(Generator & generator) { generator(uint64_t{}, 1).value(); })
+        return GeneratorForm::rapidcheck;
+    else if constexpr (is_invocable_r_v<Command, Generator&, Random&, const M&>)
+        return GeneratorForm::by_state;
+    else if constexpr (is_invocable_r_v<Command, Generator&, Random&, uint64_t, const M&>)
+        return GeneratorForm::by_version_and_state;
+    else if constexpr (requires(Generator & generator, const M& machine) {
+                           generator(machine)(uint64_t{}, 1).value();
+                       })
+        return GeneratorForm::rapidcheck_by_state;
+    else
+        return GeneratorForm::unknown;
+}
+
+/// `machine` is null for a generator that does not take it.
+template <class M, class Generator>
+typename M::Command generate(Generator& generator, std::uint64_t seed,
+                             [[maybe_unused]] std::uint64_t version,
+                             [[maybe_unused]] const M* machine) {
+    constexpr GeneratorForm form = form_of_generator<M, Generator>();
+    static_assert(form != GeneratorForm::unknown,
+                  "little_raft: a generator takes a Random& and returns a Command, or is an "
+                  "rc::Gen<Command>. After the Random& it may take a std::uint64_t version, and "
+                  "then a const Machine&");
+    constexpr int rapidcheck_size_max = 100;
+    [[maybe_unused]] const int size = 1 + static_cast<int>(mix(seed, 0) % rapidcheck_size_max);
+    [[maybe_unused]] Random random(seed);
+    if constexpr (form == GeneratorForm::plain)
         return generator(random);
-    } else if constexpr (DrawsByVersion<Generator, Command>) {
-        Random random(seed);
+    else if constexpr (form == GeneratorForm::by_version)
         return generator(random, version);
-    } else {
-        static_assert(
-            requires { generator(seed, rapidcheck_size).value(); },
-            "little_raft: a generator takes a Random& and returns a Command, or is an "
-            "rc::Gen<Command>");
-        return generator(seed, 1 + static_cast<int>(mix(seed, 0) % rapidcheck_size)).value();
-    }
+    else if constexpr (form == GeneratorForm::by_state)
+        return generator(random, *machine);
+    else if constexpr (form == GeneratorForm::by_version_and_state)
+        return generator(random, version, *machine);
+    else if constexpr (form == GeneratorForm::rapidcheck)
+        return generator(seed, size).value();
+    else if constexpr (form == GeneratorForm::rapidcheck_by_state)
+        return generator(*machine)(seed, size).value();
+    else
+        std::abort();
 }
 
 template <class M>
@@ -86,7 +126,10 @@ Subject subject_of(auto make) {
     };
     subject.describe_command = [encoded](std::string_view bytes) -> std::string {
         const auto command = from_bytes<typename M::Command>(bytes);
-        return command ? Describer(*encoded).describe(*command) : "<it cannot be decoded>";
+        return command ? Describer(*encoded).describe(*command) : undecodable_command;
+    };
+    subject.alternative_of = [](std::string_view bytes) {
+        return testing::detail::held_alternative(decoded<typename M::Command>(bytes, "a command"));
     };
     subject.describe_answer = [encoded](const Answer& answer) {
         return describe_answer<M>(answer, *encoded);
@@ -97,12 +140,26 @@ Subject subject_of(auto make) {
 
 template <class M, class Encoded = EncodedInAnyOrder, class Generator>
 Subject make_subject(Generator generator, auto make) {
-    using Command = typename M::Command;
+    constexpr GeneratorForm form = form_of_generator<M, Generator>();
     Subject subject = subject_of<M, Encoded>(std::move(make));
-    subject.draws_by_version = DrawsByVersion<Generator, Command>;
-    subject.make_command_for = [generator](std::uint64_t seed, std::uint64_t version) mutable {
-        return node::to_bytes(generate<Command>(generator, seed, version));
-    };
+    subject.draws_by_version =
+        form == GeneratorForm::by_version || form == GeneratorForm::by_version_and_state;
+    if constexpr (form == GeneratorForm::by_state || form == GeneratorForm::by_version_and_state ||
+                  form == GeneratorForm::rapidcheck_by_state) {
+        subject.make_command_for = [](std::uint64_t seed, std::uint64_t) {
+            return node::to_bytes(seed);
+        };
+        subject.resolve_command = [generator](std::string_view placeholder, std::uint64_t version,
+                                              const Subject::Instance& state) mutable {
+            return node::to_bytes(
+                simulation::generate(generator, decoded<std::uint64_t>(placeholder, "a seed"),
+                                     version, static_cast<const M*>(state.machine.get())));
+        };
+    } else {
+        subject.make_command_for = [generator](std::uint64_t seed, std::uint64_t version) mutable {
+            return node::to_bytes(simulation::generate<M>(generator, seed, version, nullptr));
+        };
+    }
     subject.make_command = [make_for = subject.make_command_for, version = subject.version_min](
                                std::uint64_t seed) { return make_for(seed, version); };
     return subject;

@@ -14,7 +14,9 @@ class UpgradeCheck {
                  const testing::NodeUpgradeCheckSettings& settings)
         : subject_(subject), record_(record), name_(std::move(name)), settings_(settings) {}
 
-    testing::NodeCheck run() const {
+    ChangeCounts changes;  ///< Of the recorded commands, after a run that has passed.
+
+    testing::NodeCheck run() {
         try {
             require_version();
             const MachineShape program = shape_of_machine(subject_);
@@ -115,11 +117,12 @@ class UpgradeCheck {
     /// Returns how much was checked. Migrations come last, or they would get the blame for a
     /// snapshot that loads wrongly.
     template <class Copy>
-    std::string replay(const ReplaySetup& setup) const {
+    std::string replay(const ReplaySetup& setup) {
         std::size_t inputs = 0, snapshots = 0;
         for (const RecordedList& list : record_.lists) {
             ListReplay<Copy> list_replay(setup, list);
             list_replay.check_recorded_versions();
+            list_replay.count_changes(changes);
             inputs += list_replay.count_inputs();
             snapshots += list_replay.count_snapshots();
         }

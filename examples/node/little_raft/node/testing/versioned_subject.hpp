@@ -14,6 +14,7 @@ class VersionedMachine {
     static Subject::Instance make(const Subject& subject) {
         const auto machine = std::make_shared<VersionedMachine>(subject);
         Subject::Instance outer = machine->inner_;
+        outer.version = &machine->version_;
         Service& service = outer.service;
         service.apply_in_context = [machine](std::string_view bytes,
                                              const NodeApplyContext& context) {
@@ -80,6 +81,16 @@ inline Subject with_version_in_state(const Subject& subject) {
             subject.version_min + (subject.draws_by_version ? random.below(upgrades + 1) : 0);
         return to_bytes(MachineInput{MachineInput::command,
                                      subject.make_command_for(random.next(), version), version});
+    };
+    if (!subject.resolve_command) return outer;
+    // The generator must get the version that belongs to the state.
+    outer.resolve_command = [&subject](std::string_view placeholder, std::uint64_t,
+                                       const Subject::Instance& state) {
+        auto input = decoded<MachineInput>(placeholder, "a placeholder");
+        if (input.kind != MachineInput::command) return to_bytes(input);
+        input.bytes = subject.resolve_command(input.bytes, *state.version, state);
+        if (subject.draws_by_version) input.needs_version = *state.version;
+        return to_bytes(input);
     };
     return outer;
 }

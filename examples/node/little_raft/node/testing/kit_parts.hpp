@@ -1,0 +1,20 @@
+// The parts of the header's test kit that the node's kit uses.
+#ifndef LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP
+#define LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP
+
+#if __has_include(<little_raft_testing/alternatives.hpp>)
+#include <little_raft_testing/alternatives.hpp>
+#include <little_raft_testing/random.hpp>
+#else
+#include "../../../../../tests/testing/alternatives.hpp"
+#include "../../../../../tests/testing/random.hpp"
+#endif
+
+namespace little_raft::node::detail::simulation {
+
+using testing::mix, testing::Random;
+using testing::detail::ChangeCounts, testing::detail::HeldAlternative;
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP

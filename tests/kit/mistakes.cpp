@@ -1,0 +1,181 @@
+// Realistic mistakes in a table of leases. With default settings, the kit must find each mistake
+// and name its cause. tests/node/simulation/mistakes.cpp does the same for the node's kit.
+#include <doctest/doctest.h>
+
+#include <map>
+#include <string>
+#include <variant>
+
+#include "../testing/check_machine.hpp"
+#include "../testing/check_snapshots.hpp"
+#include "../testing/swarm.hpp"
+
+using namespace little_raft::testing;
+namespace lr = little_raft;
+
+namespace {
+
+enum class Mistake {
+    none,
+    keeps_pending,
+    snapshot_lacks_next_id,
+    snapshot_is_merged,
+    renewal_reads_a_clock,
+    release_keeps_count,
+    test_guesses_ids,
+} mistake = Mistake::none;
+
+struct Grant {
+    int owner;
+};
+struct Renew {
+    std::uint64_t lease;
+};
+struct Release {
+    std::uint64_t lease;
+};
+struct Request {
+    std::uint64_t id;
+    std::variant<Grant, Renew, Release> command;
+    std::uint64_t get_id() const { return id; }
+};
+
+struct Lease {
+    int owner, expiry;
+    bool operator==(const Lease&) const = default;
+};
+struct Table {
+    std::map<std::uint64_t, Lease> leases;
+    std::uint64_t next_id = 1000;
+    std::size_t count = 0;
+    bool operator==(const Table&) const = default;
+};
+
+struct Leases {
+    using Transition = Request;
+    using SnapshotData = Table;
+
+    void apply_transition(const Request& request) {
+        std::visit([this](const auto& held) { run(held); }, request.command);
+    }
+    void run(const Grant& grant) {
+        table.leases[table.next_id++] = {grant.owner, 10};
+        ++table.count;
+    }
+    void run(const Renew& renew) {
+        static int clock = 0;
+        if (const auto found = table.leases.find(renew.lease); found != table.leases.end())
+            found->second.expiry += mistake == Mistake::renewal_reads_a_clock ? ++clock % 997 : 10;
+    }
+    void run(const Release& release) {
+        const std::size_t erased = table.leases.erase(release.lease);
+        if (mistake != Mistake::release_keeps_count) table.count -= erased;
+    }
+
+    std::vector<Request> get_pending_transitions() {
+        return mistake == Mistake::keeps_pending ? pending : std::exchange(pending, {});
+    }
+    void register_transition_state(std::uint64_t, lr::TransitionState) {}
+
+    Table create_snapshot(lr::Index index, lr::Term term) {
+        saved = {{term, index}, table};
+        if (mistake == Mistake::snapshot_lacks_next_id) saved->data.next_id = Table().next_id;
+        return saved->data;
+    }
+    std::optional<lr::Snapshot<Table>> get_snapshot() { return saved; }
+    void set_snapshot(const lr::Snapshot<Table>& snapshot) {
+        saved = snapshot;
+        Table old = std::exchange(table, snapshot.data);
+        if (mistake == Mistake::snapshot_is_merged) table.leases.merge(old.leases);
+    }
+
+    Table table;
+    std::vector<Request> pending;
+    std::optional<lr::Snapshot<Table>> saved;
+};
+
+struct LeasesTest : Subject<Leases> {
+    static Request transition(Random& random, std::uint64_t number, const Leases& machine) {
+        const auto& leases = machine.table.leases;
+        if (leases.empty() || random.one_in(3)) return {number, Grant{1}};
+        const std::uint64_t lease =
+            mistake == Mistake::test_guesses_ids ? random.below(10) : random.pick(leases).first;
+        if (random.one_in(2)) return {number, Renew{lease}};
+        return {number, Release{lease}};
+    }
+    static const Table& state(const Leases& machine) { return machine.table; }
+    static void raft_submit(Leases& machine, const Request& request) {
+        machine.pending.push_back(request);
+    }
+    static std::string invariant(const Leases& machine) {
+        const Table& table = machine.table;
+        return table.count == table.leases.size() ? "" : "the count of leases is wrong";
+    }
+};
+
+/// Only the place of the timelines differs from the default settings.
+Settings usual() { return {.timeline_directory = "mistakes_timelines"}; }
+
+void require_parts(const std::string& text, std::initializer_list<std::string_view> parts) {
+    for (const std::string_view part : parts)
+        CHECK_MESSAGE(text.find(part) != text.npos, part, " is not in:\n", text);
+}
+
+Result finds(Mistake made, std::initializer_list<std::string_view> parts) {
+    mistake = made;
+    Result result = check<LeasesTest>(usual());
+    CHECK_FALSE(result.passed);
+    require_parts(result.text, parts);
+    return result;
+}
+
+}  // namespace
+
+TEST_CASE("a pending list that is never cleared is found") {
+    finds(Mistake::keeps_pending,
+          {"{1, Grant {1}} was handed over 2 times",
+           "Likely cause: get_pending_transitions does not clear its list"});
+}
+
+TEST_CASE("a snapshot without the next id is found") {
+    finds(Mistake::snapshot_lacks_next_id,
+          {"Likely cause: create_snapshot omits a part of the state", "{{(1000, {1, "});
+}
+
+TEST_CASE("a snapshot that is merged into the old leases is found") {
+    finds(Mistake::snapshot_is_merged,
+          {"Likely cause: set_snapshot keeps a part of the old state", "Release {100"});
+}
+
+TEST_CASE("a renewal that reads a clock is found") {
+    finds(Mistake::renewal_reads_a_clock,
+          {"Likely cause: apply_transition is not deterministic", "Renew {100"});
+    require_parts(check_machine<LeasesTest>().text, {"does not follow from the", "Renew {100"});
+}
+
+TEST_CASE("a release that keeps the count is found, shrunk and replayed") {
+    const Result found =
+        finds(Mistake::release_keeps_count, {"the count of leases is wrong", "Release {100"});
+    CHECK(found.shortest.schedule.size() < 15);
+    const Result again = repeat<LeasesTest>(found.shortest, usual());
+    CHECK(steps_of(again.record) == steps_of(found.record));
+    CHECK_FALSE(again.passed);
+}
+
+TEST_CASE("a passing check counts changes, and warns of alternatives that made none") {
+    Settings few = usual();
+    few.schedules = 50;
+    mistake = Mistake::none;
+    const Result seeing = check<LeasesTest>(few);
+    CHECK_MESSAGE(seeing.passed, seeing.text);
+    require_parts(seeing.text, {"\nChanged the state: Grant ", ", Renew ", ", Release "});
+    CHECK_MESSAGE(seeing.text.find("Warning") == seeing.text.npos, seeing.text);
+    CHECK(check_snapshots<LeasesTest>().passed);
+
+    mistake = Mistake::test_guesses_ids;
+    const Result guessing = check<LeasesTest>(few);
+    CHECK(guessing.passed);
+    require_parts(guessing.text, {", Renew 0 of ", "Warning: Renew never changed the state",
+                                  "Warning: Release never changed the state"});
+    CHECK(guessing.text.find("Warning: Grant") == guessing.text.npos);
+}

@@ -1,0 +1,104 @@
+// How reports print users' values. No type may cause a compile error.
+#include "../testing/printed.hpp"
+
+#include <doctest/doctest.h>
+
+#include <any>
+#include <array>
+#include <memory>
+#include <mutex>
+
+using little_raft::testing::detail::held_alternative;
+using little_raft::testing::detail::printed;
+
+namespace {
+
+struct Point {
+    int x, y;
+};
+struct Empty {};
+namespace other {
+struct Point {};
+}  // namespace other
+
+struct Tree {
+    std::string name;
+    std::vector<Tree> children;
+};
+
+}  // namespace
+
+TEST_CASE("plain structs print their members") {
+    struct Mixed {
+        Point point;
+        std::optional<Point> maybe;
+        std::array<bool, 2> flags;
+        Empty empty;
+    };
+    CHECK(printed(Mixed{{1, 2}, Point{3, 4}, {true, false}, {}}) == "{{1, 2}, {3, 4}, {1, 0}, {}}");
+    // Only some standard libraries print the unit.
+    CHECK(printed(little_raft::Time(little_raft::Duration(75))).starts_with("75"));
+    CHECK(printed(Tree{"a", {{"b", {}}}}) == R"({"a", {{"b", {}}}})");
+    struct Bits {
+        unsigned low : 3, high : 5;
+    };
+    CHECK(printed(Bits{1, 2}) == "{1, 2}");
+}
+
+TEST_CASE("variants name their alternative, or count from 1") {
+    using Named = std::variant<Point, Empty, std::string, int>;
+    CHECK(printed(std::vector<Named>{Point{1, 2}, Empty{}, "a", 5}) ==
+          R"({Point {1, 2}, Empty {}, alternative 3 "a", int 5})");
+    CHECK(printed(std::variant<Point, other::Point>(other::Point{})) == "alternative 2 {}");
+
+    struct Derived : Named {};
+    CHECK(printed(Derived{Empty{}}) == "Empty {}");
+    CHECK(held_alternative(Derived{Empty{}}).index == 1);
+    CHECK(held_alternative(Point{}).names() == std::vector<std::string>{"Point"});
+}
+
+TEST_CASE("awkward structs and members are question marks") {
+    struct WithBase : Point {
+        int z;
+    };
+    struct WithEmptyBase : Empty {
+        int z;
+    };
+    struct WithArray {
+        int id, items[3];
+    };
+    struct WithUnion {
+        int id;
+        union {
+            int number;
+            float fraction;
+        };
+    };
+    struct WithReference {
+        int id;
+        int& target;
+    };
+    int target = 0;
+    CHECK(printed(std::tuple(WithBase{}, WithEmptyBase{}, WithArray{}, WithUnion{},
+                             WithReference{1, target})) == "(?, ?, ?, ?, ?)");
+
+    struct WithPointers {
+        const char* text;
+        std::shared_ptr<int> shared;
+        std::unique_ptr<int> unique;
+        char letter[1];
+    };
+    CHECK(printed(WithPointers{}) == "{?, ?, ?, ?}");
+
+    // Compilers differ in whether they can take these structs apart.
+    struct WithAny {
+        int id;
+        std::any anything;
+    };
+    struct WithMutex {
+        int id;
+        std::mutex mutex;
+    };
+    for (const std::string& text : {printed(WithAny{}), printed(WithMutex{})})
+        CHECK((text == "?" || text == "{0, ?}"));
+}

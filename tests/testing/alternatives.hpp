@@ -1,0 +1,137 @@
+// The alternatives of a command: their names, and how often each of them changed the state. The
+// node's test kit uses these too.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "fields.hpp"
+
+namespace little_raft::testing::detail {
+
+/// Without scopes and template arguments. It is empty for a template of the standard library.
+inline std::string_view short_name(std::string_view name) {
+    const std::size_t arguments = name.find('<');
+    if (arguments != name.npos && name.starts_with("std::")) return {};
+    // The end of a nested type's name follows the arguments of the enclosing template.
+    if (name.ends_with('>')) name = name.substr(0, arguments);
+    const std::size_t scope = name.rfind("::");
+    return scope == name.npos ? name : name.substr(scope + 2);
+}
+
+/// A type without a unique short name is "alternative N". Like all reports, N counts from 1.
+inline std::string name_among(std::initializer_list<std::string_view> types, std::size_t index) {
+    const std::string_view name = short_name(types.begin()[index]);
+    std::size_t namesakes = 0;
+    for (std::string_view type : types) namesakes += short_name(type) == name ? 1U : 0U;
+    if (!name.empty() && namesakes == 1) return std::string(name);
+    return "alternative " + std::to_string(index + 1);
+}
+
+template <class... Types>
+std::string name_of_held(const std::variant<Types...>& value) {
+    return name_among({compiler_name_of<Types>()...}, value.index());
+}
+
+/// Which alternative a command holds, and the names of all.
+struct HeldAlternative {
+    std::size_t index = 0;
+    std::vector<std::string> (*names)() = nullptr;
+};
+
+template <class... Types>
+std::vector<std::string> names_of_types() {
+    std::vector<std::string> names;
+    while (names.size() < sizeof...(Types))
+        names.push_back(name_among({compiler_name_of<Types>()...}, names.size()));
+    return names;
+}
+
+template <class... Types>
+HeldAlternative held_by_variant(const std::variant<Types...>& value) {
+    return {value.index(), names_of_types<Types...>};
+}
+
+template <class T>
+concept IsOrExtendsVariant = requires(const T& value) {
+    detail::held_by_variant(value);
+};
+
+/// The alternatives are those of the command itself if it is a variant, or else those of its first
+/// member that is a variant. Any other command is its own only alternative.
+template <class Command>
+HeldAlternative held_alternative(const Command& command) {
+    HeldAlternative found;
+    auto look_at = [&]<class T>([[maybe_unused]] const T& value) {
+        if constexpr (IsOrExtendsVariant<T>)
+            if (!found.names) found = detail::held_by_variant(value);
+    };
+    look_at(command);
+    if constexpr (has_plain_members<Command>())
+        detail::with_members(command, [&](const auto&... member) { (look_at(member), ...); });
+    if (found.names) return found;
+    return {0, [] {
+                const std::string_view name = short_name(compiler_name_of<Command>());
+                return std::vector<std::string>(1, std::string(name.empty() ? "command" : name));
+            }};
+}
+
+/// For each alternative, how often it was applied and how often it changed the state.
+class ChangeCounts {
+ public:
+    void count(const HeldAlternative& held, bool has_changed) {
+        if (counts_.empty())
+            for (const std::string& name : held.names()) counts_.push_back({name});
+        if (held.index >= counts_.size()) return;  // A variant without a value.
+        ++counts_[held.index].applied;
+        if (has_changed) ++counts_[held.index].changed;
+    }
+
+    void add(const ChangeCounts& other) {
+        counts_.resize((std::max)(counts_.size(), other.counts_.size()));
+        for (std::size_t i = 0; i < other.counts_.size(); ++i) {
+            counts_[i].name = other.counts_[i].name;
+            counts_[i].applied += other.counts_[i].applied;
+            counts_[i].changed += other.counts_[i].changed;
+        }
+    }
+
+    /// The record of an earlier release cannot have the alternatives that were added since.
+    void drop_unused_at_end() {
+        while (!counts_.empty() && counts_.back().applied == 0) counts_.pop_back();
+    }
+
+    /// Whole lines, or nothing if no command was counted. The warnings also go to stderr, because
+    /// test frameworks do not print the text of a check that passes.
+    std::string report() const {
+        std::string line, warnings;
+        for (const Count& count : counts_) {
+            line += (line.empty() ? "Changed the state: " : ", ") + count.name + ' ' +
+                    std::to_string(count.changed) + " of " + std::to_string(count.applied);
+            if (count.changed > 0) continue;
+            const std::string warning =
+                "Warning: " + count.name +
+                (count.applied == 0 ? " was never applied. Let the generator return it.\n"
+                                    : " never changed the state. Unless it only reads, let the "
+                                      "generator take the machine and choose values from it.\n");
+            std::fprintf(stderr, "little_raft: %s", warning.c_str());
+            warnings += warning;
+        }
+        return line.empty() ? line : line + ".\n" + warnings;
+    }
+
+ private:
+    struct Count {
+        std::string name;
+        std::uint64_t applied = 0, changed = 0;
+    };
+    std::vector<Count> counts_;
+};
+
+}  // namespace little_raft::testing::detail

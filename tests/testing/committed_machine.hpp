@@ -1,0 +1,57 @@
+// A machine beside the simulated cluster that applies the committed log. Generators look at it, and
+// it shows which transitions changed the state.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "alternatives.hpp"
+#include "invariants.hpp"
+#include "subject.hpp"
+
+namespace little_raft::testing::detail {
+
+template <class S>
+class CommittedMachine {
+ public:
+    using Traits = SubjectTraits<S>;
+    using M = typename Traits::M;
+
+    CommittedMachine() = default;
+    /// A user's machine need not be copyable, so the copy applies the log again.
+    CommittedMachine(const CommittedMachine&) {}
+    CommittedMachine& operator=(const CommittedMachine&) = delete;
+
+    /// The state after the entry `index`, which must not fall. `transitions` is by number.
+    const M& at(Index index, const Ghost& ghost,
+                const std::vector<typename Traits::T>& transitions) {
+        if (!machine_) machine_.reset(new M(Traits::machine()));
+        while (applied_ < index) {
+            const std::uint64_t number = ghost.committed_at(++applied_).mark.number;
+            if (!is_hidden(number))
+                Traits::apply(*machine_, transitions[as_size(number)], ghost.position_of(applied_));
+        }
+        Traits::await_state(*machine_);
+        return *machine_;
+    }
+
+ private:
+    std::unique_ptr<M> machine_;
+    Index applied_;
+};
+
+/// For a run that broke no law. It compares two machines, one of which is a transition behind.
+template <class S>
+void count_changes(const Ghost& ghost, const std::vector<typename SubjectTraits<S>::T>& transitions,
+                   ChangeCounts& counts) {
+    CommittedMachine<S> before, after;
+    for (Index index{1}; index.value <= ghost.committed().size(); ++index) {
+        const std::uint64_t number = ghost.committed_at(index).mark.number;
+        if (is_hidden(number)) continue;
+        counts.count(detail::held_alternative(transitions[as_size(number)]),
+                     !SubjectTraits<S>::equal(before.at(index - 1, ghost, transitions),
+                                              after.at(index, ghost, transitions)));
+    }
+}
+
+}  // namespace little_raft::testing::detail

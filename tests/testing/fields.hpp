@@ -1,0 +1,150 @@
+// The members of a plain struct, and the names of types. The node's test kit uses these too.
+#pragma once
+
+#include <cstddef>
+#include <cstdlib>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+// It has a namespace `testing` within its inline one, which must be seen first.
+#include "little_raft.hpp"
+
+namespace little_raft::testing::detail {
+
+template <class T>
+constexpr auto compiler_name_of() {
+    // "... [with T = Name]" or "... [T = Name]".
+    const std::string_view signature = __PRETTY_FUNCTION__;
+    const std::size_t begin = signature.find("T = ") + 4;
+    return signature.substr(begin, signature.size() - begin - 1);
+}
+
+// These initializers are never converted, but compilers want a body for each conversion.
+template <std::size_t>
+struct AnyMember {
+    template <class T>
+    operator T() const {
+        std::abort();
+    }
+};
+template <class Derived>
+struct AnyBaseOf {
+    template <class T>
+    requires(std::is_base_of_v<T, Derived> && !std::is_same_v<T, Derived>) operator T() const {
+        std::abort();
+    }
+};
+struct AnyReference {
+    template <class T>
+    operator T&() const {
+        std::abort();
+    }
+};
+template <class T>
+concept MayBeAnonymous = std::is_union_v<T> ||
+    (std::is_class_v<T> &&
+     (compiler_name_of<T>().ends_with(')') || compiler_name_of<T>().ends_with("<unnamed struct>")));
+struct AnyAnonymous {
+    template <MayBeAnonymous T>
+    operator T() const {
+        std::abort();
+    }
+};
+
+inline constexpr std::size_t members_max = 24;
+
+/// How many initializers an aggregate takes. It stops counting above members_max.
+template <class T, std::size_t... Each>
+constexpr std::size_t count_initializers() {
+    if constexpr (sizeof...(Each) <= members_max && requires {
+                      T{AnyMember<Each>{}..., AnyMember<0>{}};
+                  })
+        return count_initializers<T, Each..., sizeof...(Each)>();
+    else
+        return sizeof...(Each);
+}
+
+/// Braces in the place of a C array's first item stand for all of its items, so the initializers
+/// after them are too many.
+template <class T, std::size_t... Before, std::size_t... After>
+constexpr bool has_named_member_between(std::index_sequence<Before...>,
+                                        std::index_sequence<After...>) {
+    constexpr bool is_anonymous = requires {
+        T{AnyMember<Before>{}..., AnyAnonymous{}, AnyMember<After>{}...};
+    };
+    return !is_anonymous && requires { T{AnyMember<Before>{}..., {}, AnyMember<After>{}...}; };
+}
+
+/// count_initializers stops early at a reference, and at a member whose conversion is ambiguous.
+template <class T, std::size_t... Each>
+constexpr bool has_one_member_for_each(std::index_sequence<Each...>) {
+    constexpr bool reference_follows = requires { T{AnyMember<Each>{}..., AnyReference{}}; };
+    constexpr bool member_follows = requires { T{AnyMember<Each>{}..., {}}; };
+    return !reference_follows && !member_follows &&
+           (has_named_member_between<T>(std::make_index_sequence<Each>(),
+                                        std::make_index_sequence<sizeof...(Each) - Each - 1>()) &&
+            ...);
+}
+
+/// Whether with_members compiles. It does not for a struct with a base, a C array or a union.
+template <class T>
+constexpr bool has_plain_members() {
+    if constexpr (!std::is_aggregate_v<T> || !std::is_class_v<T>) {
+        return false;
+    } else if constexpr (
+        requires { std::tuple_size<T>::value; } || requires { T{AnyBaseOf<T>{}}; }) {
+        return false;
+    } else {
+        constexpr std::size_t count = count_initializers<T>();
+        return count > 0 && count <= members_max &&
+               has_one_member_for_each<T>(std::make_index_sequence<count>());
+    }
+}
+
+template <class T>
+constexpr bool has_several_members() {
+    if constexpr (has_plain_members<T>())
+        return count_initializers<T>() > 1;
+    else
+        return false;
+}
+
+/// Calls `use` once with all members. It must take them by const reference, for bit-fields.
+template <class T, class Use>
+auto with_members(const T& value, Use use) {
+    constexpr std::size_t count = count_initializers<T>();
+#define LITTLE_RAFT_BIND(number, ...)      \
+    if constexpr (count == (number)) {     \
+        const auto& [__VA_ARGS__] = value; \
+        return use(__VA_ARGS__);           \
+    }
+    LITTLE_RAFT_BIND(1, a)
+    LITTLE_RAFT_BIND(2, a, b)
+    LITTLE_RAFT_BIND(3, a, b, c)
+    LITTLE_RAFT_BIND(4, a, b, c, d)
+    LITTLE_RAFT_BIND(5, a, b, c, d, e)
+    LITTLE_RAFT_BIND(6, a, b, c, d, e, f)
+    LITTLE_RAFT_BIND(7, a, b, c, d, e, f, g)
+    LITTLE_RAFT_BIND(8, a, b, c, d, e, f, g, h)
+    LITTLE_RAFT_BIND(9, a, b, c, d, e, f, g, h, i)
+    LITTLE_RAFT_BIND(10, a, b, c, d, e, f, g, h, i, j)
+    LITTLE_RAFT_BIND(11, a, b, c, d, e, f, g, h, i, j, k)
+    LITTLE_RAFT_BIND(12, a, b, c, d, e, f, g, h, i, j, k, l)
+    LITTLE_RAFT_BIND(13, a, b, c, d, e, f, g, h, i, j, k, l, m)
+    LITTLE_RAFT_BIND(14, a, b, c, d, e, f, g, h, i, j, k, l, m, n)
+    LITTLE_RAFT_BIND(15, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o)
+    LITTLE_RAFT_BIND(16, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p)
+    LITTLE_RAFT_BIND(17, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q)
+    LITTLE_RAFT_BIND(18, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r)
+    LITTLE_RAFT_BIND(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
+    LITTLE_RAFT_BIND(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
+    LITTLE_RAFT_BIND(21, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u)
+    LITTLE_RAFT_BIND(22, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v)
+    LITTLE_RAFT_BIND(23, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w)
+    LITTLE_RAFT_BIND(24, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x)
+#undef LITTLE_RAFT_BIND
+}
+
+}  // namespace little_raft::testing::detail
