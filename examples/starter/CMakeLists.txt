@@ -23,8 +23,10 @@ find_package(rapidcheck REQUIRED)
 
 add_executable(store_test store_test.cpp)
 target_link_libraries(store_test PRIVATE little_raft::testing doctest::doctest rapidcheck)
-# Simulated clusters are slow without optimization, so turn it on if no build type is set.
-target_compile_options(store_test PRIVATE $<$<CONFIG:>:-O1>)
+# Simulated clusters are slow without optimization, so turn some on if no build type is set.
+target_compile_options(store_test PRIVATE $<$<CONFIG:>:-Og>)
+# The test kit is parsed once, and not after each change of the machine.
+target_precompile_headers(store_test PRIVATE <little_raft_testing/rapidcheck.hpp>)
 
 enable_testing()
 add_test(NAME store COMMAND store_test)

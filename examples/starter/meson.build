@@ -1,4 +1,4 @@
-project('starter', 'cpp', meson_version: '>= 1.0', default_options: ['cpp_std=c++20', 'optimization=1', 'debug=false'])
+project('starter', 'cpp', meson_version: '>= 1.0', default_options: ['cpp_std=c++20', 'optimization=g', 'debug=false'])
 
 # little_raft is in subprojects/little_raft, in a wrap of that name, or installed.
 little_raft_testing = dependency('little_raft_testing', fallback: ['little_raft', 'little_raft_testing_dep'])

@@ -179,7 +179,7 @@ TEST_CASE("generators_see_the_machine_in_clusters") {
         });
     };
     slip = Slip::retry_has_jitter;
-    require_text(check_node<Queue>(generator), false, {"Retry {1000}"});
+    require_text(check_node<Queue>(generator), false, {"a global variable", "Retry {100"});
 #endif
 }
 

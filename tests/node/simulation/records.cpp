@@ -73,7 +73,7 @@ TEST_CASE("reads_a_checked_in_record") {
     require_report(check_node_upgrade<Ledger<>>(records / "ledger-1.golden"),
                    {changed_command,
                     "In the record, command 1 under version 1 answers {63, {1}, 0}. Now it answers "
-                    "{61, {1}, 0}:\n   1  Deposit {1, 64}\n"});
+                    "{61, {1}, 0}:\n   1  Deposit {1, 64, \"\"}\n"});
 }
 
 TEST_CASE("reads_a_checked_in_record_with_timers_and_an_upgrade") {
