@@ -53,7 +53,9 @@ def builds_and_passes_its_tests():
 
 def one_command_starts_three_replicas():
     host = f"{NETWORK}.9"
-    for first_id in (1, 3):  # The second run finds the data of the first.
+    for first_id in (1, 3, 5):  # Each run finds the data of the earlier runs.
+        if first_id == 5:
+            shutil.rmtree("data/1")
         replicas = Process(["./run"], env=os.environ | {"HOST": host})
         assert replicas.read_line().startswith("Three replicas run")
         assert json.loads(shell(replicas.read_line() + " --silent")) == {"id": first_id, "task": "hello"}
