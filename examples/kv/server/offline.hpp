@@ -96,7 +96,7 @@ inline void restore(node::StorageOptions options, const std::string& file) {
     options.restores = true;
     if (has_history(options))
         throw DiskError("there is data in " + options.directory +
-                        ": a backup is restored to a directory without");
+                        ": restore the backup to an empty directory");
     const auto backup = node::detail::open_backup(file, options.directory, {log_event});
     Store store;
     if (!load_file(store, backup)) throw DiskError(file + " holds no state");

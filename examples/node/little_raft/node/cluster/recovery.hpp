@@ -35,7 +35,7 @@ template <class Disk = PosixDisk>
 auto open_backup(const std::string& file, const std::string& directory, const Logger& log = {}) {
     if (has_history<Disk>(directory))
         throw DiskError("there is data in " + directory +
-                        ": a backup is restored to a directory without");
+                        ": restore the backup to an empty directory");
     if (!Disk::exists(file)) throw DiskError("there is no file " + file);
     try {
         return open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);

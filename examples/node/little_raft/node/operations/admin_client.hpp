@@ -20,7 +20,7 @@ class AdminClient {
         const auto command = AdminCommand::parse(words);
         if (!command)
             throw std::invalid_argument(std::string("--admin takes ") + AdminCommand::usage +
-                                        "; a Node also takes snapshot and release-version");
+                                        "; a Node also takes verify, snapshot and release-version");
         if (directory.empty()) throw std::invalid_argument("--admin needs --dir");
         Outcome::Kind failure = Outcome::try_again;
         try {

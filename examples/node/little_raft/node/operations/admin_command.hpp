@@ -29,7 +29,7 @@ struct AdminCommand {
 
     /// Those that kv_server has, too.
     static constexpr const char* usage =
-        "status, add ID ADDRESS [learner], remove ID, transfer ID, backup FILE or verify";
+        "status, add ID ADDRESS [learner], remove ID, transfer ID or backup FILE";
 
     /// Empty unless the words are one of those.
     static std::optional<AdminCommand> parse(const std::vector<std::string>& words) {
