@@ -16,7 +16,7 @@ STACKS = {
     KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],
 }
 BELOW_ALL = {EXAMPLES.parent / "little_raft.hpp", EXAMPLES / "node/little_raft_node/sessions.hpp",
-             EXAMPLES.parent / "tests/testing/random.hpp", EXAMPLES.parent / "tests/testing/list_shrinker.hpp"}
+             *(EXAMPLES.parent / f"tests/testing/{name}.hpp" for name in ("alternatives", "list_shrinker", "random"))}
 
 
 def includes_of(header: Path) -> Iterator[Path]:

@@ -23,6 +23,7 @@ enum class Mistake {
     renewal_reads_a_clock,
     release_keeps_count,
     test_guesses_ids,
+    holds_pending_back,
 } mistake = Mistake::none;
 
 struct Grant {
@@ -73,6 +74,7 @@ struct Leases {
     }
 
     std::vector<Request> get_pending_transitions() {
+        if (mistake == Mistake::holds_pending_back) return {};
         return mistake == Mistake::keeps_pending ? pending : std::exchange(pending, {});
     }
     void register_transition_state(std::uint64_t, lr::TransitionState) {}
@@ -135,6 +137,11 @@ TEST_CASE("a pending list that is never cleared is found") {
     finds(Mistake::keeps_pending,
           {"{1, Grant {1}} was handed over 2 times",
            "Likely cause: get_pending_transitions does not clear its list"});
+}
+
+TEST_CASE("a machine may hold its pending transitions back") {
+    mistake = Mistake::holds_pending_back;
+    CHECK(detail::find_hand_over_fault<LeasesTest>(1) == "");
 }
 
 TEST_CASE("a snapshot without the next id is found") {

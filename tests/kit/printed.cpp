@@ -21,6 +21,27 @@ namespace other {
 struct Point {};
 }  // namespace other
 
+struct Money {
+    explicit Money(int amount) : cents(amount) {}
+    friend std::ostream& operator<<(std::ostream& out, Money money) {
+        return out << money.cents << 'c';
+    }
+    int cents;
+};
+template <class T>
+struct Tagged {
+    friend std::ostream& operator<<(std::ostream& out, const Tagged& tagged) {
+        return out << tagged.value;
+    }
+    T value;
+};
+
+struct Name {
+    template <class Text>
+    Name(Text&& text) : held(text.c_str()) {}  // NOLINT(bugprone-forwarding-reference-overload)
+    std::string held;
+};
+
 struct Tree {
     std::string name;
     std::vector<Tree> children;
@@ -43,6 +64,24 @@ TEST_CASE("plain structs print their members") {
         unsigned low : 3, high : 5;
     };
     CHECK(printed(Bits{1, 2}) == "{1, 2}");
+}
+
+TEST_CASE("members need neither a default constructor nor an operator<< that compiles") {
+    struct Payment {
+        int id;
+        std::variant<Point, Empty> command;
+        Money fee;
+        Tagged<Point> place;
+    };
+    const Payment payment{1, Empty{}, Money(2), {{3, 4}}};
+    CHECK(printed(payment) == "{1, Empty {}, 2c, {{3, 4}}}");
+    CHECK(held_alternative(payment).index == 1);
+    struct WithArray {
+        int id = 0;
+        Money fees[2] = {Money(1), Money(2)};
+    };
+    CHECK(printed(WithArray{}) == "?");
+    CHECK(printed(std::vector{"chosen"}) == R"({"chosen"})");
 }
 
 TEST_CASE("variants name their alternative, or count from 1") {
@@ -101,4 +140,9 @@ TEST_CASE("awkward structs and members are question marks") {
     };
     for (const std::string& text : {printed(WithAny{}), printed(WithMutex{})})
         CHECK((text == "?" || text == "{0, ?}"));
+    struct WithName {
+        int id;
+        std::optional<Name> name;
+    };
+    CHECK(printed(WithName{}) == "?");
 }

@@ -13,14 +13,13 @@
 
 #include "fields.hpp"
 
-namespace little_raft::testing::detail {
+namespace little_raft::testing::value_detail {
 
-/// Without scopes and template arguments. It is empty for a template of the standard library.
+/// Without scopes and template arguments. It is empty for the standard library, whose names vary.
 inline std::string_view short_name(std::string_view name) {
-    const std::size_t arguments = name.find('<');
-    if (arguments != name.npos && name.starts_with("std::")) return {};
+    if (name.starts_with("std::")) return {};
     // The end of a nested type's name follows the arguments of the enclosing template.
-    if (name.ends_with('>')) name = name.substr(0, arguments);
+    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
     const std::size_t scope = name.rfind("::");
     return scope == name.npos ? name : name.substr(scope + 2);
 }
@@ -60,7 +59,7 @@ HeldAlternative held_by_variant(const std::variant<Types...>& value) {
 
 template <class T>
 concept IsOrExtendsVariant = requires(const T& value) {
-    detail::held_by_variant(value);
+    value_detail::held_by_variant(value);
 };
 
 /// The alternatives are those of the command itself if it is a variant, or else those of its first
@@ -70,11 +69,11 @@ HeldAlternative held_alternative(const Command& command) {
     HeldAlternative found;
     auto look_at = [&]<class T>([[maybe_unused]] const T& value) {
         if constexpr (IsOrExtendsVariant<T>)
-            if (!found.names) found = detail::held_by_variant(value);
+            if (!found.names) found = value_detail::held_by_variant(value);
     };
     look_at(command);
     if constexpr (has_plain_members<Command>())
-        detail::with_members(command, [&](const auto&... member) { (look_at(member), ...); });
+        value_detail::with_members(command, [&](const auto&... member) { (look_at(member), ...); });
     if (found.names) return found;
     return {0, [] {
                 const std::string_view name = short_name(compiler_name_of<Command>());
@@ -134,4 +133,4 @@ class ChangeCounts {
     std::vector<Count> counts_;
 };
 
-}  // namespace little_raft::testing::detail
+}  // namespace little_raft::testing::value_detail

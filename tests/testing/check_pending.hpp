@@ -1,6 +1,7 @@
 // The contract of get_pending_transitions: it hands over each transition once.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -52,6 +53,19 @@ struct Alone {
     bool halt() const { return false; }
     void register_leader(std::optional<ReplicaId>) {}
 };
+
+/// What is wrong with what was handed over; empty: each was, once.
+template <class S, class Id>
+std::string hand_over_fault(const std::vector<typename SubjectTraits<S>::T>& submitted,
+                            const std::vector<Id>& taken) {
+    for (const auto& transition : submitted) {
+        auto count = std::count(taken.begin(), taken.end(), transition.get_id());
+        if (count != 1) return hand_over_text(SubjectTraits<S>::show(transition), count);
+    }
+    if (taken.size() != submitted.size())
+        return "transitions were handed over that nobody had submitted";
+    return {};
+}
 
 }  // namespace detail
 

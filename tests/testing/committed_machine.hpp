@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "alternatives.hpp"
 #include "invariants.hpp"
+#include "printed.hpp"
 #include "subject.hpp"
 
 namespace little_raft::testing::detail {

@@ -11,7 +11,8 @@
 // It has a namespace `testing` within its inline one, which must be seen first.
 #include "little_raft.hpp"
 
-namespace little_raft::testing::detail {
+// Not `detail`: a node's test may use the namespace `testing` beside a `detail` of its own.
+namespace little_raft::testing::value_detail {
 
 template <class T>
 constexpr auto compiler_name_of() {
@@ -21,49 +22,68 @@ constexpr auto compiler_name_of() {
     return signature.substr(begin, signature.size() - begin - 1);
 }
 
-// These initializers are never converted, but compilers want a body for each conversion.
-template <std::size_t>
-struct AnyMember {
+struct Unrelated {};
+template <class T>
+concept TakesAnything = std::is_convertible_v<Unrelated, T>;
+
+/// An initializer for the types that `accepts` chooses. It is never converted, but compilers want a
+/// body for the conversion.
+template <class Choice>
+struct Probe {
     template <class T>
-    operator T() const {
-        std::abort();
-    }
+    requires(Choice::template accepts<T>) operator T() const& { std::abort(); }
+    /// This keeps it out of a constructor that takes anything. Compilers might instantiate that
+    /// constructor, and its body might not compile.
+    template <TakesAnything T>
+    operator T() && = delete;
+};
+
+template <std::size_t>
+struct All {
+    template <class>
+    static constexpr bool accepts = true;
 };
 template <class Derived>
-struct AnyBaseOf {
+struct BasesOf {
     template <class T>
-    requires(std::is_base_of_v<T, Derived> && !std::is_same_v<T, Derived>) operator T() const {
-        std::abort();
-    }
+    static constexpr bool accepts = std::is_base_of_v<T, Derived> && !std::is_same_v<T, Derived>;
 };
+struct MaybeAnonymous {
+    template <class T>
+    static constexpr bool accepts = std::is_union_v<T> ||
+                                    (std::is_class_v<T> &&
+                                     (compiler_name_of<T>().ends_with(')') ||
+                                      compiler_name_of<T>().ends_with("<unnamed struct>")));
+};
+struct WithoutDefault {
+    template <class T>
+    static constexpr bool accepts = !std::is_default_constructible_v<T>;
+};
+template <std::size_t place>
+using AnyMember = Probe<All<place>>;
+
 struct AnyReference {
     template <class T>
     operator T&() const {
         std::abort();
     }
 };
-template <class T>
-concept MayBeAnonymous = std::is_union_v<T> ||
-    (std::is_class_v<T> &&
-     (compiler_name_of<T>().ends_with(')') || compiler_name_of<T>().ends_with("<unnamed struct>")));
-struct AnyAnonymous {
-    template <MayBeAnonymous T>
-    operator T() const {
-        std::abort();
-    }
-};
 
 inline constexpr std::size_t members_max = 24;
 
-/// How many initializers an aggregate takes. It stops counting above members_max.
 template <class T, std::size_t... Each>
+constexpr bool takes_initializers(std::index_sequence<Each...>) {
+    return requires { T{AnyMember<Each>{}...}; };
+}
+
+/// The most initializers that an aggregate takes, up to one more than members_max. It may refuse
+/// fewer, if a member has no default constructor.
+template <class T, std::size_t count = members_max + 1>
 constexpr std::size_t count_initializers() {
-    if constexpr (sizeof...(Each) <= members_max && requires {
-                      T{AnyMember<Each>{}..., AnyMember<0>{}};
-                  })
-        return count_initializers<T, Each..., sizeof...(Each)>();
+    if constexpr (count == 0 || takes_initializers<T>(std::make_index_sequence<count>()))
+        return count;
     else
-        return sizeof...(Each);
+        return count_initializers<T, count - 1>();
 }
 
 /// Braces in the place of a C array's first item stand for all of its items, so the initializers
@@ -71,19 +91,28 @@ constexpr std::size_t count_initializers() {
 template <class T, std::size_t... Before, std::size_t... After>
 constexpr bool has_named_member_between(std::index_sequence<Before...>,
                                         std::index_sequence<After...>) {
-    constexpr bool is_anonymous = requires {
-        T{AnyMember<Before>{}..., AnyAnonymous{}, AnyMember<After>{}...};
-    };
-    return !is_anonymous && requires { T{AnyMember<Before>{}..., {}, AnyMember<After>{}...}; };
+    if constexpr (requires {
+                      T{AnyMember<Before>{}..., Probe<MaybeAnonymous>{}, AnyMember<After>{}...};
+                  })
+        return false;
+    else if constexpr (requires { T{AnyMember<Before>{}..., {}, AnyMember<After>{}...}; })
+        return true;
+    else
+        return requires {
+            T{AnyMember<Before>{}..., {Probe<WithoutDefault>{}}, AnyMember<After>{}...};
+        };
 }
 
-/// count_initializers stops early at a reference, and at a member whose conversion is ambiguous.
+/// count_initializers stops early at a reference, and at a member that takes anything.
 template <class T, std::size_t... Each>
 constexpr bool has_one_member_for_each(std::index_sequence<Each...>) {
-    constexpr bool reference_follows = requires { T{AnyMember<Each>{}..., AnyReference{}}; };
-    constexpr bool member_follows = requires { T{AnyMember<Each>{}..., {}}; };
-    return !reference_follows && !member_follows &&
-           (has_named_member_between<T>(std::make_index_sequence<Each>(),
+    if constexpr (requires { T{AnyMember<Each>{}..., {}}; })
+        return false;
+    else if constexpr (requires { T{AnyMember<Each>{}..., AnyReference{}}; })
+        return false;
+    else
+        return (
+            has_named_member_between<T>(std::make_index_sequence<Each>(),
                                         std::make_index_sequence<sizeof...(Each) - Each - 1>()) &&
             ...);
 }
@@ -94,7 +123,7 @@ constexpr bool has_plain_members() {
     if constexpr (!std::is_aggregate_v<T> || !std::is_class_v<T>) {
         return false;
     } else if constexpr (
-        requires { std::tuple_size<T>::value; } || requires { T{AnyBaseOf<T>{}}; }) {
+        requires { std::tuple_size<T>::value; } || requires { T{Probe<BasesOf<T>>{}}; }) {
         return false;
     } else {
         constexpr std::size_t count = count_initializers<T>();
@@ -147,4 +176,4 @@ auto with_members(const T& value, Use use) {
 #undef LITTLE_RAFT_BIND
 }
 
-}  // namespace little_raft::testing::detail
+}  // namespace little_raft::testing::value_detail

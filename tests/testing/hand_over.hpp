@@ -1,4 +1,4 @@
-// Whether get_pending_transitions returns each submitted transition once. Simulated replicas get
+// Whether get_pending_transitions returns a transition twice. Simulated replicas get
 // their transitions from the kit, so no schedule would show a mistake in that function.
 #pragma once
 
@@ -22,21 +22,9 @@ inline std::string hand_over_text(const std::string& transition, std::ptrdiff_t 
                          "std::exchange(pending, {}).");
 }
 
-/// What is wrong with what was handed over; empty: each was, once.
-template <class S, class Id>
-std::string hand_over_fault(const std::vector<typename SubjectTraits<S>::T>& submitted,
-                            const std::vector<Id>& taken) {
-    for (const auto& transition : submitted) {
-        auto count = std::count(taken.begin(), taken.end(), transition.get_id());
-        if (count != 1) return hand_over_text(SubjectTraits<S>::show(transition), count);
-    }
-    if (taken.size() != submitted.size())
-        return "transitions were handed over that nobody had submitted";
-    return {};
-}
-
-/// Submits batches of rising size with the subject's raft_submit. The machine may hand over a batch
-/// in several calls. The result is empty if nothing is wrong.
+/// Submits batches of rising size with the subject's raft_submit. A machine may hold transitions
+/// back, for example until a leader is known, so only a repetition is a fault. The result is empty
+/// if nothing is wrong.
 template <class S>
 std::string find_hand_over_fault(std::uint64_t seed) {
     using Traits = SubjectTraits<S>;
@@ -44,22 +32,22 @@ std::string find_hand_over_fault(std::uint64_t seed) {
     const std::unique_ptr<typename Traits::M> machine(new typename Traits::M(Traits::machine()));
     Random random(seed);
     std::uint64_t number = 0;
+    std::vector<typename Traits::Id> submitted, taken;
     for (std::uint64_t batch = 1; batch <= batch_max; ++batch) {
-        std::vector<typename Traits::T> submitted;
-        std::vector<typename Traits::Id> ids, taken;
         for (std::uint64_t k = 0; k < batch; ++k) {
             const typename Traits::T transition = Traits::transition(random, ++number);
             // rc::Arbitrary may repeat an id.
-            if (std::count(ids.begin(), ids.end(), transition.get_id()) > 0) continue;
-            ids.push_back(transition.get_id());
-            submitted.push_back(transition);
+            if (std::count(submitted.begin(), submitted.end(), transition.get_id()) > 0) continue;
+            submitted.push_back(transition.get_id());
             S::raft_submit(*machine, transition);
         }
         for (std::uint64_t call = 0; call <= batch; ++call)
-            for (const auto& transition : machine->get_pending_transitions())
+            for (const auto& transition : machine->get_pending_transitions()) {
+                if (std::count(taken.begin(), taken.end(), transition.get_id()) > 0)
+                    return "get_pending_transitions must return each transition once, but " +
+                           hand_over_text(Traits::show(transition), 2) + '\n';
                 taken.push_back(transition.get_id());
-        if (std::string fault = hand_over_fault<S>(submitted, taken); !fault.empty())
-            return "get_pending_transitions must return each transition once, but " + fault + '\n';
+            }
     }
     return {};
 }

@@ -112,7 +112,7 @@ std::string show_with(const What& what) {
         text << what;
         return text.str();
     } else {
-        return testing::detail::printed(what);
+        return testing::detail::printed</*is_unasked=*/true>(what);
     }
 }
 

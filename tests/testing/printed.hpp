@@ -8,12 +8,15 @@
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <utility>
 #include <variant>
 
 #include "alternatives.hpp"
 #include "fields.hpp"
 
 namespace little_raft::testing::detail {
+
+using namespace value_detail;
 
 /// A pointer may dangle and differs from run to run. An array of characters may lack its end mark.
 template <class Value>
@@ -29,21 +32,28 @@ const std::variant<Types...>& as_variant(const std::variant<Types...>& value) {
 
 /// Prints numbers, strings, times, types with an operator<<, and plain structs, containers, tuples,
 /// variants and optionals of these. Any other value is a question mark.
-template <class Value>
+///
+/// `is_unasked`: the user has not chosen the value for printing, as with the members of a struct.
+/// Its pointers are then not followed. The operator<< of a template is not used either, because
+/// its body may fail to compile for these arguments.
+template <bool is_unasked, class Value>
 void print_value(std::ostream& out, const Value& value) {
+    constexpr bool may_stream =
+        !is_unasked || compiler_name_of<Value>().find('<') == std::string_view::npos;
+    constexpr bool opens_unasked = is_unasked || IsOrExtendsVariant<Value>;
     [[maybe_unused]] const char* separator = "";
     [[maybe_unused]] auto print_element = [&](const auto& element) {
         out << separator;
         separator = ", ";
-        detail::print_value(out, element);
+        detail::print_value<opens_unasked>(out, element);
     };
-    if constexpr (PointerOrArray<Value>) {
+    if constexpr (is_unasked && PointerOrArray<Value>) {
         out << '?';
     } else if constexpr (std::is_convertible_v<const Value&, std::string_view>) {
         out << '"' << std::string_view(value) << '"';
     } else if constexpr (std::is_arithmetic_v<Value> && requires { out << +value; }) {
         out << +value;
-    } else if constexpr (requires { out << value; }) {
+    } else if constexpr (may_stream && requires { out << value; }) {
         out << value;
     } else if constexpr (std::is_enum_v<Value>) {
         print_element(static_cast<std::underlying_type_t<Value>>(value));
@@ -72,7 +82,9 @@ void print_value(std::ostream& out, const Value& value) {
         out << "none";
     } else if constexpr (has_plain_members<Value>()) {
         out << '{';
-        detail::with_members(value, [&](const auto&... members) { (print_element(members), ...); });
+        detail::with_members(value, [&](const auto&... members) {
+            ((out << std::exchange(separator, ", "), detail::print_value<true>(out, members)), ...);
+        });
         out << '}';
     } else if constexpr (std::is_aggregate_v<Value> && std::is_empty_v<Value>) {
         out << "{}";
@@ -81,10 +93,10 @@ void print_value(std::ostream& out, const Value& value) {
     }
 }
 
-template <class Value>
+template <bool is_unasked = false, class Value>
 std::string printed(const Value& value) {
     std::ostringstream out;
-    detail::print_value(out, value);
+    detail::print_value<is_unasked>(out, value);
     return out.str();
 }
 

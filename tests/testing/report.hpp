@@ -13,8 +13,8 @@
 #include <system_error>
 #include <vector>
 
-#include "fields.hpp"
 #include "invariants.hpp"
+#include "printed.hpp"
 #include "record.hpp"
 #include "schedule.hpp"
 #include "timeline.hpp"

@@ -14,7 +14,7 @@
 // - `transition(random, number, machine)` or `generator(number, machine)`: the same, with the
 //   committed state as a `const Machine&`, from which to choose ids that exist.
 // - `raft_submit(machine, transition)`: adds it to what get_pending_transitions returns, as your
-//   clients do. The kit then checks that the machine hands over each transition once.
+//   clients do. The kit then checks that the machine hands over no transition twice.
 // - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
 //   ignored if there is a `digest` or an `equal`. In a subject that makes its transitions without
 //   `generator`, it is also ignored if the machine has an `operator==`, even an inherited one.
@@ -331,7 +331,7 @@ struct SubjectTraits {
             return S::show(transition);
         } else if constexpr (detail::has_several_members<T>() || detail::IsOrExtendsVariant<T>) {
             constexpr std::size_t length_max = 200;
-            const std::string text = detail::printed(transition);
+            const std::string text = detail::printed</*is_unasked=*/true>(transition);
             return text.size() > length_max ? text.substr(0, length_max) + "..." : text;
         } else if constexpr (std::is_arithmetic_v<Id>) {
             return std::to_string(transition.get_id());

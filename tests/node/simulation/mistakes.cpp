@@ -159,6 +159,20 @@ TEST_CASE("warns_of_commands_that_change_nothing") {
     CHECK(check_release_with(Slip::none).text.find("Warning") == std::string::npos);
 }
 
+TEST_CASE("a_machine_that_a_number_converts_to_is_not_taken_for_the_version") {
+    using namespace node::detail::simulation;
+    struct Bounded {
+        using Command = int;
+        Bounded(std::size_t = 100) {}
+    };
+    const auto form_of = []<class Generator>(Generator) {
+        return form_of_generator<Bounded, Generator>();
+    };
+    CHECK(form_of([](Random&, const Bounded&) { return 0; }) == GeneratorForm::by_state);
+    CHECK(form_of([](Random&, std::uint64_t) { return 0; }) == GeneratorForm::by_version);
+    CHECK(form_of([](Random&, auto version) { return version > 1; }) == GeneratorForm::by_version);
+}
+
 TEST_CASE("generators_see_the_machine_in_clusters") {
     slip = Slip::none;
     std::set<std::uint64_t> versions;

@@ -41,7 +41,7 @@ class Describer {
         } else if constexpr (codec::is_a<T, std::optional>) {
             return value ? join({describe(*value)}) : "none";
         } else if constexpr (codec::is_a<T, std::variant>) {
-            return testing::detail::name_of_held(value) + ' ' +
+            return testing::value_detail::name_of_held(value) + ' ' +
                    std::visit([this](const auto& held) { return this->describe(held); }, value);
         } else if constexpr (requires {
                                  value.begin() != value.end();
@@ -59,8 +59,8 @@ class Describer {
     /// Empty if they cannot be seen.
     template <class T>
     std::vector<std::string> describe_members(const T& value) {
-        if constexpr (testing::detail::has_plain_members<T>())
-            return testing::detail::with_members(value, [&](const auto&... field) {
+        if constexpr (testing::value_detail::has_plain_members<T>())
+            return testing::value_detail::with_members(value, [&](const auto&... field) {
                 return std::vector<std::string>{describe(field)...};
             });
         is_partial |= !std::is_empty_v<T>;

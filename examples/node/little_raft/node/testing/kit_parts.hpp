@@ -13,7 +13,7 @@
 namespace little_raft::node::detail::simulation {
 
 using testing::mix, testing::Random;
-using testing::detail::ChangeCounts, testing::detail::HeldAlternative;
+using testing::value_detail::ChangeCounts, testing::value_detail::HeldAlternative;
 
 }  // namespace little_raft::node::detail::simulation
 

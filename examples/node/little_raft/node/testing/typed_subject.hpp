@@ -18,6 +18,13 @@ enum class GeneratorForm {
     unknown,
 };
 
+/// A version would convert to such a machine. Braces never match a parameter of type `auto`.
+template <class M, class Generator>
+concept TakesMachineMadeOfNumber = std::is_convertible_v<std::uint64_t, M> &&
+    requires(Generator& generator, Random& random, const M& machine) {
+    generator(random, {machine});
+};
+
 /// The order matters. A parameter with a default value is neither the version nor the machine, and
 /// a second parameter of type `auto` is the version.
 template <class M, class Generator>
@@ -26,6 +33,8 @@ constexpr GeneratorForm form_of_generator() {
     using std::is_invocable_r_v, std::uint64_t;
     if constexpr (is_invocable_r_v<Command, Generator&, Random&>)
         return GeneratorForm::plain;
+    else if constexpr (TakesMachineMadeOfNumber<M, Generator>)
+        return GeneratorForm::by_state;
     else if constexpr (is_invocable_r_v<Command, Generator&, Random&, uint64_t>)
         return GeneratorForm::by_version;
     else if constexpr (requires(Generator & generator) { generator(uint64_t{}, 1).value(); })
@@ -129,7 +138,8 @@ Subject subject_of(auto make) {
         return command ? Describer(*encoded).describe(*command) : undecodable_command;
     };
     subject.alternative_of = [](std::string_view bytes) {
-        return testing::detail::held_alternative(decoded<typename M::Command>(bytes, "a command"));
+        return testing::value_detail::held_alternative(
+            decoded<typename M::Command>(bytes, "a command"));
     };
     subject.describe_answer = [encoded](const Answer& answer) {
         return describe_answer<M>(answer, *encoded);
