@@ -42,6 +42,12 @@ struct Name {
     std::string held;
 };
 
+/// As a JSON number, it is a range that contains itself.
+struct Scalar {
+    const Scalar* begin() const { return this; }
+    const Scalar* end() const { return this + 1; }
+};
+
 struct Tree {
     std::string name;
     std::vector<Tree> children;
@@ -128,6 +134,13 @@ TEST_CASE("awkward structs and members are question marks") {
         char letter[1];
     };
     CHECK(printed(WithPointers{}) == "{?, ?, ?, ?}");
+
+    struct Place : Tagged<Point> {};
+    struct WithOddMembers {
+        Scalar scalar;
+        Place place;
+    };
+    CHECK(printed(WithOddMembers{}) == "{?, ?}");
 
     // Compilers differ in whether they can take these structs apart.
     struct WithAny {

@@ -1,6 +1,7 @@
 // Prints states, transitions and answers for reports.
 #pragma once
 
+#include <concepts>
 #include <iterator>
 #include <ostream>
 #include <sstream>
@@ -30,6 +31,23 @@ const std::variant<Types...>& as_variant(const std::variant<Types...>& value) {
     return value;
 }
 
+/// It converts to Value but not to a base, so it does not find an inherited operator<<.
+template <class Value>
+struct Exactly {
+    template <std::same_as<Value> Same>
+    operator Same() const;
+};
+template <class Value>
+concept HasOwnStreaming = (compiler_name_of<Value>().find('<') == std::string_view::npos) &&
+                          (!std::is_class_v<Value> ||
+                           requires(std::ostream & out, Exactly<Value> value) { out << value; });
+
+/// A JSON number is a range of itself, so printing its elements would never end.
+template <class Value>
+concept RangeOfItself = requires(const Value& value) {
+    requires std::is_same_v<std::remove_cvref_t<decltype(*std::begin(value))>, Value>;
+};
+
 /// Prints numbers, strings, times, types with an operator<<, and plain structs, containers, tuples,
 /// variants and optionals of these. Any other value is a question mark.
 ///
@@ -38,8 +56,7 @@ const std::variant<Types...>& as_variant(const std::variant<Types...>& value) {
 /// its body may fail to compile for these arguments.
 template <bool is_unasked, class Value>
 void print_value(std::ostream& out, const Value& value) {
-    constexpr bool may_stream =
-        !is_unasked || compiler_name_of<Value>().find('<') == std::string_view::npos;
+    constexpr bool may_stream = !is_unasked || HasOwnStreaming<Value>;
     constexpr bool opens_unasked = is_unasked || IsOrExtendsVariant<Value>;
     [[maybe_unused]] const char* separator = "";
     [[maybe_unused]] auto print_element = [&](const auto& element) {
@@ -69,6 +86,8 @@ void print_value(std::ostream& out, const Value& value) {
         if (variant.valueless_by_exception()) return void(out << '?');
         out << detail::name_of_held(variant) << ' ';
         std::visit(print_element, variant);
+    } else if constexpr (is_unasked && RangeOfItself<Value>) {
+        out << '?';
     } else if constexpr (requires { std::begin(value) != std::end(value); }) {
         out << '{';
         for (const auto& element : value) print_element(element);
