@@ -159,12 +159,13 @@ TEST_CASE("warns_of_commands_that_change_nothing") {
     CHECK(check_release_with(Slip::none).text.find("Warning") == std::string::npos);
 }
 
+struct Bounded {
+    using Command = int;
+    Bounded(std::size_t = 100) {}
+};
+
 TEST_CASE("a_machine_that_a_number_converts_to_is_not_taken_for_the_version") {
     using namespace node::detail::simulation;
-    struct Bounded {
-        using Command = int;
-        Bounded(std::size_t = 100) {}
-    };
     const auto form_of = []<class Generator>(Generator) {
         return form_of_generator<Bounded, Generator>();
     };
