@@ -1,4 +1,5 @@
 // What a node owes to the program that hosts it.
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include <csignal>
@@ -15,8 +16,8 @@ int exit_status_of(const std::function<void()>& work) {
     if (child == 0) {
         alarm(60);
         // It runs after the destructors of `work`. ThreadSanitizer would report the threads that
-        // exit() leaves behind.
-        on_exit([](int status, void*) { _exit(status); }, nullptr);
+        // exit() leaves behind, and it also intercepts _exit().
+        on_exit([](int status, void*) { syscall(SYS_exit_group, status); }, nullptr);
         work();
         _exit(0);
     }
