@@ -117,7 +117,7 @@ inline std::string find_broken_law(const Scenario& scenario, const Figures& figu
 
 inline RunResult judge(const Scenario& scenario) {
     const Figures figures = run_scenario(scenario);
-    RunResult result;
+    RunResult result{};
     result.answers = figures.loads.empty() ? 0 : figures.loads[0].answered;
     result.story = fmt::format(
         "seed {}: {}\n{}; pauses of {} ms; a first save of {} ms\n"
