@@ -48,6 +48,35 @@ struct Scalar {
     const Scalar* end() const { return this + 1; }
 };
 
+struct Period {
+    int begin() const { return 1; }
+    int end() const { return 2; }
+};
+
+namespace serialized {
+struct Key {
+    int value;
+};
+template <class Writer>
+Writer& operator<<(Writer& writer, const Key& key) {
+    return writer.write_int(key.value);
+}
+}  // namespace serialized
+
+namespace any_type {
+struct Price {
+    int cents;
+};
+template <class T>
+struct Wrapped {
+    T value;
+};
+template <class T>
+auto& operator<<(std::ostream& out, const T& value) {
+    return value.print(out);
+}
+}  // namespace any_type
+
 struct Tree {
     std::string name;
     std::vector<Tree> children;
@@ -88,6 +117,19 @@ TEST_CASE("members need neither a default constructor nor an operator<< that com
     };
     CHECK(printed(WithArray{}) == "?");
     CHECK(printed(std::vector{"chosen"}) == R"({"chosen"})");
+}
+
+TEST_CASE("members that only look printable are taken apart") {
+    enum Kind : unsigned char { put };
+    struct Odd {
+        Period period;
+        serialized::Key key;
+        any_type::Price price;
+        any_type::Wrapped<Point> place;
+        std::tuple<> nothing;
+        Kind kind;
+    };
+    CHECK(printed(Odd{{}, {1}, {2}, {{3, 4}}, {}, put}) == "{{}, {1}, {2}, {{3, 4}}, ?, 0}");
 }
 
 TEST_CASE("variants name their alternative, or count from 1") {

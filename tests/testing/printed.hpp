@@ -1,7 +1,6 @@
 // Prints states, transitions and answers for reports.
 #pragma once
 
-#include <concepts>
 #include <iterator>
 #include <ostream>
 #include <sstream>
@@ -31,16 +30,43 @@ const std::variant<Types...>& as_variant(const std::variant<Types...>& value) {
     return value;
 }
 
-/// It converts to Value but not to a base, so it does not find an inherited operator<<.
+namespace own_streaming {
+/// Only an operator<< for exactly the value's type is a better match than this overload.
 template <class Value>
-struct Exactly {
-    template <std::same_as<Value> Same>
-    operator Same() const;
+void operator<<(std::ostream&, const Value&) = delete;
+
+/// The braces exclude an operator<< that is a template over the stream, such as a serializer's.
+template <class Value>
+concept Exists = requires(std::ostream& out, const Value& value) {
+    operator<<({out}, value);
 };
+}  // namespace own_streaming
+
 template <class Value>
 concept HasOwnStreaming = (compiler_name_of<Value>().find('<') == std::string_view::npos) &&
-                          (!std::is_class_v<Value> ||
-                           requires(std::ostream & out, Exactly<Value> value) { out << value; });
+                          (compiler_name_of<Value>().starts_with("std::") ||
+                           own_streaming::Exists<Value>);
+
+/// A concept stops at the first false operand, so an excluded operator<< is never instantiated.
+template <class Value, bool is_unasked>
+concept MayStream = (!is_unasked || HasOwnStreaming<Value>)&&requires(std::ostream& out,
+                                                                      const Value& value) {
+    out << value;
+};
+
+/// The `begin` and `end` of a period of time are not iterators.
+template <class Value>
+concept Iterable = requires(const Value& value, decltype(std::begin(value)) place) {
+    place != std::end(value);
+    *place;
+    ++place;
+};
+
+/// std::get<0> of an empty tuple is a compile error, even in a requirement.
+template <class Value>
+concept TupleLike = (std::tuple_size<Value>::value > 0) && requires(const Value& value) {
+    std::get<0>(value);
+};
 
 /// A JSON number is a range of itself, so printing its elements would never end.
 template <class Value>
@@ -56,7 +82,6 @@ concept RangeOfItself = requires(const Value& value) {
 /// its body may fail to compile for these arguments.
 template <bool is_unasked, class Value>
 void print_value(std::ostream& out, const Value& value) {
-    constexpr bool may_stream = !is_unasked || HasOwnStreaming<Value>;
     constexpr bool opens_unasked = is_unasked || IsOrExtendsVariant<Value>;
     [[maybe_unused]] const char* separator = "";
     [[maybe_unused]] auto print_element = [&](const auto& element) {
@@ -70,7 +95,7 @@ void print_value(std::ostream& out, const Value& value) {
         out << '"' << std::string_view(value) << '"';
     } else if constexpr (std::is_arithmetic_v<Value> && requires { out << +value; }) {
         out << +value;
-    } else if constexpr (may_stream && requires { out << value; }) {
+    } else if constexpr (MayStream<Value, is_unasked>) {
         out << value;
     } else if constexpr (std::is_enum_v<Value>) {
         print_element(static_cast<std::underlying_type_t<Value>>(value));
@@ -88,11 +113,11 @@ void print_value(std::ostream& out, const Value& value) {
         std::visit(print_element, variant);
     } else if constexpr (is_unasked && RangeOfItself<Value>) {
         out << '?';
-    } else if constexpr (requires { std::begin(value) != std::end(value); }) {
+    } else if constexpr (Iterable<Value>) {
         out << '{';
         for (const auto& element : value) print_element(element);
         out << '}';
-    } else if constexpr (requires { std::tuple_size<Value>::value, std::get<0>(value); }) {
+    } else if constexpr (TupleLike<Value>) {
         out << '(';
         std::apply([&](const auto&... elements) { (print_element(elements), ...); }, value);
         out << ')';
