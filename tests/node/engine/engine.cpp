@@ -151,6 +151,7 @@ TEST_CASE("engine_carries_out_no_recovery_for_a_library_user") {
 
 TEST_CASE("engine_runs_handlers_on_a_shared_context_under_its_lock") {
     asio::io_context io;
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the copy is under test.
     const LoopExecutor executor(io), copy = executor, other(io);
     CHECK(executor == copy);
     CHECK(!(executor == other));

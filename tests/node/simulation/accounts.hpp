@@ -50,8 +50,8 @@ struct NewTypes {
     };
 
     static Command command_for(const Payment& payment) {
-        const Deposit deposit{payment.number, payment.padding, payment.timer,
-                              payment.novelty == Novelty::new_member};
+        Deposit deposit{payment.number, payment.padding, payment.timer,
+                        payment.novelty == Novelty::new_member};
         if (payment.novelty == Novelty::new_alternative) return Reward{deposit};
         return deposit;
     }

@@ -61,7 +61,7 @@ class DatabaseCopy : public MachineCopy {
         open();
     }
     DatabaseCopy(DatabaseCopy&& other) noexcept
-        : MachineCopy(std::move(other)),
+        : MachineCopy(static_cast<MachineCopy&&>(other)),
           directory_(std::move(other.directory_)),
           is_open_(std::exchange(other.is_open_, false)) {}
     ~DatabaseCopy() {
