@@ -15,7 +15,7 @@ import threading
 
 import yaml
 from harness import TIMEOUT, Process, beside, reserve_network, run, scratch_directory, wait_until
-from starter import ROOT, publish, shell
+from starter import CLANG, ROOT, enter_copy, shell
 
 STARTER = ROOT / "examples/service_starter"
 README = (STARTER / "README.md").read_text()
@@ -190,11 +190,7 @@ def runs_as_a_pod_with_tls():
 
 def main():
     with scratch_directory() as home:
-        os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX="clang++",
-                          CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
-        if shutil.which("ccache"):  # The base directory makes the paths equal in every run.
-            os.environ.update(CXX="ccache clang++", CCACHE_BASEDIR=str(home))
-        os.chdir(shutil.copytree(STARTER, home / "project"))
+        enter_copy(STARTER, home, CLANG)
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
         checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls]

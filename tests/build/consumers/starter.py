@@ -13,6 +13,8 @@ from harness import run, scratch_directory
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 STARTER = ROOT / "examples/starter"
+GCC = f"{ROOT}/tests/build/cached g++"
+CLANG = f"{ROOT}/tests/build/cached clang++"  # It takes half the time of g++.
 LINES_MAX = 70
 REVISION = "under-test"
 HEADERS_OF_NODE = re.compile(r"\S*(?:/examples/node/|/include/(?:asio|fmt|msgpack|openssl))\S*")
@@ -32,11 +34,6 @@ def shell(script):
     return run(["bash", "-euo", "pipefail", "-c", script])
 
 
-def with_clang():
-    """The other checks use g++, which takes twice as long."""
-    return os.environ["CXX"].replace("g++", "clang++")
-
-
 def publish(folder):
     """Commits the working tree to a new repository, so that uncommitted changes are tested too. Returns the URL."""
     shutil.copytree(ROOT, folder, ignore=shutil.ignore_patterns(".build", ".git"))
@@ -44,6 +41,13 @@ def publish(folder):
     for command in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "Test"], ["tag", "--no-sign", REVISION]):
         run([*git, *command])
     return folder.as_uri()
+
+
+def enter_copy(starter, home, compiler):
+    """Makes a copy of the starter the working directory, and sets the variables with which it builds."""
+    os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), LITTLE_RAFT_CACHE_BASE=str(home), CMAKE_GENERATOR="Ninja",
+                      CXX=compiler, CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
+    os.chdir(shutil.copytree(starter, home / "project"))
 
 
 def commands_of_readme():
@@ -99,7 +103,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
+        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{CLANG}'\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -124,7 +128,7 @@ def passes_with_cmake():
 def passes_with_meson():
     pathlib.Path("without_packages.ini").write_text(MESON_WITHOUT_PACKAGES)
     commands = commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini")
-    printed = shell(f"export CXX='{with_clang()}'\n{commands}")
+    printed = shell(f"export CXX='{CLANG}'\n{commands}")
     assert "little_raft_node is left out" in printed and re.search(r"^Ok: +1\b", printed, re.MULTILINE), printed
     expect_nothing_of_node("build-meson")
 
@@ -157,11 +161,7 @@ def main():
     checks = [is_short, asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
               workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
-        os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX="g++",
-                          CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
-        if shutil.which("ccache"):  # The base directory makes the paths equal in every run.
-            os.environ.update(CXX="ccache g++", CCACHE_BASEDIR=str(home))
-        os.chdir(shutil.copytree(STARTER, home / "project"))
+        enter_copy(STARTER, home, GCC)
         for check in checks:
             print(check.__name__, flush=True)
             check()
