@@ -334,8 +334,8 @@ run_legs() { # LEG_OR_all_OR_nightly...
     # An installation at low priority would hold up the others.
     if ((${#background[@]} > 0)); then
         need_for_build
-        tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:clang-tidy-22 deb:llvm deb:nlohmann-json3-dev \
-            deb:libraft-dev deb:libuv1-dev
+        tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:llvm deb:nlohmann-json3-dev deb:libraft-dev \
+            deb:libuv1-dev
     fi
     (
         self=$BASHPID

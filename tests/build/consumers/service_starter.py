@@ -15,7 +15,7 @@ import threading
 
 import yaml
 from harness import TIMEOUT, Process, beside, reserve_network, run, scratch_directory, wait_until
-from starter import CLANG, ROOT, enter_copy, shell
+from starter import ROOT, enter_copy, shell
 
 STARTER = ROOT / "examples/service_starter"
 README = (STARTER / "README.md").read_text()
@@ -190,7 +190,7 @@ def runs_as_a_pod_with_tls():
 
 def main():
     with scratch_directory() as home:
-        enter_copy(STARTER, home, CLANG)
+        enter_copy(STARTER, home, "clang++")
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
         checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls]

@@ -13,8 +13,6 @@ from harness import run, scratch_directory
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 STARTER = ROOT / "examples/starter"
-GCC = f"{ROOT}/tests/build/cached g++"
-CLANG = f"{ROOT}/tests/build/cached clang++"  # It takes half the time of g++.
 LINES_MAX = 70
 REVISION = "under-test"
 HEADERS_OF_NODE = re.compile(r"\S*(?:/examples/node/|/include/(?:asio|fmt|msgpack|openssl))\S*")
@@ -34,6 +32,11 @@ def shell(script):
     return run(["bash", "-euo", "pipefail", "-c", script])
 
 
+def with_clang():
+    """The other checks use g++, which takes twice as long."""
+    return os.environ["CXX"].replace(" g++", " clang++")
+
+
 def publish(folder):
     """Commits the working tree to a new repository, so that uncommitted changes are tested too. Returns the URL."""
     shutil.copytree(ROOT, folder, ignore=shutil.ignore_patterns(".build", ".git"))
@@ -45,8 +48,11 @@ def publish(folder):
 
 def enter_copy(starter, home, compiler):
     """Makes a copy of the starter the working directory, and sets the variables with which it builds."""
-    os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), LITTLE_RAFT_CACHE_BASE=str(home), CMAKE_GENERATOR="Ninja",
-                      CXX=compiler, CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
+    # The script makes the paths within its own tree relative, so ccache sees the same paths in every run.
+    (home / "tests/build").mkdir(parents=True)
+    cached = shutil.copy(ROOT / "tests/build/cached", home / "tests/build")
+    os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX=f"{cached} {compiler}",
+                      CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
     os.chdir(shutil.copytree(starter, home / "project"))
 
 
@@ -103,7 +109,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{CLANG}'\n{commands_of_readme()[0]}")
+        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -128,7 +134,7 @@ def passes_with_cmake():
 def passes_with_meson():
     pathlib.Path("without_packages.ini").write_text(MESON_WITHOUT_PACKAGES)
     commands = commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini")
-    printed = shell(f"export CXX='{CLANG}'\n{commands}")
+    printed = shell(f"export CXX='{with_clang()}'\n{commands}")
     assert "little_raft_node is left out" in printed and re.search(r"^Ok: +1\b", printed, re.MULTILINE), printed
     expect_nothing_of_node("build-meson")
 
@@ -161,7 +167,7 @@ def main():
     checks = [is_short, asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
               workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
-        enter_copy(STARTER, home, GCC)
+        enter_copy(STARTER, home, "g++")
         for check in checks:
             print(check.__name__, flush=True)
             check()
