@@ -336,6 +336,8 @@ run_legs() { # LEG_OR_all_OR_nightly...
         need_for_build
         tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:llvm deb:nlohmann-json3-dev deb:libraft-dev \
             deb:libuv1-dev
+        # If this package is not available, only its leg fails.
+        if is_one_of tidy "${background[@]}"; then tests/build/need deb:clang-tidy-22 || true; fi
     fi
     (
         self=$BASHPID
