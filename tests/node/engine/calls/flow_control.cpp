@@ -261,3 +261,37 @@ TEST_CASE("flow_bounds_the_work_in_flight_while_nothing_is_committed") {
     }
     CHECK(commands < 60);  // Each takes 10 ms.
 }
+
+TEST_CASE("flow_leaves_time_for_other_replicas_after_a_save") {
+    Flow flow;
+    flow.control.pace.on_apply_step(1000, 1s, true);
+    const auto proposed_in_a_second = [&flow] {
+        std::size_t commands = 0;
+        for (int turn = 0; turn < 200; ++turn, flow.settle_after(5ms))
+            commands += flow.propose(true);
+        return commands;
+    };
+    const auto save = [&flow](Duration timeout) {
+        for (int count = 0; count < 600; ++count) flow.add(timeout);
+        flow.control.on_held_by_save(flow.now);
+    };
+    SUBCASE("the commands have time to spare") {
+        save(1min);
+        flow.add_many(3000);
+        CHECK(proposed_in_a_second() < 700);    // Each takes 1 ms.
+        CHECK(proposed_in_a_second() >= 1000);  // Most of these came after the save.
+    }
+    SUBCASE("no command misses its timeout for the others' sake") {
+        save(1s);
+        CHECK(proposed_in_a_second() == 600);
+        CHECK(flow.control.refusals() == 0);
+    }
+    SUBCASE("expired commands slow no later command") {
+        save(1min);
+        flow.settle_after(1min);
+        flow.control.waiting.expire(flow.now, "too late");
+        CHECK(flow.propose() == 0);
+        flow.add_many(3000);
+        CHECK(proposed_in_a_second() >= 1000);
+    }
+}

@@ -42,13 +42,13 @@ class ApplyPace {
         return static_cast<std::uint64_t>(time / cost_);
     }
 
-    /// See ApplyLags.
-    void advance(Time now, Duration own_lag, LagReport majority, bool has_none_in_flight) {
+    /// See ApplyLags. `may_burst`: a replica without lag may begin with a full burst again.
+    void advance(Time now, Duration own_lag, LagReport majority, bool may_burst) {
         const Seconds passed = now - std::exchange(earned_at_, now);
         const Seconds taken = std::min(spent_on_others_, passed);
         spent_on_others_ -= taken;
         since_step_ += passed;
-        if (has_none_in_flight && own_lag + majority.lag == Duration{} && majority.cost <= cost_) {
+        if (may_burst && own_lag + majority.lag == Duration{} && majority.cost <= cost_) {
             earned_ = burst;
             return;
         }

@@ -60,7 +60,7 @@ class FlowControl {
     /// Called before batches are made. See ApplyLags. `is_level`: all committed entries are
     /// applied.
     void advance(Time now, Duration own_lag, LagReport majority, bool is_level = true) {
-        pace.advance(now, own_lag, majority, in_flight_cost_ == 0);
+        pace.advance(now, own_lag, majority, in_flight_cost_ == 0 && held_commands_ == 0);
         if (own_lag > Duration{}) lagged_at_ = now;
         if (waiting.empty()) forget_backlog();
         const auto settled = std::exchange(first_settled_, std::nullopt);
@@ -81,9 +81,21 @@ class FlowControl {
     }
 
     /// Nothing is refused at once until a new backlog has shown its speed.
-    void forget_backlog() { admission_.reset(); }
+    void forget_backlog() {
+        admission_.reset();
+        held_commands_ = 0;
+    }
     /// An election or a long save has delayed the batches in flight. Their latency says nothing.
     void on_interruption(Time now) { interrupted_at_ = now; }
+    /// While a long save holds the state, nothing is answered here. That is no sign of overload.
+    /// The commands that wait meanwhile follow at half the pace, so that other replicas' commands
+    /// do not queue behind them. That delay must be a negligible part of their timeout.
+    void on_held_by_save(Time now) {
+        forget_backlog();
+        on_interruption(now);
+        if (waiting.count() <= pace.commands_within(longest_timeout_ / 32))
+            held_commands_ = waiting.count();
+    }
 
     /// A little room does not count, or the batches would get ever smaller. While nothing is
     /// committed, the pace does not slow down, so the work in flight needs a bound of its own.
@@ -122,7 +134,9 @@ class FlowControl {
 
     /// The entry that opens a session has an empty group. It gives the first measurement.
     Room on_proposed(std::uint64_t sequence, const CommandGroup& group, Time now) {
-        pace.on_proposed(group.commands.size());
+        const std::size_t held = std::min(held_commands_, group.commands.size());
+        held_commands_ -= held;
+        pace.on_proposed(group.commands.size() + held);
         in_flight_commands_ += group.commands.size();
         in_flight_cost_ += group.cost;
         batch_made_at_ = now;
@@ -188,6 +202,7 @@ class FlowControl {
     std::size_t waiting_bytes_max_;
     Tuning tuning_;
     std::size_t in_flight_commands_ = 0, in_flight_cost_ = 0;
+    std::size_t held_commands_ = 0;  // The first waiting commands, which go at half the pace.
     CommandRoom disk_room_;
     std::uint64_t disk_share_ = unlimited_room;
     Admission admission_;

@@ -128,11 +128,7 @@ class Proposer {
         return proposal;
     }
 
-    /// While a long save holds the state, nothing is answered here. That is no sign of overload.
-    void on_held_by_save(Time now) {
-        flow_.forget_backlog();
-        flow_.on_interruption(now);
-    }
+    void on_held_by_save(Time now) { flow_.on_held_by_save(now); }
     void set_disk_room(const CommandRoom& room, std::size_t replicas) {
         flow_.set_disk_room(room, replicas);
     }
