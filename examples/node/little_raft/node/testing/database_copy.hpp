@@ -61,7 +61,7 @@ class DatabaseCopy : public MachineCopy {
         open();
     }
     DatabaseCopy(DatabaseCopy&& other) noexcept
-        : MachineCopy(static_cast<MachineCopy&&>(other)),
+        : MachineCopy(static_cast<MachineCopy&&>(other)),  // Only the base is moved.
           directory_(std::move(other.directory_)),
           is_open_(std::exchange(other.is_open_, false)) {}
     ~DatabaseCopy() {
