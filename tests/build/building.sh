@@ -101,6 +101,9 @@ configure() {
     # Most checks are for null pointers and alignment, and to compile a message for each takes a fifth of the time;
     # a finding of these is an illegal instruction, at the line that the stack tells.
     [[ $sanitize != *undefined* || $compiler != clang* ]] || flags+=('-fsanitize-trap=null,alignment')
+    # Before version 15, clang compiles a check for the use of a stack frame after its return, but never runs the check.
+    [[ $sanitize != *address* || $compiler != clang* || $("$compiler" -dumpversion) != 14.* ]] ||
+        flags+=(-fsanitize-address-use-after-return=never)
     # The shim of a version manager would take longer to start than Python does.
     python=$(python3 -c 'import sys; print(sys.executable)')
     quietly cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
