@@ -282,11 +282,12 @@ TEST_CASE("flow_leaves_time_for_other_replicas_after_a_save") {
         CHECK(proposed_in_a_second() >= 1000);  // Most of these came after the save.
     }
     SUBCASE("no command misses its timeout for the others' sake") {
+        flow.add(1h);
         save(1s);
-        CHECK(proposed_in_a_second() == 600);
+        CHECK(proposed_in_a_second() == 601);
         CHECK(flow.control.refusals() == 0);
     }
-    SUBCASE("expired commands slow no later command") {
+    SUBCASE("an empty queue ends the half pace") {
         save(1min);
         flow.settle_after(1min);
         flow.control.waiting.expire(flow.now, "too late");

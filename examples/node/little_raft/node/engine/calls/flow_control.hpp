@@ -89,12 +89,12 @@ class FlowControl {
     void on_interruption(Time now) { interrupted_at_ = now; }
     /// While a long save holds the state, nothing is answered here. That is no sign of overload.
     /// The commands that wait meanwhile follow at half the pace, so that other replicas' commands
-    /// do not queue behind them. That delay must be a negligible part of their timeout.
+    /// do not queue behind them. That delay must be a small part of the time that each has left.
     void on_held_by_save(Time now) {
         forget_backlog();
         on_interruption(now);
-        if (waiting.count() <= pace.commands_within(longest_timeout_ / 32))
-            held_commands_ = waiting.count();
+        const Duration delay = pace.cost() * static_cast<Duration::rep>(waiting.count());
+        if (!waiting.has_deadline_until(now + 32 * delay)) held_commands_ = waiting.count();
     }
 
     /// A little room does not count, or the batches would get ever smaller. While nothing is
@@ -202,7 +202,7 @@ class FlowControl {
     std::size_t waiting_bytes_max_;
     Tuning tuning_;
     std::size_t in_flight_commands_ = 0, in_flight_cost_ = 0;
-    std::size_t held_commands_ = 0;  // The first waiting commands, which go at half the pace.
+    std::size_t held_commands_ = 0;  // So many of the next commands go at half the pace.
     CommandRoom disk_room_;
     std::uint64_t disk_share_ = unlimited_room;
     Admission admission_;
