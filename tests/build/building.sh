@@ -101,7 +101,7 @@ configure() {
     # Most checks are for null pointers and alignment, and to compile a message for each takes a fifth of the time;
     # a finding of these is an illegal instruction, at the line that the stack tells.
     [[ $sanitize != *undefined* || $compiler != clang* ]] || flags+=('-fsanitize-trap=null,alignment')
-    # Before version 15, clang compiles a check for the use of a stack frame after its return, but never runs the check.
+    # clang 14 compiles a check for a use after return, but by default does not run it. Leaving it out saves time.
     [[ $sanitize != *address* || $compiler != clang* || $("$compiler" -dumpversion) != 14.* ]] ||
         flags+=(-fsanitize-address-use-after-return=never)
     # The shim of a version manager would take longer to start than Python does.
