@@ -276,7 +276,7 @@ TEST_CASE("flow_leaves_time_for_other_replicas_after_a_save") {
         flow.control.on_held_by_save(flow.now);
     };
     SUBCASE("the commands have time to spare") {
-        save(1min);
+        save(1h);
         flow.add_many(3000);
         CHECK(proposed_in_a_second() < 700);    // Each takes 1 ms.
         CHECK(proposed_in_a_second() >= 1000);  // Most of these came after the save.
@@ -285,6 +285,19 @@ TEST_CASE("flow_leaves_time_for_other_replicas_after_a_save") {
         flow.add(1h);
         save(1s);
         CHECK(proposed_in_a_second() == 601);
+        CHECK(flow.control.refusals() == 0);
+    }
+    SUBCASE("a later command with a short timeout ends the half pace") {
+        save(1min);
+        flow.add(800ms);
+        CHECK(proposed_in_a_second() == 601);
+        CHECK(flow.control.refusals() == 0);
+    }
+    SUBCASE("the half pace does not pass for the cluster's speed") {
+        save(1min);
+        save(1min);
+        REQUIRE(proposed_in_a_second() < 700);
+        for (int count = 0; count < 2000; ++count) flow.add(3s);
         CHECK(flow.control.refusals() == 0);
     }
     SUBCASE("an empty queue ends the half pace") {

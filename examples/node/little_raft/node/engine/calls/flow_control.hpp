@@ -60,7 +60,9 @@ class FlowControl {
     /// Called before batches are made. See ApplyLags. `is_level`: all committed entries are
     /// applied.
     void advance(Time now, Duration own_lag, LagReport majority, bool is_level = true) {
-        pace.advance(now, own_lag, majority, in_flight_cost_ == 0 && held_commands_ == 0);
+        halves_pace_ = held_commands_ > 0 && has_time_to_spare(now);
+        if (halves_pace_) admission_.reset();  // That pace is not the cluster's speed.
+        pace.advance(now, own_lag, majority, in_flight_cost_ == 0 && !halves_pace_);
         if (own_lag > Duration{}) lagged_at_ = now;
         if (waiting.empty()) forget_backlog();
         const auto settled = std::exchange(first_settled_, std::nullopt);
@@ -89,12 +91,11 @@ class FlowControl {
     void on_interruption(Time now) { interrupted_at_ = now; }
     /// While a long save holds the state, nothing is answered here. That is no sign of overload.
     /// The commands that wait meanwhile follow at half the pace, so that other replicas' commands
-    /// do not queue behind them. That delay must be a small part of the time that each has left.
+    /// do not queue behind them. The pace is full whenever a waiting command has no time to spare.
     void on_held_by_save(Time now) {
         forget_backlog();
         on_interruption(now);
-        const Duration delay = pace.cost() * static_cast<Duration::rep>(waiting.count());
-        if (!waiting.has_deadline_until(now + 32 * delay)) held_commands_ = waiting.count();
+        held_commands_ = waiting.count();
     }
 
     /// A little room does not count, or the batches would get ever smaller. While nothing is
@@ -136,7 +137,7 @@ class FlowControl {
     Room on_proposed(std::uint64_t sequence, const CommandGroup& group, Time now) {
         const std::size_t held = std::min(held_commands_, group.commands.size());
         held_commands_ -= held;
-        pace.on_proposed(group.commands.size() + held);
+        pace.on_proposed(group.commands.size() + (halves_pace_ ? held : 0));
         in_flight_commands_ += group.commands.size();
         in_flight_cost_ += group.cost;
         batch_made_at_ = now;
@@ -160,6 +161,12 @@ class FlowControl {
 
     bool is_overloaded(Time now) const {
         return refused_at_ && now - *refused_at_ < longest_timeout_;
+    }
+
+    /// Whether applying all waiting commands takes a small part of the time that each has left.
+    bool has_time_to_spare(Time now) const {
+        const Duration work = pace.cost() * static_cast<Duration::rep>(waiting.count());
+        return !waiting.has_deadline_until(now + 32 * work);
     }
 
     void refuse(PendingCommand& command, const char* why, Time now) {
@@ -202,7 +209,8 @@ class FlowControl {
     std::size_t waiting_bytes_max_;
     Tuning tuning_;
     std::size_t in_flight_commands_ = 0, in_flight_cost_ = 0;
-    std::size_t held_commands_ = 0;  // So many of the next commands go at half the pace.
+    std::size_t held_commands_ = 0;  // So many of the next commands have waited for a save.
+    bool halves_pace_ = false;
     CommandRoom disk_room_;
     std::uint64_t disk_share_ = unlimited_room;
     Admission admission_;
