@@ -286,6 +286,16 @@ TEST_CASE("a_long_save_delays_no_other_replica") {
     CHECK(figures.loads[1].slowest < 250ms);
 }
 
+TEST_CASE("bursts_wait_for_a_long_save_in_the_machines_thread") {
+    const Scenario scenario = load_shapes::draw(20261231000075);
+    REQUIRE(scenario.setup.has_thread);
+    REQUIRE(scenario.saver);
+    const Figures figures = run(scenario);
+    INFO(to_text(figures));
+    CHECK(figures.loads[0].slowest > scenario.first_save_takes);
+    CHECK(figures.loads[0].answered == figures.loads[0].calls);
+}
+
 TEST_CASE("loads_of_drawn_shapes") {
     for (std::uint64_t seed = 1; seed <= 30 / schedule_runs::schedules_divisor; ++seed) {
         const RunResult result = load_shapes::judge(load_shapes::draw(seed));

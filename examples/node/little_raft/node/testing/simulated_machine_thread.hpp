@@ -35,8 +35,10 @@ class SimulatedMachineThread {
         const bool is_in_job = std::exchange(process.is_in_job, false);
         while (queue_->has_work()) {
             const Duration rest = queue_->resumes_at - process.scheduler.now();
-            if (is_in_job && rest > Duration{}) process.scheduler.run_inside(rest);
-            if (queue_->has_work()) queue_->go_on(process);
+            if (is_in_job && rest > Duration{})
+                process.scheduler.run_inside(rest);  // The thread may begin another wait meanwhile.
+            else
+                queue_->go_on(process);
         }
         process.is_in_job = is_in_job;
     }
