@@ -98,6 +98,7 @@ TEST_CASE("node_destructor_hands_over") {
         NodeOptions made = options(scratch, id, 3);
         made.heartbeat = 5s;  // A follower that is silent for a few heartbeats is no successor.
         made.election_timeout = 1h;
+        made.snapshot_every = 0;  // A follower that is saving does not take over.
         made.test_hooks.is_new = true;
         made.test_hooks.campaigns_at_once = id == 1;
         made.on_event = [&](const node::Event& event) {
