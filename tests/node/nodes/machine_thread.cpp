@@ -5,6 +5,7 @@
 #include <set>
 
 #include "little_raft/node/operations/admin_client.hpp"
+#include "little_raft/node/storage/disk_error.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {
@@ -13,13 +14,16 @@ using namespace node_tests;
 
 /// What a test shares with the machines of a replica.
 struct Probe {
-    void enter() {
+    enum Hold { nothing, commands, everything };
+
+    void enter(bool is_command = false) {
         {
             const std::lock_guard lock(mutex);
             threads.insert(std::this_thread::get_id());
         }
+        if (holds != everything && !(holds == commands && is_command)) return;
         ++waiting;
-        while (is_held) std::this_thread::sleep_for(1ms);
+        while (holds != nothing) std::this_thread::sleep_for(1ms);
         --waiting;
     }
     std::size_t thread_count() {
@@ -29,7 +33,7 @@ struct Probe {
 
     std::mutex mutex;
     std::set<std::thread::id> threads;
-    std::atomic<bool> is_held = false;
+    std::atomic<Hold> holds = nothing;
     std::atomic<int> waiting = 0;
 };
 
@@ -39,7 +43,7 @@ struct Blocking {
     using Command = int;
 
     int apply(Command milliseconds) {
-        probe->enter();
+        probe->enter(true);
         std::this_thread::sleep_for(1ms * milliseconds);
         return ++count;
     }
@@ -79,12 +83,12 @@ struct BlockingCluster {
         : nodes(cluster_of(size, std::move(configure)),
                 [this](std::size_t index) { return Blocking{&probes.at(index)}; }) {}
     ~BlockingCluster() {
-        for (Probe& probe : probes) probe.is_held = false;
+        for (Probe& probe : probes) probe.holds = Probe::nothing;
     }
 
     /// Returns while the replica's machine is inside this command.
     std::future<int> hold_command(std::size_t index) {
-        probes[index].is_held = true;
+        probes[index].holds = Probe::commands;
         std::future<int> answer = nodes[index].submit(0);
         REQUIRE(eventually([&] { return probes[index].waiting > 0; }));
         return answer;
@@ -93,6 +97,16 @@ struct BlockingCluster {
     std::array<Probe, 4> probes;
     NodeTestCluster<Blocking> nodes;
 };
+
+/// verify() leaves out a member that is still connecting.
+NodeVerification verify_all(Node<Blocking>& node) {
+    NodeVerification result;
+    eventually([&] {
+        result = node.verify().get();
+        return result.not_compared.empty() || !result.different.empty();
+    });
+    return result;
+}
 
 std::string name_of_this_thread() {
     char name[16] = {};
@@ -112,7 +126,7 @@ TEST_CASE("machine_thread_runs_all_functions_of_the_machine") {
     CHECK(watch.get() >= 3);
     const std::size_t added = nodes.add();
     CHECK(nodes[added].read(count_of).get() == 30);
-    CHECK(nodes[0].verify().get().all_agree());
+    CHECK(verify_all(nodes[0]).all_agree());
     nodes[0].backup(nodes.options(0).directory + ".backup").get();
     for (Probe& probe : site.probes) CHECK(probe.thread_count() == 1);
 }
@@ -147,7 +161,7 @@ TEST_CASE("machine_thread_that_hangs_on_the_leader_causes_a_handover") {
     CHECK(nodes[other].submit(0).get() == 2);
     CHECK(eventually([&] { return !nodes[leader].leadership(); }));
     CHECK(error_of(nodes[leader].read(count_of, 50ms)) == NodeError::not_done);
-    site.probes[leader].is_held = false;
+    site.probes[leader].holds = Probe::nothing;
     CHECK(held.get() == 1);
     CHECK(nodes[leader].read(count_of).get() == 2);
 }
@@ -160,10 +174,10 @@ TEST_CASE("machine_thread_that_hangs_in_a_read_makes_its_replica_not_ready") {
     };
     const auto is_ready = [&] { return exit_status_of("status") == 0; };
     REQUIRE(eventually(is_ready));
-    site.probes[0].is_held = true;
+    site.probes[0].holds = Probe::everything;
     std::future<int> held = site.nodes[0].read(count_of);
     CHECK(eventually([&] { return std::this_thread::sleep_for(200ms), !is_ready(); }));
-    site.probes[0].is_held = false;
+    site.probes[0].holds = Probe::nothing;
     CHECK(held.get() == 0);
     CHECK(eventually(is_ready));
     CHECK(exit_status_of("snapshot") == 0);
@@ -179,11 +193,15 @@ TEST_CASE("machine_thread_gets_a_snapshot_during_a_command") {
     for (int i = 0; i < 50; ++i) nodes[leader].submit(0).get();
     nodes[leader].snapshot().get();
     const Index saved = nodes[leader].status().raft.snapshot.index;
+    // After an election, the third replica may send its snapshot instead.
+    Node<Blocking>& third = nodes[(leader + 2) % 3];
+    third.read(count_of).get();
+    third.snapshot().get();
     nodes.heal();
     REQUIRE(eventually([&] { return nodes[slow].status().raft.snapshot.index >= saved; }));
-    site.probes[slow].is_held = false;
+    site.probes[slow].holds = Probe::nothing;
     CHECK(nodes[slow].read(count_of).get() == 51);
-    CHECK(nodes[leader].verify().get().all_agree());
+    CHECK(verify_all(nodes[leader]).all_agree());
 }
 
 TEST_CASE("machine_thread_delays_the_destructor_but_not_stop") {
@@ -191,7 +209,7 @@ TEST_CASE("machine_thread_delays_the_destructor_but_not_stop") {
     Probe probe;
     auto node = std::make_unique<Node<Blocking>>(sole_voter(scratch), Blocking{&probe});
     node->submit(0).get();
-    probe.is_held = true;
+    probe.holds = Probe::commands;
     std::future<int> held = node->submit(0);
     REQUIRE(eventually([&] { return probe.waiting > 0; }));
     node->stop();
@@ -200,7 +218,7 @@ TEST_CASE("machine_thread_delays_the_destructor_but_not_stop") {
     auto destroyed = std::async(std::launch::async, [&] { node.reset(); });
     CHECK(destroyed.wait_for(50ms) == std::future_status::timeout);
     CHECK_THROWS_WITH(Node<Length>(sole_voter(scratch)), doctest::Contains("is in use"));
-    probe.is_held = false;
+    probe.holds = Probe::nothing;
     destroyed.get();
     CHECK(Node<Blocking>(sole_voter(scratch), Blocking{&probe}).read(count_of).get() == 2);
 }
@@ -247,12 +265,12 @@ TEST_CASE("machine_thread_has_ended_when_the_context_of_a_destroyed_node_is_gone
 TEST_CASE("machine_thread_has_migrated_when_a_version_is_released") {
     BlockingCluster site(1, [](std::size_t, NodeOptions& options) { options.hold_version = 1; });
     Node<Blocking>& node = site.nodes[0];
-    site.probes[0].is_held = true;
+    site.probes[0].holds = Probe::everything;
     std::future<void> released = node.release_version();
     REQUIRE(eventually([&] { return site.probes[0].waiting > 0; }));
     CHECK(released.wait_for(100ms) == std::future_status::timeout);
     CHECK(node.status().node_version == 1);
-    site.probes[0].is_held = false;
+    site.probes[0].holds = Probe::nothing;
     released.get();
     CHECK(node.status().node_version == 2);
 }
