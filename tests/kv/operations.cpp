@@ -1,5 +1,6 @@
 // What an operator and the clients rely on besides: handing over, expiry, scans, snapshots.
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include <set>
 

@@ -2,6 +2,7 @@
 #include <asio/use_future.hpp>
 #include <numeric>
 
+#include "little_raft/node/util/host.hpp"
 #include "little_raft_node_asio.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 

@@ -21,14 +21,14 @@ namespace {
 using namespace little_raft;
 using namespace little_raft::node;
 namespace fs = std::filesystem;
-using Storage = DiskStorage<Put>;
+using PutStorage = DiskStorage<Put>;
 using Files = std::map<std::string, std::string>;
 
 constexpr std::uint64_t block = node::detail::Tuning().log_block_bytes;
 
 /// A log that takes the second format with cluster version 2.
-struct Log {
-    explicit Log(const std::string& directory, std::uint64_t segment_bytes = 4 * block)
+struct OpenLog {
+    explicit OpenLog(const std::string& directory, std::uint64_t segment_bytes = 4 * block)
         : storage({.directory = directory,
                    .id = {1},
                    .on_event = [this](const Event& event) { note(event); },
@@ -55,7 +55,7 @@ struct Log {
     }
 
     std::string warnings;
-    Storage storage;
+    PutStorage storage;
     StoredState<Put, Membership> found;
     std::uint64_t last;
 };
@@ -88,7 +88,7 @@ std::string start_on(const Files& files, std::uint64_t segment_bytes = 4 * block
     std::uint64_t last = 0;
     bool has_warned = false;
     try {
-        Log log(scratch.path, segment_bytes);
+        OpenLog log(scratch.path, segment_bytes);
         last = log.last;
         has_warned = !log.warnings.empty();
         log.append(1, tiny);
@@ -97,7 +97,7 @@ std::string start_on(const Files& files, std::uint64_t segment_bytes = 4 * block
         CHECK((files_in(scratch.path) == files));
         return "refused";
     }
-    CHECK(Log(scratch.path, segment_bytes).last == last + 1);
+    CHECK(OpenLog(scratch.path, segment_bytes).last == last + 1);
     return std::to_string(last) + (has_warned ? " with a warning" : "");
 }
 
@@ -117,7 +117,7 @@ void check_contract(StorageOptions options, std::size_t rounds) {
     Scratch scratch;
     const auto open = [&](const fs::path& place) {
         options.directory = place;
-        return std::make_unique<Storage>(options, [] {});
+        return std::make_unique<PutStorage>(options, [] {});
     };
     const auto check = testing::check_storage<TextTest<Membership>>(
         open, {{.seed = options.segment_bytes, .rounds = rounds, .length = 12}, scratch.path});
@@ -131,7 +131,7 @@ struct Small {
 
     Small() {
         Scratch scratch;
-        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        std::optional<OpenLog> log(std::in_place, scratch.path, short_segment);
         early = files_in(scratch.path);
         log->storage.save_snapshot({{{1}, {1}}, SharedBytes(std::string("text"))});
         log->append(6, tiny);
@@ -149,7 +149,7 @@ struct Small {
 /// Entries 9 to 12 are in raft.4. Entries 13 and 14 are in raft.5, which has been raft.3 before.
 Files crashed_in_reused_segment() {
     Scratch scratch;
-    Log log(scratch.path);
+    OpenLog log(scratch.path);
     log.storage.raise_cluster_version(2);
     log.append(11, large);
     log.storage.compact({{1}, {8}});
@@ -196,7 +196,7 @@ bool has_direct_writes(const std::string& directory) {
 }
 
 /// Afterwards the last segment has written blocks ahead.
-void warm_up(Log& log) {
+void warm_up(OpenLog& log) {
     log.storage.raise_cluster_version(2);
     log.append(40, 10);
 }
@@ -265,7 +265,7 @@ TEST_CASE("storage_directory_gone") {
         for (const std::string how : {"deleted", "moved", "replaced by a copy"}) {
             Scratch scratch;
             const std::string directory = scratch.path + "/data", away = scratch.path + "/away";
-            Log log(directory, segment_bytes);
+            OpenLog log(directory, segment_bytes);
             log.append(1, tiny);
             fs::rename(directory, away);
             if (how == "deleted") fs::remove_all(away);
@@ -279,9 +279,9 @@ TEST_CASE("storage_file_gone") {
     for (const std::string name :
          {"raft.1", "raft.2", "raft.index", "replica", "snapshot", "lock"}) {
         Scratch scratch;
-        Log(scratch.path, short_segment).storage.write_snapshot({});
-        Log(scratch.path, short_segment).append(4, tiny);
-        Log log(scratch.path, short_segment);  // Its first sync checks all files.
+        OpenLog(scratch.path, short_segment).storage.write_snapshot({});
+        OpenLog(scratch.path, short_segment).append(4, tiny);
+        OpenLog log(scratch.path, short_segment);  // Its first sync checks all files.
         REQUIRE(fs::remove(scratch.path + "/" + name));
         CHECK_THROWS_AS(log.append(1, tiny), DiskError);
     }
@@ -291,7 +291,7 @@ TEST_CASE("storage_without_descriptors") {
     for (int spare = 0; spare <= 2; ++spare) {
         CAPTURE(spare);
         Scratch scratch;
-        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        std::optional<OpenLog> log(std::in_place, scratch.path, short_segment);
         log->append(6, tiny);
         rlimit usual{};
         getrlimit(RLIMIT_NOFILE, &usual);
@@ -319,16 +319,16 @@ TEST_CASE("storage_without_descriptors") {
 
 TEST_CASE("storage_removes_a_half_written_snapshot") {
     Scratch scratch;
-    Log{scratch.path};
+    OpenLog{scratch.path};
     File(scratch.path + "/snapshot.new", O_WRONLY | O_CREAT).write("half");
-    Log{scratch.path};
+    OpenLog{scratch.path};
     CHECK(!files_in(scratch.path).contains("snapshot.new"));
 }
 
 TEST_CASE("storage_leaves_a_replaced_snapshot_to_its_readers") {
     Scratch scratch;
     const std::string several_steps(3 * node::detail::disk_step_bytes, 'a');
-    Log log(scratch.path, short_segment);
+    OpenLog log(scratch.path, short_segment);
     log.storage.write_snapshot({{{1}, {1}}, SharedBytes(several_steps)});
     const File copying(scratch.path + "/snapshot", O_RDONLY);
     log.storage.write_snapshot({{{1}, {2}}, SharedBytes(several_steps)});
@@ -353,22 +353,22 @@ TEST_CASE("storage_wrong_files") {
 
 TEST_CASE("storage_bounded") {
     Scratch scratch;
-    std::optional<Log> log(std::in_place, scratch.path, 500U);
-    CHECK_THROWS_AS(Log{scratch.path}, DiskError);
+    std::optional<OpenLog> log(std::in_place, scratch.path, 500U);
+    CHECK_THROWS_AS(OpenLog{scratch.path}, DiskError);
     for (std::uint64_t index = 1; index <= 500; ++index) {
         if (index % 20 == 0) log->storage.compact({{1}, {index - 10}});
         log->append(1, tiny);
         REQUIRE(files_in(scratch.path).size() <= 4 + 4);  // Four are segments.
     }
     log.reset();
-    CHECK(Log(scratch.path).found.entries.size() == 10);
+    CHECK(OpenLog(scratch.path).found.entries.size() == 10);
 }
 
 /// A replica's own snapshot and its leader's reach the disk in either order.
 TEST_CASE("snapshot_overtaken") {
     Scratch scratch;
-    Storage storage({scratch.path}, [] {});
-    auto at = [](std::uint64_t index) { return Storage::Snapshot{{{1}, {index}}, {}, {}}; };
+    PutStorage storage({scratch.path}, [] {});
+    auto at = [](std::uint64_t index) { return PutStorage::Snapshot{{{1}, {index}}, {}, {}}; };
     auto synced_index = [&] {
         storage.sync_and_wait();
         return storage.snapshot().value().last_included.index.value;
@@ -385,18 +385,18 @@ TEST_CASE("snapshot_overtaken") {
 TEST_CASE("recovery_skips_overruled_entries") {
     struct Counts {
         int applied = 0;
-        void set_snapshot(const Storage::Snapshot&) {}
+        void set_snapshot(const PutStorage::Snapshot&) {}
         void apply_transition(const Put&) { ++applied; }
     };
     for (std::uint64_t term : {1u, 2u}) {
         Scratch scratch;
-        std::optional<Log> log(std::in_place, scratch.path, short_segment);
+        std::optional<OpenLog> log(std::in_place, scratch.path, short_segment);
         // A crash came between a leader's snapshot and the cut of the log.
         log->storage.save_snapshot({{{term}, {2}}, {}});
         log->append(5, tiny);
         log.reset();
         Counts counts;
-        Storage again({.directory = scratch.path, .id = {1}, .on_event = {}}, [] {});
+        PutStorage again({.directory = scratch.path, .id = {1}, .on_event = {}}, [] {});
         replay(again, counts);
         CHECK(counts.applied == (term == 1 ? 3 : 0));
     }
@@ -416,7 +416,7 @@ TEST_CASE("log_second_format_keeps_the_contract") {
 
 TEST_CASE("log_second_format_waits_for_its_cluster_version") {
     Scratch scratch;
-    Log log(scratch.path);
+    OpenLog log(scratch.path);
     log.append(3, 10);
     CHECK(files_in(scratch.path).at("raft.index").starts_with("little_raft log 1\n"));
     log.storage.raise_cluster_version(2);
@@ -455,7 +455,7 @@ TEST_CASE("log_outdated_index_is_no_unfinished_reuse") {
     CHECK(start_on(unfinished) == "14");
 
     Scratch scratch;
-    Log log(scratch.path);
+    OpenLog log(scratch.path);
     log.storage.raise_cluster_version(2);
     log.append(4, large);
     const std::string index = files_in(scratch.path).at("raft.index");
@@ -471,7 +471,7 @@ TEST_CASE("log_outdated_index_is_no_unfinished_reuse") {
 TEST_CASE("log_spare_files_are_bounded") {
     const std::uint64_t bound = node::detail::Tuning().spare_segments_max * 4 * block;
     Scratch scratch;
-    Log log(scratch.path);
+    OpenLog log(scratch.path);
     log.storage.raise_cluster_version(2);
     log.append(200, large);
     log.storage.compact({{1}, {199}});
@@ -488,7 +488,7 @@ TEST_CASE("log_spare_files_are_bounded") {
 
 TEST_CASE("log_packs_small_batches_again_after_large_batches") {
     Scratch scratch;
-    Log log(scratch.path, 32 * block);
+    OpenLog log(scratch.path, 32 * block);
     log.storage.raise_cluster_version(2);
     log.append(32, large);
     for (int segment = 0; segment < 3; ++segment) {
@@ -505,7 +505,7 @@ TEST_CASE("log_of_small_batches_is_packed") {
     constexpr std::uint64_t count = 1000, segment_bytes = 32 * block;
     Scratch scratch;
     for (int start = 0; start < 4; ++start) {
-        Log log(scratch.path, segment_bytes);
+        OpenLog log(scratch.path, segment_bytes);
         log.storage.raise_cluster_version(2);
         log.append(count / 4, 10);
         // The last segment and a spare file, each with its zeros.
@@ -514,7 +514,7 @@ TEST_CASE("log_of_small_batches_is_packed") {
     const Files stopped = files_in(scratch.path);
     CHECK(start_on(stopped) == std::to_string(count));
     CHECK(start_on(flipped(stopped, "raft.9.packed", 500)) == "refused");
-    Log log(scratch.path, segment_bytes);
+    OpenLog log(scratch.path, segment_bytes);
     log.storage.compact({{1}, {count}});
     log.append(1, 10);
     CHECK(files_in(scratch.path, "raft.").size() == 2);
@@ -527,7 +527,7 @@ TEST_CASE("log_appends_directly_where_the_system_can") {
     const bool is_available = has_direct_writes(scratch.path);
     std::uint64_t last = 0;
     {
-        Log log(scratch.path, segment_bytes_default);
+        OpenLog log(scratch.path, segment_bytes_default);
         const auto& writer = log.storage.enable_direct_appends();
         warm_up(log);
         CHECK((log.storage.figures().direct_appends > 0 || !is_available));
@@ -539,7 +539,7 @@ TEST_CASE("log_appends_directly_where_the_system_can") {
         log.storage.sync();
         last = log.last;
     }
-    const Log log(scratch.path);
+    const OpenLog log(scratch.path);
     CHECK(log.last == last);
     CHECK(log.warnings.empty());
 }
@@ -548,7 +548,7 @@ TEST_CASE("log_direct_append_notices_a_missing_file") {
     for (const std::string how : {"deleted", "moved", "replaced by a copy"}) {
         ScratchOnDisk scratch;
         const std::string directory = scratch.path + "/data", away = scratch.path + "/away";
-        Log log(directory, segment_bytes_default);
+        OpenLog log(directory, segment_bytes_default);
         log.storage.enable_direct_appends();
         warm_up(log);
         if (how == "deleted") fs::remove(directory + "/raft.2");
@@ -564,7 +564,7 @@ TEST_CASE("log_direct_append_notices_a_changed_symbolic_link") {
     const std::string link = scratch.path + "/link";
     fs::create_directory(scratch.path + "/data");
     fs::create_directory_symlink("data", link);
-    Log log(link, segment_bytes_default);
+    OpenLog log(link, segment_bytes_default);
     log.storage.enable_direct_appends();
     warm_up(log);
     fs::create_directory(scratch.path + "/other");
@@ -575,7 +575,7 @@ TEST_CASE("log_direct_append_notices_a_changed_symbolic_link") {
 
 TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {
     ScratchOnDisk scratch;
-    Log log(scratch.path, segment_bytes_default);
+    OpenLog log(scratch.path, segment_bytes_default);
     log.storage.enable_direct_appends();
     warm_up(log);
     for (int round = 0; round < 8; ++round) {
@@ -590,7 +590,7 @@ TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {
 
 TEST_CASE("log_goes_on_when_its_hint_is_emptied") {
     ScratchOnDisk scratch;
-    Log log(scratch.path, segment_bytes_default);
+    OpenLog log(scratch.path, segment_bytes_default);
     log.storage.enable_direct_appends();
     warm_up(log);
     fs::resize_file(scratch.path + "/synced", 0);
@@ -613,12 +613,12 @@ TEST_CASE("log_falls_back_on_its_thread") {
         std::thread([&] {
             CAPTURE(refusal.first);
             const bool is_forbidden = forbid(refusal.first, refusal.second);
-            Log log(scratch.path, segment_bytes_default);
+            OpenLog log(scratch.path, segment_bytes_default);
             log.storage.enable_direct_appends();
             CHECK_NOTHROW(warm_up(log));
             CHECK((log.storage.figures().direct_appends == 0 || !is_forbidden));
             CHECK((!log.storage.uses_direct_appends() || !is_forbidden));
         }).join();
-        CHECK(Log(scratch.path).last == 40);
+        CHECK(OpenLog(scratch.path).last == 40);
     }
 }

@@ -2,6 +2,7 @@
 // end.
 #include "little_raft/node/transport/listener.hpp"
 
+#include "little_raft/node/codec/messages.hpp"
 #include "tests/node/fixtures/scripted_network.hpp"
 
 namespace {
