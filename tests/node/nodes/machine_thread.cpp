@@ -100,10 +100,14 @@ struct BlockingCluster {
 
 /// verify() leaves out a member that is still connecting.
 NodeVerification verify_all(Node<Blocking>& node) {
+    const auto was_away = [](const NodeVerification::Skipped& member) {
+        return member.reason.find("not connected") != std::string::npos;
+    };
     NodeVerification result;
     eventually([&] {
         result = node.verify().get();
-        return result.not_compared.empty() || !result.different.empty();
+        return !result.different.empty() ||
+               std::none_of(result.not_compared.begin(), result.not_compared.end(), was_away);
     });
     return result;
 }
