@@ -231,10 +231,26 @@ TEST_CASE("a_distant_cluster_takes_bursts_after_pauses") {
         }
 }
 
+TEST_CASE("a_distant_cluster_takes_a_steady_load_from_its_beginning") {
+    Scenario scenario =
+        load_shapes::scenario_of({.replicas = {follower}, .command_bytes = 1'000}, 1'400);
+    scenario.setup.election_timeout = 2s;
+    scenario.setup.link_latency = 150ms;
+    scenario.setup.bandwidths.disk = 2'000'000;
+    check_all_answered(scenario);
+}
+
+TEST_CASE("bursts_are_served_when_the_links_become_slower") {
+    const Scenario scenario = load_shapes::draw(20261231000400);
+    REQUIRE(scenario.loads[0].pause > 0s);
+    REQUIRE(scenario.shift.link > 0s);
+    check_all_answered(scenario);
+}
+
 TEST_CASE("a_refused_burst_does_not_harm_the_next") {
     Scenario scenario = load_shapes::scenario_of(
         {.replicas = {follower}, .command_bytes = 20'000, .timeout = 1s, .pause = 3s}, 100);
-    scenario.setup.link_latency = 80ms;
+    scenario.setup.link_latency = 100ms;
     load_shapes::add_light_load(scenario, {follower});
     const Figures figures = run(scenario);
     INFO(to_text(figures));

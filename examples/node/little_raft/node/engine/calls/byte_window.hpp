@@ -25,7 +25,8 @@ class ByteWindow {
     /// However long the timeouts are, batches queue for little more than an election timeout.
     explicit ByteWindow(Duration election_timeout) : queueing_max_(election_timeout * 3 / 2) {}
 
-    std::uint64_t size() const { return std::max(fitting_, 2 * carried_); }
+    /// An earlier load may go on until its latency is most of the timeout.
+    std::uint64_t size() const { return std::max(fitting_, carried_ * 5 / 2); }
     std::uint64_t room() const { return std::max(size(), in_flight_) - in_flight_; }
     /// Of the last measured batch.
     Duration latency() const { return latency_; }
@@ -63,6 +64,7 @@ class ByteWindow {
             static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
         // A batch that has hardly queued shows no limit.
         fitting_ = queued < allowed / growth_max ? std::max(fitting_, fits) : fits;
+        if (period_length_ == Duration{}) fitting_ = std::max(fitting_, first_size());
         period_length_ = idle_latency_ + allowed;
         if (now - period_.sent > period_length_) period_ = batch;
         if (batch.is_overloaded) carried_ = 0;
@@ -78,6 +80,13 @@ class ByteWindow {
     static constexpr double growth_max = 8;
     /// They delay no usual disk or link.
     static constexpr std::uint64_t few_bytes = 24 << 10;
+
+    /// Growth takes round trips, so a distant replica begins with what fills a modest link.
+    std::uint64_t first_size() const {
+        constexpr double bytes_per_second = 600'000;
+        const Seconds round_trip = std::min(idle_latency_, queueing_max_);
+        return static_cast<std::uint64_t>(bytes_per_second * round_trip.count());
+    }
 
     Duration queueing_max_, latency_ = {}, idle_latency_ = {};
     std::uint64_t in_flight_ = 0, settled_ = 0, applied_ = 0, fitting_ = 2 * few_bytes;
