@@ -186,6 +186,19 @@ TEST_CASE("with snapshot_delta 0, the bound of the log counts from the request")
     CHECK(node.machine.refused == limit_entries - 1);
 }
 
+TEST_CASE("a cancelled request is not tried again, and does not bound the log") {
+    Alone<Saver> node;
+    node.machine.outcome = Saver::Outcome::fails;
+    node.request();
+    node.write(5 * limit_entries);
+    REQUIRE(std::exchange(node.machine.refused, 0) > 0);
+    node.boot().cancel_snapshot_request();
+    node.advance(node.options.election_timeout_range.max);
+    node.write(limit_entries);
+    CHECK(node.machine.refused == 0);
+    CHECK(node.machine.begun.size() == 1);
+}
+
 TEST_CASE("with snapshot_delta 0, a restart does not raise the bound of the log") {
     constexpr std::uint64_t writes = 5 * limit_entries;
     Alone<Saver> node;

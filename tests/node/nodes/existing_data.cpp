@@ -113,6 +113,22 @@ TEST_CASE("subdirectories_wait_for_their_cluster_version") {
     CHECK(node.status().raft.snapshot.index == Index{});
 }
 
+TEST_CASE("subdirectories_get_their_cluster_version_when_the_log_is_full") {
+    const auto configure = [](std::size_t index, NodeOptions& options) {
+        options.log_bytes_max = 2'000;
+        if (index == 2) options.cluster_version_max = 4;
+    };
+    NodeTestCluster<Journal> nodes(cluster_of(3, configure),
+                                   [](std::size_t) { return nested_journal(); });
+    REQUIRE(eventually(
+        [&] { return error_of(nodes[0].submit(std::string(10'000, 'a'), 1s)).has_value(); }));
+    nodes.stop(2);
+    nodes.options(2).cluster_version_max = NodeOptions().cluster_version_max;
+    nodes.restart(2);
+    REQUIRE(eventually([&] { return nodes[0].status().raft.snapshot.index > Index{}; }));
+    CHECK_NOTHROW(nodes[0].submit("b").get());
+}
+
 TEST_CASE("subdirectories_must_have_no_symbolic_links") {
     for (const char* target : {".", "../journal", "nowhere"}) {
         Scratch scratch;

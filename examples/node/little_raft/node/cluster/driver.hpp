@@ -53,7 +53,7 @@ struct DriverOptions {
 /// Machine derives from SnapshotAdapter. Besides what Replica and MembershipChange call, it has
 /// next_id() and propose_identity(identity), which returns false if one is under way. A machine
 /// that knows several cluster versions also has cluster_version() and
-/// propose_cluster_version(version).
+/// propose_cluster_version(version). It may have lacks_cluster_version_to_save().
 template <class Program, class Machine, class Address = node::Address,
           Environment Env = SystemEnvironment>
 class Driver {
@@ -276,7 +276,22 @@ class Driver {
         give_way();
     }
 
+    /// Whether snapshots fail for lack of a cluster version, and all members support a higher one.
+    bool saves_after_next_cluster_version() {
+        if constexpr (requires { machine_.lacks_cluster_version_to_save(); })
+            if (machine_.lacks_cluster_version_to_save())
+                return cluster_version_to_propose(machine_.cluster_version(), view(), peer_info())
+                    .has_value();
+        return false;
+    }
+
     bool maybe_request_snapshot(Time at) {
+        // Liveness: during a request, a full log would refuse the entry that raises the version.
+        if (saves_after_next_cluster_version()) {
+            replica_.cancel_snapshot_request();
+            snapshot_schedule_.on_cancelled();
+            return false;
+        }
         const char* why = snapshot_schedule_.maybe_request(status(), machine_.snapshot_facts(), at);
         if (why) replica_.request_snapshot(why);
         return why != nullptr;

@@ -95,6 +95,8 @@ class SnapshotSchedule {
         requested_at_ = now;
         return why;
     }
+    /// The Driver has withdrawn the request. The reasons for it still count.
+    void on_cancelled() { requested_ = {}; }
 
  private:
     static constexpr std::uint64_t replay_steps_max = 20'000'000;

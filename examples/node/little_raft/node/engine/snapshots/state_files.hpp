@@ -5,6 +5,8 @@
 #ifndef LITTLE_RAFT_NODE_STATE_FILES_HPP
 #define LITTLE_RAFT_NODE_STATE_FILES_HPP
 
+#include <atomic>
+
 #include "../../storage/storage.hpp"
 #include "../../util/allocator.hpp"
 #include "../state/answer_file.hpp"
@@ -63,6 +65,8 @@ class StateFiles {
         scratch_ = storage_.snapshots().reserve_checkpoint();
         database_.emplace(*service_.database, path_of(scratch_));
     }
+    /// A snapshot has failed, because the cluster version did not allow its subdirectories.
+    bool has_refused_subdirectories() const { return has_refused_subdirectories_; }
     bool has_unused_checkpoint() const {
         return service_.database && storage_.snapshots().has_unused_checkpoint();
     }
@@ -270,11 +274,13 @@ class StateFiles {
     void require_subdirectories(std::string& own, Target target) {
         if (!ReplicatedState::raise_version_in(own, version_of_subdirectories)) return;
         if (target == Target::backup) return;
-        if (!scratch_)
+        if (!scratch_) {
+            has_refused_subdirectories_ = true;
             throw std::runtime_error(
                 fmt::format("a checkpoint with subdirectories needs cluster version {}, which "
                             "comes once all members are up and run a program that knows it",
                             version_of_subdirectories));
+        }
         storage_.require_version(version_of_subdirectories, recovery_version_max_);
         storage_.raise_cluster_version(version_of_subdirectories);
     }
@@ -403,6 +409,7 @@ class StateFiles {
     std::optional<Database<Disk>> database_;
     std::optional<AnswerFile<Disk>> answers_, client_answers_;
     bool has_warned_of_timer_ = false, awaits_type_check_ = false;
+    std::atomic<bool> has_refused_subdirectories_ = false;
 };
 
 }  // namespace little_raft::node::detail
