@@ -199,6 +199,18 @@ TEST_CASE("a cancelled request is not tried again, and does not bound the log") 
     CHECK(node.machine.begun.size() == 1);
 }
 
+TEST_CASE("a new request does not wait for the backoff of a cancelled request") {
+    Alone<Saver> node;
+    node.machine.outcome = Saver::Outcome::fails;
+    node.request();
+    node.settle();
+    node.boot().cancel_snapshot_request();
+    node.machine.outcome = Saver::Outcome::succeeds;
+    const Index wanted = node.request();
+    node.settle();
+    CHECK(node.saved_up_to() == wanted);
+}
+
 TEST_CASE("with snapshot_delta 0, a restart does not raise the bound of the log") {
     constexpr std::uint64_t writes = 5 * limit_entries;
     Alone<Saver> node;

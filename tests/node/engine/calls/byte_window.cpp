@@ -46,9 +46,11 @@ TEST_CASE("window_queues_for_a_part_of_the_timeout") {
 }
 
 TEST_CASE("window_of_a_distant_replica_grows_in_few_round_trips") {
-    Link link(600ms);
-    link.fill(2);
-    CHECK(link.window.size() > 400'000);
+    for (const Duration idle : {100ms, 600ms}) {
+        Link link(idle);
+        link.fill(2);
+        CHECK(link.window.size() > 400'000);
+    }
 }
 
 TEST_CASE("window_keeps_an_earlier_load_until_commands_are_refused") {

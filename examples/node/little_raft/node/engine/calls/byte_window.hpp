@@ -25,7 +25,7 @@ class ByteWindow {
     /// However long the timeouts are, batches queue for little more than an election timeout.
     explicit ByteWindow(Duration election_timeout) : queueing_max_(election_timeout * 3 / 2) {}
 
-    /// An earlier load may go on until its latency is most of the timeout.
+    /// An earlier load may go on until its latency is two and a half periods.
     std::uint64_t size() const { return std::max(fitting_, carried_ * 5 / 2); }
     std::uint64_t room() const { return std::max(size(), in_flight_) - in_flight_; }
     /// Of the last measured batch.
@@ -52,6 +52,7 @@ class ByteWindow {
         const std::uint64_t all = std::max(applied_ - batch.applied, own);
         latency_ = now - batch.sent;
         const bool was_idle = all <= few_bytes && lagged_at < batch.sent;
+        const bool learns_distance = was_idle && idle_latency_ == Duration{};
         if (was_idle || latency_ < idle_latency_) idle_latency_ = latency_;
         const Duration queued = std::max(latency_ - idle_latency_ - own_delay, Duration{1});
         const Duration allowed =
@@ -64,7 +65,7 @@ class ByteWindow {
             static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
         // A batch that has hardly queued shows no limit.
         fitting_ = queued < allowed / growth_max ? std::max(fitting_, fits) : fits;
-        if (period_length_ == Duration{}) fitting_ = std::max(fitting_, first_size());
+        if (learns_distance) fitting_ = std::max(fitting_, first_size());
         period_length_ = idle_latency_ + allowed;
         if (now - period_.sent > period_length_) period_ = batch;
         if (batch.is_overloaded) carried_ = 0;
