@@ -240,6 +240,13 @@ TEST_CASE("a_distant_cluster_takes_a_steady_load_from_its_beginning") {
     check_all_answered(scenario);
 }
 
+TEST_CASE("a_distant_cluster_works_off_the_backlog_of_its_beginning") {
+    const Scenario scenario = load_shapes::draw(20261231000239);
+    REQUIRE(scenario.setup.link_latency > 100ms);
+    REQUIRE(scenario.setup.bandwidths.disk > 0);
+    check_all_answered(scenario);
+}
+
 TEST_CASE("bursts_are_served_when_the_links_become_slower") {
     const Scenario scenario = load_shapes::draw(20261231000400);
     REQUIRE(scenario.loads[0].pause > 0s);

@@ -53,6 +53,13 @@ TEST_CASE("window_of_a_distant_replica_grows_in_few_round_trips") {
     }
 }
 
+TEST_CASE("window_still_fills_a_long_link_after_a_late_batch") {
+    Link link(600ms);
+    link.round_trip(2'000'000);
+    CHECK(link.window.size() > 600'000);
+    CHECK(link.round_trip(link.window.room()) < link.timeout);
+}
+
 TEST_CASE("window_keeps_an_earlier_load_until_commands_are_refused") {
     Link link;
     for (int count = 0; count < 100; ++count) {

@@ -57,16 +57,21 @@ class ByteWindow {
         const Duration queued = std::max(latency_ - idle_latency_ - own_delay, Duration{1});
         const Duration allowed =
             std::min((timeout - std::min(idle_latency_, timeout / 2)) / 3, queueing_max_);
-        // A queue shows only once the link is full, so growth can overshoot.
+        const bool is_in_time = queued < allowed;
+        period_length_ = idle_latency_ + allowed;
+        // The bytes took the whole latency if the link was busy throughout. After a pause, they
+        // took only their time in the queue. Assuming a pause lets the window grow faster, but it
+        // can overshoot.
         const double factor =
-            std::min(Seconds(allowed) / queued, batch.is_overloaded ? 2 : growth_max);
+            is_in_time && !batch.is_overloaded
+                ? std::min(Seconds(allowed) / queued, growth_max)
+                : std::min(Seconds(period_length_) / (idle_latency_ + queued), 2.0);
         // With a part of the others' bytes, a small share grows beside a busy replica.
         const std::uint64_t fits =
             static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
-        // A batch that has hardly queued shows no limit.
-        fitting_ = queued < allowed / growth_max ? std::max(fitting_, fits) : fits;
+        // Only a late batch shows a limit.
+        fitting_ = is_in_time ? std::max(fitting_, fits) : fits;
         if (learns_distance) fitting_ = std::max(fitting_, first_size());
-        period_length_ = idle_latency_ + allowed;
         if (now - period_.sent > period_length_) period_ = batch;
         if (batch.is_overloaded) carried_ = 0;
     }
