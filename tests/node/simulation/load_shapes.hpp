@@ -70,6 +70,18 @@ inline Scenario draw(std::uint64_t seed) {
     return scenario;
 }
 
+/// A replica that is faster than the majority answers its own calls in time even if the majority
+/// falls behind. So the answers alone do not show this.
+inline bool majority_applies_within(const Scenario& scenario, Duration time) {
+    std::vector<double> speeds = scenario.setup.speeds;
+    std::sort(speeds.rbegin(), speeds.rend());
+    const Load& load = scenario.loads[0];
+    const double busy = load.per_second() * to_seconds(load.cost) / speeds.at(speeds.size() / 2);
+    const Duration burst = share_of(load.pause, std::min(busy, 1.0));
+    const Duration backlog = share_of(load.lasts, std::max(busy - 1, 0.0));
+    return burst + backlog < time;
+}
+
 /// With a margin, because the timing of two runs differs.
 inline bool keeps_up(const Scenario& scenario, const Figures& figures) {
     const Duration in_time = scenario.loads[0].timeout * 2 / 3;
@@ -77,6 +89,7 @@ inline bool keeps_up(const Scenario& scenario, const Figures& figures) {
         return load.answered == load.calls && load.slowest < in_time;
     };
     return figures.elections == 0 && figures.command_afterwards < in_time &&
+           majority_applies_within(scenario, in_time) &&
            std::all_of(figures.loads.begin(), figures.loads.end(), is_served);
 }
 
