@@ -7,13 +7,13 @@ namespace {
 
 using namespace part_tests;
 
-/// One batch in each round trip, on a link of a megabyte per second.
+/// One batch in each round trip, by default on a link of a megabyte per second.
 struct Link {
     explicit Link(Duration its_idle = 1ms) : idle(its_idle) { round_trip(1); }
 
     Duration round_trip(std::uint64_t bytes) {
         const ByteWindow::Mark batch = window.on_proposed(bytes, is_overloaded, now);
-        now += idle + 1us * bytes;
+        now += idle + per_byte * bytes;
         window.on_applied(bytes);
         window.on_settled(batch);
         window.measure(batch, now, timeout, {}, {});
@@ -25,7 +25,7 @@ struct Link {
         return window.latency();
     }
 
-    Duration idle, timeout = 2s;
+    Duration idle, timeout = 2s, per_byte = 1us;
     bool is_overloaded = false;
     Time now = Time(1h);
     ByteWindow window{500ms};
@@ -58,6 +58,15 @@ TEST_CASE("window_still_fills_a_long_link_after_a_late_batch") {
     link.round_trip(2'000'000);
     CHECK(link.window.size() > 600'000);
     CHECK(link.round_trip(link.window.room()) < link.timeout);
+}
+
+TEST_CASE("window_follows_a_narrower_link_while_batches_are_in_time") {
+    Link link;
+    link.per_byte = 50ns;
+    link.fill(5);
+    link.per_byte = 1us;
+    link.round_trip(200'000);
+    CHECK(link.fill(1) < link.timeout);
 }
 
 TEST_CASE("window_keeps_an_earlier_load_until_commands_are_refused") {

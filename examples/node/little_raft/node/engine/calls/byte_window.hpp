@@ -1,9 +1,10 @@
 // How many bytes of commands a replica may have in flight, so that disks and links carry them in
 // time.
 //
-// Each batch shows how long the bytes in flight have taken. The window is what would take a third
-// of the calls' timeout at that speed. That is generous, because a slower sync looks like a queue.
-// For the same reason, a replica that refuses nothing may go on with any load that it had before.
+// Each batch shows how long the bytes in flight have taken. The window is about what would queue
+// for a third of the calls' timeout at that speed. That is generous, because a slower sync looks
+// like a queue. For the same reason, a replica that refuses nothing may go on with any earlier
+// load.
 #ifndef LITTLE_RAFT_NODE_BYTE_WINDOW_HPP
 #define LITTLE_RAFT_NODE_BYTE_WINDOW_HPP
 
@@ -59,9 +60,8 @@ class ByteWindow {
             std::min((timeout - std::min(idle_latency_, timeout / 2)) / 3, queueing_max_);
         const bool is_in_time = queued < allowed;
         period_length_ = idle_latency_ + allowed;
-        // The bytes took the whole latency if the link was busy throughout. After a pause, they
-        // took only their time in the queue. Assuming a pause lets the window grow faster, but it
-        // can overshoot.
+        // A late batch or a refusal suggests a busy link, so the bytes took the whole latency.
+        // Otherwise only their time in the queue counts. That grows faster, but can overshoot.
         const double factor =
             is_in_time && !batch.is_overloaded
                 ? std::min(Seconds(allowed) / queued, growth_max)
@@ -69,7 +69,9 @@ class ByteWindow {
         // With a part of the others' bytes, a small share grows beside a busy replica.
         const std::uint64_t fits =
             static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
-        // Only a late batch shows a limit.
+        // A batch that has hardly queued shows no limit, and only a late batch shows it exactly.
+        if (queued >= allowed / growth_max)
+            fitting_ = std::min(fitting_, static_cast<std::uint64_t>(growth_max) * all);
         fitting_ = is_in_time ? std::max(fitting_, fits) : fits;
         if (learns_distance) fitting_ = std::max(fitting_, first_size());
         if (now - period_.sent > period_length_) period_ = batch;
