@@ -61,12 +61,14 @@ TEST_CASE("window_still_fills_a_long_link_after_a_late_batch") {
 }
 
 TEST_CASE("window_follows_a_narrower_link_while_batches_are_in_time") {
-    Link link;
-    link.per_byte = 50ns;
-    link.fill(5);
-    link.per_byte = 1us;
-    link.round_trip(200'000);
-    CHECK(link.fill(1) < link.timeout);
+    for (const std::uint64_t bytes : {100'000U, 300'000U, 600'000U}) {
+        Link link;
+        link.per_byte = 50ns;
+        link.fill(5);
+        link.per_byte = 1us;
+        link.round_trip(bytes);
+        CHECK(link.fill(1) < link.timeout / 2);
+    }
 }
 
 TEST_CASE("window_keeps_an_earlier_load_until_commands_are_refused") {
