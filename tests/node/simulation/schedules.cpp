@@ -131,6 +131,17 @@ TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
     CHECK_MESSAGE(result.law.empty(), result.law);
 }
 
+// A member is wiped before the cluster version allows subdirectories. Its successor needs a
+// snapshot, and that cluster version waits for the wiped member.
+TEST_CASE("a_lost_member_is_replaced_before_snapshots_are_possible") {
+    const Schedule schedule = draw_option_schedule(20261231006120);
+    REQUIRE(schedule.setup.uses_auto_join);
+    REQUIRE(schedule.setup.has_subdirectory());
+    const RunResult result = run_schedule(locks(), schedule);
+    CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
+    CHECK(result.has_recovered);
+}
+
 TEST_CASE("each_pair_of_options_meets_in_all_values") {
     using Choice = std::pair<std::string, std::int64_t>;
     std::set<Choice> choices;

@@ -10,7 +10,8 @@
 // learner, or makes that a voter. Each step needs a majority.
 //
 // The change that adds the learner also removes its predecessor. Between two changes, the other
-// members could raise a version that the successor's program lacks.
+// members could raise a version that the successor's program lacks. The exception is a leader
+// whose snapshots need a higher cluster version; see Driver::maybe_prepare_addition.
 //
 // Safety: a follower names the leader, and passes nothing on. So a request is never older than a
 // handshake, and cannot remove the successor of the replica that sent it.

@@ -276,12 +276,16 @@ class Driver {
         give_way();
     }
 
+    bool lacks_cluster_version_to_save() {
+        if constexpr (requires { machine_.lacks_cluster_version_to_save(); })
+            return machine_.lacks_cluster_version_to_save();
+        return false;
+    }
     /// Whether snapshots fail for lack of a cluster version, and all members support a higher one.
     bool saves_after_next_cluster_version() {
-        if constexpr (requires { machine_.lacks_cluster_version_to_save(); })
-            if (machine_.lacks_cluster_version_to_save())
-                return cluster_version_to_propose(machine_.cluster_version(), view(), peer_info())
-                    .has_value();
+        if constexpr (requires { machine_.cluster_version(); })
+            return lacks_cluster_version_to_save() &&
+                   cluster_version_to_propose(machine_.cluster_version(), view(), peer_info());
         return false;
     }
 
@@ -310,6 +314,11 @@ class Driver {
         if (status().snapshot.index > Index{}) {
             replica_.drop_covered_entries(Index{1});
             return !would_send_first_entry();
+        }
+        // Liveness: that cluster version may wait for a lost member, whose removal must go first.
+        if (lacks_cluster_version_to_save() && !saves_after_next_cluster_version()) {
+            administration_.members.give_up_addition();
+            return true;
         }
         snapshot_schedule_.demand(Index{1}, "a replica is being added");
         return maybe_request_snapshot(now());

@@ -44,6 +44,13 @@ class MembershipChange {
         return (change_->step == Change::as_learner || change_->successor) && !may_add();
     }
 
+    /// Called while waits_to_add(). A replacement goes on as a plain removal.
+    void give_up_addition() {
+        if (change_->successor) return change_->successor.reset();
+        change_->obstacle = needs_snapshot;
+        time_out();
+    }
+
     /// These two are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
         auto step = view_.find_member(id) ? Change::catching_up : Change::as_learner;
@@ -105,6 +112,7 @@ class MembershipChange {
         Time round_began = {};                 // ... at this time.
         std::string obstacle = {};
     };
+    static constexpr const char* needs_snapshot = "; the leader must save a snapshot first";
     /// A learner that is no more than this behind holds up no commit for long.
     static constexpr std::chrono::milliseconds round_max{500};
     /// So long an addition keeps its turn, so that a replacement adds before it removes.
@@ -119,7 +127,7 @@ class MembershipChange {
     /// Names the voters after the change that are silent or lack committed entries.
     std::string find_obstacle(Time now) const {
         if (change_->step == Change::catching_up) return {};
-        if (waits_to_add()) return "; the leader must save a snapshot first";
+        if (waits_to_add()) return needs_snapshot;
         std::string text = earlier_waits_ ? "; an earlier change still waits" : "";
         for (const Progress& peer : status_.progress) {
             const bool will_vote =
