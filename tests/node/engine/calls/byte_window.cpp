@@ -13,8 +13,8 @@ struct Link {
 
     Duration round_trip(std::uint64_t bytes) {
         const ByteWindow::Mark batch = window.on_proposed(bytes, is_overloaded, now);
-        now += idle + per_byte * bytes;
-        window.on_applied(bytes);
+        now += idle + per_byte * senders * bytes;
+        window.on_applied(senders * bytes);
         window.on_settled(batch);
         window.measure(batch, now, timeout, {}, {});
         return window.latency();
@@ -26,6 +26,7 @@ struct Link {
     }
 
     Duration idle, timeout = 2s, per_byte = 1us;
+    std::uint64_t senders = 1;  // Replicas that send equal batches.
     bool is_overloaded = false;
     Time now = Time(1h);
     ByteWindow window{500ms};
@@ -61,8 +62,9 @@ TEST_CASE("window_still_fills_a_long_link_after_a_late_batch") {
 }
 
 TEST_CASE("window_follows_a_narrower_link_while_batches_are_in_time") {
-    for (const std::uint64_t bytes : {100'000U, 300'000U, 600'000U}) {
+    for (const auto& [bytes, senders] : {std::pair(100'000U, 1U), {600'000, 1}, {100'000, 3}}) {
         Link link;
+        link.senders = senders;
         link.per_byte = 50ns;
         link.fill(5);
         link.per_byte = 1us;

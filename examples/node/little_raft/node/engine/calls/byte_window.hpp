@@ -69,8 +69,8 @@ class ByteWindow {
         // With a part of the others' bytes, a small share grows beside a busy replica.
         const std::uint64_t fits =
             static_cast<std::uint64_t>(factor * static_cast<double>(own)) + (all - own) / 32;
-        // At best, all bytes took only their time in the queue. A short queue shows no limit.
-        const double most = Seconds(period_length_) / queued * static_cast<double>(all);
+        // At best, the bytes took only their time in the queue. A short queue shows no limit.
+        const double most = Seconds(period_length_) / queued * static_cast<double>(own);
         if (queued >= allowed / growth_max)
             fitting_ = std::min(fitting_, static_cast<std::uint64_t>(most));
         fitting_ = is_in_time ? std::max(fitting_, fits) : fits;
