@@ -53,7 +53,7 @@ struct DriverOptions {
 /// Machine derives from SnapshotAdapter. Besides what Replica and MembershipChange call, it has
 /// next_id() and propose_identity(identity), which returns false if one is under way. A machine
 /// that knows several cluster versions also has cluster_version() and
-/// propose_cluster_version(version). It may have lacks_cluster_version_to_save().
+/// propose_cluster_version(version). It may have cluster_version_to_save().
 template <class Program, class Machine, class Address = node::Address,
           Environment Env = SystemEnvironment>
 class Driver {
@@ -276,17 +276,27 @@ class Driver {
         give_way();
     }
 
-    bool lacks_cluster_version_to_save() {
-        if constexpr (requires { machine_.lacks_cluster_version_to_save(); })
-            return machine_.lacks_cluster_version_to_save();
-        return false;
+    /// Snapshots fail until this cluster version is in force. 0: they need none.
+    std::uint64_t cluster_version_to_save() {
+        if constexpr (requires { machine_.cluster_version_to_save(); })
+            return machine_.cluster_version_to_save();
+        return 0;
     }
     /// Whether snapshots fail for lack of a cluster version, and all members support a higher one.
     bool saves_after_next_cluster_version() {
         if constexpr (requires { machine_.cluster_version(); })
-            return lacks_cluster_version_to_save() &&
+            return cluster_version_to_save() > 0 &&
                    cluster_version_to_propose(machine_.cluster_version(), view(), peer_info());
         return false;
+    }
+    /// Whether snapshots fail for lack of a cluster version that only absent members hold back.
+    bool saves_without_absent_members() {
+        const std::uint64_t needed = cluster_version_to_save();
+        if (needed == 0 || saves_after_next_cluster_version()) return false;
+        for (const auto& [id, address] : view().members())
+            if (peer_info().introduction_of(id) && peer_info().cluster_version_of(id) < needed)
+                return false;
+        return true;
     }
 
     bool maybe_request_snapshot(Time at) {
@@ -315,11 +325,8 @@ class Driver {
             replica_.drop_covered_entries(Index{1});
             return !would_send_first_entry();
         }
-        // Liveness: that cluster version may wait for a lost member, whose removal must go first.
-        if (lacks_cluster_version_to_save() && !saves_after_next_cluster_version()) {
-            administration_.members.give_up_addition();
-            return true;
-        }
+        // Liveness: a replacement must not wait for a snapshot that waits for the lost member.
+        if (saves_without_absent_members() && administration_.members.drop_successor()) return true;
         snapshot_schedule_.demand(Index{1}, "a replica is being added");
         return maybe_request_snapshot(now());
     }

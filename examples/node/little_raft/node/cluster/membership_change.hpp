@@ -13,7 +13,7 @@ namespace detail {
 /// One change of the members at a time, begun on the leader. An addition goes in two steps, so that
 /// a replica that has everything to learn holds up nobody: it becomes a learner, and a voter when
 /// it has caught up. Each step is a change of its own to the library; whoever asked is told when
-/// the last one is over. A removal may go between the two steps.
+/// the last one is over. A removal may overtake an addition that waits.
 template <class View, class Machine>
 class MembershipChange {
  public:
@@ -44,12 +44,8 @@ class MembershipChange {
         return (change_->step == Change::as_learner || change_->successor) && !may_add();
     }
 
-    /// Called while waits_to_add(). A replacement goes on as a plain removal.
-    void give_up_addition() {
-        if (change_->successor) return change_->successor.reset();
-        change_->obstacle = needs_snapshot;
-        time_out();
-    }
+    /// Called while waits_to_add(). True: a replacement goes on as a plain removal.
+    bool drop_successor() { return std::exchange(change_->successor, std::nullopt).has_value(); }
 
     /// These two are called on a leader.
     void add(ReplicaId id, const auto& address, bool learner, Time now, OnOutcome ended) {
@@ -59,7 +55,7 @@ class MembershipChange {
     }
     /// The same change adds the successor, if there is one.
     void remove(ReplicaId id, Time now, OnOutcome ended, std::optional<Member> successor = {}) {
-        if (is_slow_to_catch_up(now)) suspended_ = std::exchange(change_, std::nullopt);
+        if (is_slow_addition(now)) suspended_ = std::exchange(change_, std::nullopt);
         begin({Change::removal,
                id,
                {},
@@ -112,14 +108,14 @@ class MembershipChange {
         Time round_began = {};                 // ... at this time.
         std::string obstacle = {};
     };
-    static constexpr const char* needs_snapshot = "; the leader must save a snapshot first";
     /// A learner that is no more than this behind holds up no commit for long.
     static constexpr std::chrono::milliseconds round_max{500};
     /// So long an addition keeps its turn, so that a replacement adds before it removes.
     static constexpr std::chrono::milliseconds addition_goes_first{1500};
 
-    bool is_slow_to_catch_up(Time now) const {
-        if (!change_ || change_->step != Change::catching_up) return false;
+    bool is_slow_addition(Time now) const {
+        if (!change_ || change_->step == Change::removal) return false;
+        if (change_->step != Change::catching_up && !waits_to_add()) return false;
         const Time began = change_->deadline - patience_;
         return now >= began + addition_goes_first;
     }
@@ -127,7 +123,7 @@ class MembershipChange {
     /// Names the voters after the change that are silent or lack committed entries.
     std::string find_obstacle(Time now) const {
         if (change_->step == Change::catching_up) return {};
-        if (waits_to_add()) return needs_snapshot;
+        if (waits_to_add()) return "; the leader must save a snapshot first";
         std::string text = earlier_waits_ ? "; an earlier change still waits" : "";
         for (const Progress& peer : status_.progress) {
             const bool will_vote =
@@ -295,7 +291,7 @@ class MembershipChange {
     const Status& status_;
     std::chrono::milliseconds patience_;
     std::optional<Change> change_;
-    std::optional<Change> suspended_;  // An addition that catches up while change_ is a removal.
+    std::optional<Change> suspended_;  // An addition that waits while change_ is a removal.
     bool earlier_waits_ = false;       // The library still has a change that has timed out here.
     bool was_member_ = false;
     std::string logged_;  // The members that were logged last.

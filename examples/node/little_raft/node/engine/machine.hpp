@@ -70,9 +70,10 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     }
 
     std::uint64_t cluster_version() const { return cluster_.version; }
-    bool lacks_cluster_version_to_save() {
-        return cluster_.version < version_of_subdirectories &&
-               keeper_.files().has_refused_subdirectories();
+    std::uint64_t cluster_version_to_save() {
+        const bool lacks = cluster_.version < version_of_subdirectories &&
+                           keeper_.files().has_refused_subdirectories();
+        return lacks ? version_of_subdirectories : 0;
     }
     void propose_cluster_version(std::uint64_t version) {
         calls_.proposals().add({}, {.sequence = version, .command = RaiseClusterVersion{version}});
