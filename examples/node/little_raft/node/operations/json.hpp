@@ -48,9 +48,12 @@ class Json {
 
     static Json joined(char open, const auto& parts, char close, const auto& to_text) {
         Json json;
-        for (const auto& part : parts)
-            json.text_ += (json.text_.empty() ? "" : ",") + to_text(part);
-        json.text_ = open + json.text_ + close;
+        json.text_ += open;
+        for (const auto& part : parts) {
+            if (json.text_.size() > 1) json.text_ += ',';
+            json.text_ += to_text(part);
+        }
+        json.text_ += close;
         return json;
     }
 
