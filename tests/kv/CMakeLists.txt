@@ -83,7 +83,7 @@ foreach(source IN LISTS sources)
         little_raft_add_kv_test(${name} ${program} "${source}")
     endforeach()
 endforeach()
-little_raft_share_program(program_of_control kv_tests "${CMAKE_CURRENT_SOURCE_DIR}/faults.cpp" kv.control)
+little_raft_share_program(program_of_control kv_tests "${CMAKE_CURRENT_SOURCE_DIR}/faults.cpp" kv.control kv.wildcard)
 foreach(program IN LISTS little_raft_shared_programs)
     add_executable(${program})
     list(FILTER sources_of_${program} EXCLUDE REGEX "/faults.cpp$") # Other files use it, so it is in kv_test_support.
@@ -100,6 +100,9 @@ little_raft_add_test(kv.control kv ${program_of_control} faults.cpp
                      ${program_of_control} --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
 set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as"
                      FAIL_REGULAR_EXPRESSION "Status: SUCCESS")
+
+little_raft_add_test(kv.wildcard kv ${program_of_control} main.cpp ${program_of_control} "no_such_*")
+set_tests_properties(kv.wildcard PROPERTIES PASS_REGULAR_EXPRESSION "name of a single test")
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     foreach(name IN ITEMS requests frames)

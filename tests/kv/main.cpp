@@ -17,6 +17,7 @@ int usage() {
                  "[--seconds N] [--seed "
                  "S] [--verbose]\n"
                  "                TEST\n"
+                 "TEST is the name of a single test, without wildcards.\n"
                  "KV_SERVER, KV_SECONDS and LITTLE_RAFT_SEED in the environment override these.\n"
                  "Exit code: 0 passed, 1 failed, 77 cannot be run on this machine.\n";
     return 2;
@@ -68,7 +69,8 @@ int main(int argc, char** argv) {
             ++i;
         }
     }
-    if (test.empty()) return usage();
+    // With several tests in a process, the exit code of a skipped test would hide a failure.
+    if (test.empty() || test.find_first_of("*?,") != std::string::npos) return usage();
     if (const char* server = std::getenv("KV_SERVER")) take_option("--server", server);
     if (const char* seconds = std::getenv("KV_SECONDS")) take_option("--seconds", seconds);
     if (const char* seed = std::getenv("LITTLE_RAFT_SEED")) take_option("--seed", seed);
