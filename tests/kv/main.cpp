@@ -17,8 +17,8 @@ int usage() {
                  "[--seconds N] [--seed "
                  "S] [--verbose]\n"
                  "                TEST\n"
-                 "TEST is the name of a single test, without wildcards.\n"
                  "KV_SERVER, KV_SECONDS and LITTLE_RAFT_SEED in the environment override these.\n"
+                 "TEST is the name of a single test, without wildcards or commas.\n"
                  "Exit code: 0 passed, 1 failed, 77 cannot be run on this machine.\n";
     return 2;
 }
