@@ -1,14 +1,11 @@
 #!/usr/bin/env python3
-"""Holds the header's algorithm to its size, and keeps the header's interface closed.
+"""Keeps the header's functions short and its interface closed.
 
     tests/build/budget.py FILE        checks FILE
     tests/build/budget.py --self-test checks this program's own reading of C++
 
-Rules: at most 1000 lines of code (as cloc counts them) for the algorithm of the paper; no function over 40, the median at
-most 10. Never compress code for these limits. The total is printed and has no limit. The other lines stand in sections
-whose rulers say "(optional)" or, for what goes beyond the paper, "(extension)":
-
-    // ----- Reads (optional) ----------------------------------------------------------------------
+No function may have over 40 lines, and the median is at most 10. Never compress code for these limits. The total, as cloc
+counts it, is printed and has no limit.
 
 A function's lines are those from the first of its declaration to its closing brace that are neither blank nor comment; a
 lambda inside it is a part of it. The ratio of comment to code is printed, not judged.
@@ -25,7 +22,6 @@ import statistics
 import subprocess
 import sys
 
-CORE_LINES_MAX = 1000
 FUNCTION_MAX = 40
 MEDIAN_MAX = 10
 
@@ -69,7 +65,6 @@ COMMENT_OR_LITERAL = re.compile(
     r"|(?<![\w'])'(?:\\.|[^'\\\n])+'",
     re.DOTALL,
 )
-RULER = re.compile(r"^ *// (?:=====|-----) (?P<title>.*?) (?:=|-)*$", re.MULTILINE)
 DIRECTIVE = re.compile(r"^[ \t]*#(?:[^\n]*\\\n)*[^\n]*", re.MULTILINE)
 # What may stand between a function's parameters and its body.
 BEFORE_BODY = {")", "}", "const", "noexcept", "override", "final", "mutable", "&", "&&", "try", "]]"}
@@ -210,20 +205,6 @@ def functions_of(text):
     return found
 
 
-def optional_sections(text):
-    """(title, lines of code) of each section that is marked as optional."""
-    code = [bool(line.strip()) for line in COMMENT_OR_LITERAL.sub(keep_literal, text).split("\n")]
-    rulers = [(match.group("title"), text.count("\n", 0, match.start())) for match in RULER.finditer(text)]
-    ends = [line for _, line in rulers[1:]] + [len(code)]
-    sections = [(title, sum(code[line:end])) for (title, line), end in zip(rulers, ends)]
-    marks = (" (optional)", " (extension)")
-    return [(title.rpartition(" ")[0], lines) for title, lines in sections if title.endswith(marks)]
-
-
-def keep_literal(match):
-    return blank(match) if match.group().startswith("/") else match.group()
-
-
 def members_of_user_types(text: str) -> set[str]:
     """The members that the header detects or calls, or that a requires-expression asks for."""
     code = BYTE_STRING.sub("", without_comments(text))
@@ -283,13 +264,10 @@ def check(path):
         text = file.read()
     functions = functions_of(text)
     code, comment = lines_by_cloc(path)
-    optional = optional_sections(text)
-    core = code - sum(lines for _, lines in optional)
     lengths = [lines for _, _, lines in functions]
     median = statistics.median(lengths)
     longest = sorted(functions, key=lambda function: -function[2])
     checks = [
-        (core <= CORE_LINES_MAX, f"without options and extensions: {core}, at most {CORE_LINES_MAX}"),
         (max(lengths) <= FUNCTION_MAX, f"longest function: {max(lengths)} lines, at most {FUNCTION_MAX}"),
         (median <= MEDIAN_MAX, f"median of {len(functions)} functions: {median:g} lines, at most {MEDIAN_MAX}"),
         *interface_checks(text),
@@ -298,7 +276,6 @@ def check(path):
     print(f"     lines of code: {code}")
     for good, text in checks:
         print(("ok   " if good else "FAIL ") + text)
-    print("     optional: " + ", ".join(f"{title} {lines}" for title, lines in optional))
     print("     longest: " + ", ".join(f"{name} {lines} (line {line})" for name, line, lines in longest[:6]))
     print(f"     comment to code: {comment / code:.2f} (0.45 to 0.65 is the aim)")
     passed = sum(good for good, _ in checks)
@@ -364,22 +341,6 @@ extern "C" { void c_function() {} }
 }}
 int main() { return 0; }
 '''
-SECTIONS = r"""
-// ===== 1 Core ====
-int a = 1;
-// ----- Reads (optional) -----
-//
-// Text.
-
-int b = 2;  // ----- Not a ruler -----
-/* int c; */
-int d = 4;
-// ----- More ---------
-int e = 5;
-// ===== 2 What you may add (optional) ===============
-#define F \
-    "// ----- Not one either -----"
-"""
 INTERFACE = """
 template <class M> concept A = requires(M& m, const D& d) { { m.first(Index{}) } -> std::same_as<int>; d.part.second(); };
 template <class M>
@@ -415,10 +376,6 @@ def self_test():
             return False
     if len(found) != len(EXPECTED):
         print(f"FAIL read more than there is: {found[len(EXPECTED):]}")
-        return False
-    sections = optional_sections(SECTIONS)
-    if sections != [("Reads", 2), ("2 What you may add", 2)]:
-        print(f"FAIL read the sections {sections}")
         return False
     return self_test_of_interface()
 

@@ -83,7 +83,7 @@ leg_examples() {
 }
 
 leg_starter() {
-    tests/build/need g++ clang++ cmake ninja meson pkgconf doctest rapidcheck clang-format deb:git deb:python3-yaml \
+    tests/build/need g++ clang++ cmake ninja meson pkgconf doctest rapidcheck deb:git deb:python3-yaml \
         asio openssl httplib deb:libfmt-dev deb:nlohmann-json3-dev deb:curl
     local -x PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1
     /usr/bin/python3 tests/build/consumers/starter.py

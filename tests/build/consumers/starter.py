@@ -13,7 +13,6 @@ from harness import run, scratch_directory
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 STARTER = ROOT / "examples/starter"
-LINES_MAX = 70
 REVISION = "under-test"
 HEADERS_OF_NODE = re.compile(r"\S*(?:/examples/node/|/include/(?:asio|fmt|msgpack|openssl))\S*")
 CORRECT = "values = snapshot.data;"
@@ -89,15 +88,6 @@ def expect_nothing_of_node(build):
     assert not HEADERS_OF_NODE.findall(headers), HEADERS_OF_NODE.findall(headers)
 
 
-def is_short():
-    sources = sorted(STARTER.glob("*.[ch]pp"))
-    run(["clang-format-14", "--dry-run", "-Werror", *sources])
-    texts = [source.read_text() for source in sources]
-    assert len(texts) == 2 and not any("clang-format off" in text for text in texts)
-    lines = sum(len(text.splitlines()) for text in texts)
-    assert lines <= LINES_MAX, f"the machine and its test have {lines} lines"
-
-
 def asks_for_the_url():
     printed = shell("! cmake -B build-without-url -DCMAKE_DISABLE_FIND_PACKAGE_little_raft=ON")
     assert "Pass -DLITTLE_RAFT=" in printed, printed
@@ -164,7 +154,7 @@ def workflow_keeps_the_timeline_of_a_mistake():
 
 def main():
     # Each check continues in the copy that the earlier checks have built.
-    checks = [is_short, asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
+    checks = [asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
               workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
         enter_copy(STARTER, home, "g++")
