@@ -22,7 +22,13 @@ slow_tests=(
     kv.script_{burst,flood,limits,patterns,replay} kv.streaming_{in_proportion,kills,memory} kv.wiped_{majority,voter}
 )
 
-export LITTLE_RAFT_HUGE_PAGES=$PWD/.build/huge_pages.so # For tests/build/cached.
+# With 4 GB for each core, tests/build/cached lets g++ use more memory.
+has_ample_memory() {
+    local memory=$(($(getconf _PHYS_PAGES) * $(getconf PAGESIZE))) wanted=$(($(nproc) * 4 * 10 ** 9)) limit_of_container
+    limit_of_container=$(grep -sx '[0-9]\+' /sys/fs/cgroup/memory.max || echo "$memory")
+    ((memory >= wanted && limit_of_container >= wanted))
+}
+if has_ample_memory; then export LITTLE_RAFT_AMPLE_MEMORY=yes; fi
 
 # Runs a command; its output is shown only if it fails.
 quietly() {
@@ -37,17 +43,6 @@ quietly() {
     rm -f "$log"
 }
 
-# The library only saves time, so a failure to build it is no error. Other processors have another system call.
-# A compiler may have the library loaded, so a new file replaces the old file.
-build_huge_pages() {
-    local source=tests/build/huge_pages.cpp draft=$LITTLE_RAFT_HUGE_PAGES.$BASHPID
-    [[ $compiler == g++* && $source -nt $LITTLE_RAFT_HUGE_PAGES ]] || return 0
-    [[ $HOSTTYPE == x86_64 || $HOSTTYPE == aarch64 ]] || return 0
-    mkdir -p .build
-    "$compiler" -O2 -shared -fPIC "$source" -o "$draft" || return 0
-    mv "$draft" "$LITTLE_RAFT_HUGE_PAGES"
-}
-
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
         asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
@@ -57,7 +52,6 @@ need_for_build() {
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
     tests/build/need "${tools[@]}" || return 1
     command -v "$compiler" >/dev/null || mistake "there is no $compiler on this machine"
-    build_huge_pages
 }
 
 # Runs a build by ninja. Every ten seconds it says how far the build is; the build's own output is shown only if
