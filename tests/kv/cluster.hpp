@@ -29,6 +29,17 @@ constexpr int exit_code_of_fault = 1;
 /// How long a follower waits for a leader, at most, before it wants to be one.
 constexpr Milliseconds election_timeout_max{1'000};
 
+/// A stalled host can spoil a latency. The nightly run repeats tests that continuous integration
+/// has judged already, so it sets KV_NOISY_HOST, which turns this check into a warning.
+#define CHECK_LATENCY(holds, ...)              \
+    do {                                       \
+        if (std::getenv("KV_NOISY_HOST")) {    \
+            WARN_MESSAGE(holds, __VA_ARGS__);  \
+        } else {                               \
+            CHECK_MESSAGE(holds, __VA_ARGS__); \
+        }                                      \
+    } while (false)
+
 class Cluster;
 
 struct ClusterOptions {

@@ -187,7 +187,7 @@ TEST_CASE("late_member") {
     cluster.start(1);
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     auto took = std::chrono::duration_cast<Milliseconds>(Clock::now() - begin);
-    CHECK_MESSAGE(took < 2'000ms + 2 * election_timeout_max, took.count(), " ms");
+    CHECK_LATENCY(took < 2'000ms + 2 * election_timeout_max, took.count(), " ms");
     check_one_identity(cluster);
     MESSAGE("the first write came ", took.count(), " ms after the last member");
 }

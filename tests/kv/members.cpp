@@ -530,7 +530,7 @@ TEST_CASE("replace_leader") {
         removed.push_back(leader);
         check_members(cluster, members);
     }
-    CHECK_MESSAGE(longest < election_timeout_max / 2, "writes stopped for ", longest.count(),
+    CHECK_LATENCY(longest < election_timeout_max / 2, "writes stopped for ", longest.count(),
                   " ms");
     // Until here those removed were asked, too; what they answered is in the history.
     for (std::size_t i : removed) {

@@ -60,7 +60,7 @@ TEST_CASE("handover") {
             return Client(cluster.client_address(leader), 1s).call({"GET", "nothing"}).is("nil");
         }));
     }
-    CHECK_MESSAGE(longest < 2 * election_timeout_max, "writes stopped for ", longest.count(),
+    CHECK_LATENCY(longest < 2 * election_timeout_max, "writes stopped for ", longest.count(),
                   " ms");
     workload.finish_and_check();
     MESSAGE(rounds, " leaders told to stop, longest stop of writes ", longest.count(), " ms");
@@ -82,7 +82,7 @@ TEST_CASE("transfer") {
         // A transfer that comes to nothing stops writes for an election timeout.
         Clock::time_point begin = Clock::now();
         REQUIRE(client.call({"SET", "a", id}).is("+OK"));
-        CHECK(Clock::now() - begin < election_timeout);
+        CHECK_LATENCY(Clock::now() - begin < election_timeout, "a write after a refused transfer");
     };
     for (const std::size_t asked : {leader, others[0]})
         CHECK(wait_until([&] {

@@ -54,7 +54,7 @@ TEST_CASE("lone_restart") {
     Clock::time_point begin = Clock::now();
     cluster.start(0);
     CHECK(log_says(cluster, 0, "term 2: replica 1 leads"));  // Though no client wakes it up.
-    CHECK_MESSAGE(since(begin) < long_timeout / 2, since(begin).count(), " ms", cluster.logs());
+    CHECK_LATENCY(since(begin) < long_timeout / 2, since(begin).count(), " ms", cluster.logs());
 }
 
 TEST_CASE("silent_name") {
@@ -71,11 +71,11 @@ TEST_CASE("silent_name") {
     cluster.start(1);
     cluster.start(2);
     CHECK(write(cluster, {"SET", "key", "other"}).is("+OK"));
-    CHECK_MESSAGE(since(begin) < 7s, since(begin).count(), " ms", cluster.logs());
+    CHECK_LATENCY(since(begin) < 7s, since(begin).count(), " ms", cluster.logs());
     begin = Clock::now();
     for (std::size_t i : {1u, 2u}) cluster.process(i).signal(SIGTERM);
     for (std::size_t i : {1u, 2u}) CHECK(cluster.process(i).reap(patience));
-    CHECK_MESSAGE(since(begin) < 2s, "to stop takes ", since(begin).count(), " ms");
+    CHECK_LATENCY(since(begin) < 2s, "to stop takes ", since(begin).count(), " ms");
 }
 
 /// Replica 1 waits for an answer from whatever has the port of replica 3, when that comes back.
@@ -103,7 +103,7 @@ TEST_CASE("dialled_at_once") {
             return log.find(connected, log.find(connected) + 1) != std::string::npos;
         }));
     }
-    CHECK_MESSAGE(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
+    CHECK_LATENCY(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
     close(first);
     close(second);
 }
@@ -118,7 +118,7 @@ TEST_CASE("stop_all") {
             std::optional<Ended> ended = cluster.process(i).reap(patience);
             CHECK_MESSAGE((ended && ended->code == 0), cluster.logs());
         }
-        CHECK_MESSAGE(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
+        CHECK_LATENCY(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
         for (std::size_t i = 0; i < cluster.size(); ++i) cluster.start(i);
     }
 }

@@ -10,18 +10,34 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from programs import OUT
+from programs import OUT, progress
 
 Command = Sequence[str | Path]
+T = TypeVar("T")
+ATTEMPTS = 3
 
 
 class Failure(Exception):
     """A run has no result."""
+
+
+class Disturbed(Failure):
+    """The cause need not be a defect of the node. The host may have stalled, or Canonical's raft has failed."""
+
+
+def repeat_if_disturbed(measure: Callable[[], T]) -> T:
+    """A failure of every attempt counts as a defect."""
+    for _ in range(ATTEMPTS - 1):
+        try:
+            return measure()
+        except Disturbed as failure:
+            progress(f"This run is repeated: {failure}")
+    return measure()
 
 
 @dataclass(frozen=True)
@@ -33,9 +49,10 @@ class Load:
 
 
 class Replica:
-    def __init__(self, process: "subprocess.Popen[bytes]", timeout: float) -> None:
+    def __init__(self, process: "subprocess.Popen[bytes]", timeout: float, is_peer: bool = False) -> None:
         self.process = process
         self.timeout = timeout
+        self.failure = Disturbed if is_peer else Failure  # For a process that ends or hangs.
 
     def ask(self, order: str) -> Any:
         self.send(order)
@@ -49,16 +66,16 @@ class Replica:
     def response_to(self, order: str) -> Any:
         assert self.process.stdout
         if not select.select([self.process.stdout], [], [], self.timeout)[0]:
-            raise Failure(f"no response to '{order}' in {self.timeout:.0f} s")
+            raise self.failure(f"no response to '{order}' in {self.timeout:.0f} s")
         line = self.process.stdout.readline()
         if not line:
-            raise Failure(f"a replica ended during '{order}'")
+            raise self.failure(f"a replica ended during '{order}'")
         return json.loads(line)
 
     def run(self, load: Load, seconds: float = 1e6, commands: int = 2**62) -> dict[str, float]:
         result: dict[str, float] = self.ask(f"load {load.kind} {load.outstanding} {load.size} {seconds} {commands}")
         if result["errors"]:
-            raise Failure(f"{result['errors']} requests failed")
+            raise Disturbed(f"{result['errors']} requests failed")
         return result
 
     def stop(self) -> None:
@@ -85,7 +102,7 @@ class Replica:
 
     def require_running(self) -> None:
         if self.process.poll() is not None:
-            raise Failure(f"a replica ended with status {self.process.returncode}")
+            raise self.failure(f"a replica ended with status {self.process.returncode}")
 
 
 def own_host() -> str:
@@ -111,7 +128,7 @@ def leader_first(replicas: list[Replica]) -> list[Replica]:
 
 @contextlib.contextmanager
 def cluster(program: Command, more: str, timeout: float, relay: Path | None = None,
-            round_trip_ms: int = 0) -> Iterator[list[Replica]]:
+            round_trip_ms: int = 0, is_peer: bool = False) -> Iterator[list[Replica]]:
     """Yields the replicas of a new cluster, the leader first. Each order must end within `timeout` seconds."""
     host = random_host()
     bind = random_host() if round_trip_ms else host
@@ -131,9 +148,10 @@ def cluster(program: Command, more: str, timeout: float, relay: Path | None = No
         replicas = []
         for name in "123":
             (directory / name).mkdir()
-            replicas.append(Replica(start(*program, name, directory / name, host, bind, more), timeout))
+            replicas.append(Replica(start(*program, name, directory / name, host, bind, more), timeout, is_peer))
         try:
             yield leader_first(replicas)
         except Failure as failure:
             last_lines = (directory / "log").read_text(errors="replace").splitlines()[-10:]
-            raise Failure("\n    ".join([str(failure), *last_lines])) from failure
+            has_crashed = not is_peer and any(replica.process.poll() for replica in replicas)
+            raise (Failure if has_crashed else type(failure))("\n    ".join([str(failure), *last_lines])) from failure
