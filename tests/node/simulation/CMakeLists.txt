@@ -20,7 +20,7 @@ foreach(target IN ITEMS little_raft_node_testing little_raft_node_simulated_loop
 endforeach()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER sources EXCLUDE REGEX "/(load|soak).cpp$")
+list(FILTER sources EXCLUDE REGEX "/(healthy_loads|load|soak).cpp$")
 foreach(source IN LISTS sources)
     little_raft_find_cases(cases "${source}")
     list(TRANSFORM cases PREPEND node_simulation. OUTPUT_VARIABLE names)
@@ -45,8 +45,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     endif()
 endforeach()
 
-add_executable(node_soak EXCLUDE_FROM_ALL soak.cpp)
-target_link_libraries(node_soak PRIVATE little_raft::node_testing little_raft_test_settings)
-
-add_executable(node_load EXCLUDE_FROM_ALL load.cpp)
-target_link_libraries(node_load PRIVATE little_raft::node_testing little_raft_test_settings)
+foreach(name IN ITEMS healthy_loads load soak)
+    add_executable(node_${name} EXCLUDE_FROM_ALL ${name}.cpp)
+    target_link_libraries(node_${name} PRIVATE little_raft::node_testing little_raft_test_settings)
+endforeach()

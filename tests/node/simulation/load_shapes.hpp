@@ -77,9 +77,8 @@ inline bool majority_applies_within(const Scenario& scenario, Duration time) {
     std::sort(speeds.rbegin(), speeds.rend());
     const Load& load = scenario.loads[0];
     const double busy = load.per_second() * to_seconds(load.cost) / speeds.at(speeds.size() / 2);
-    const Duration burst = share_of(load.pause, std::min(busy, 1.0));
     const Duration backlog = share_of(load.lasts, std::max(busy - 1, 0.0));
-    return burst + backlog < time;
+    return backlog < time;
 }
 
 /// With a margin, because the timing of two runs differs.
@@ -116,28 +115,23 @@ inline std::string find_broken_law(const Scenario& scenario, const Figures& figu
         ++result.reached["a long save beside a light load"];
         if (figures.loads[1].slowest > idle + 300ms) return "a save delays no other replica";
     }
-    // The control needs a few round trips to learn what a cluster carries.
-    const Duration learning_time = std::max<Duration>(2s, 20 * scenario.setup.link_latency);
-    auto has_failures = [&](const LoadFigures& one) { return one.last_failure >= learning_time; };
-    if (std::none_of(figures.loads.begin(), figures.loads.end(), has_failures)) return {};
-    ++result.reached["a call that failed"];
-    Scenario without = scenario;
-    without.setup.tuning.controls_overload = false;
-    const Figures reference = run_scenario(without);
-    result.story += "Without the control:\n" + to_text(reference);
-    return keeps_up(scenario, reference) ? "a load that all replicas keep up with is served" : "";
+    return {};
+}
+
+inline std::string describe(const Scenario& scenario, const Figures& figures) {
+    return fmt::format(
+        "seed {}: {}\n{}; pauses of {} ms; a first save of {} ms\n"
+        "after {} ms, disks take {} ms longer, and links {} ms\n{}",
+        scenario.seed, to_text(scenario.setup), to_text(scenario.loads[0]),
+        scenario.loads[0].pause / 1ms, scenario.first_save_takes / 1ms, scenario.shift.after / 1ms,
+        scenario.shift.disk / 1ms, scenario.shift.link / 1ms, to_text(figures));
 }
 
 inline RunResult judge(const Scenario& scenario) {
     const Figures figures = run_scenario(scenario);
     RunResult result{};
     result.answers = figures.loads.empty() ? 0 : figures.loads[0].answered;
-    result.story = fmt::format(
-        "seed {}: {}\n{}; pauses of {} ms; a first save of {} ms\n"
-        "after {} ms, disks take {} ms longer, and links {} ms\n{}",
-        scenario.seed, to_text(scenario.setup), to_text(scenario.loads[0]),
-        scenario.loads[0].pause / 1ms, scenario.first_save_takes / 1ms, scenario.shift.after / 1ms,
-        scenario.shift.disk / 1ms, scenario.shift.link / 1ms, to_text(figures));
+    result.story = describe(scenario, figures);
     result.law = find_broken_law(scenario, figures, result);
     return result;
 }
