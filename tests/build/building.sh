@@ -198,7 +198,7 @@ run_tests() { # TEST_OR_GROUP...
     ! is_one_of kv "${groups[@]}" || ASAN_OPTIONS+=:quarantine_size_mb=16
     jobs=$(nproc)
     # Tests of running services mostly wait.
-    [[ ! "${groups[*]} " =~ ^((node|kv|clients|upgrade)\ )+$ ]] || jobs=$((2 * jobs))
+    [[ ! "${groups[*]} " =~ ^((node|kv|clients|kv_migration|kv_upgrade)\ )+$ ]] || jobs=$((2 * jobs))
     with_sanitizer_reports ctest --test-dir "$build_dir" --output-on-failure --no-tests=error -j "$jobs" \
         -R "^($(look_up 1 "$@" | paste -sd '|'))\$" ${excluded:+-E "$excluded"} </dev/null |
         grep --line-buffered -vE '^ +Start +[0-9]+:' || status=1

@@ -1,5 +1,6 @@
 # For the scripts beside this file: runs checks at the same time, tells which failed and counts them.
 #   check NAME COMMAND...   the check passes if the command does; its output is shown only when it fails
+#                           it is skipped if the command prints "skipped: REASON" and ends with status 77
 #   finish WHAT             waits; prints "WHAT: N of N checks pass"; false if one failed
 #   "$cached" COMPILER ...  compiles through ccache, as CMake projects do that the script configures
 # shellcheck shell=bash
@@ -21,6 +22,9 @@ check() {
     {
         if "$@" >"$log" 2>&1 </dev/null; then
             mv "$log" "$log.pass"
+        elif (($? == 77)) && grep -m 1 '^skipped: ' "$log" >"$log.reason"; then
+            mv "$log.reason" "$log.skip"
+            echo "$name $(<"$log.skip")"
         else
             { echo "FAIL $name" && sed -n 's/^/    /; 1,25p' "$log"; } >"$log.fail"
             cat "$log.fail"
@@ -30,8 +34,10 @@ check() {
 
 finish() {
     wait
-    local passed
+    local passed skipped
     passed=$(find "$checks_dir" -name '*.pass' | wc -l)
-    echo "$1: $passed of $checks_count checks pass"
-    ((passed == checks_count && checks_count > 0))
+    skipped=$(find "$checks_dir" -name '*.skip' | wc -l)
+    echo "$1: $passed of $((checks_count - skipped)) checks pass"
+    ((skipped == 0)) || echo "$1: $skipped skipped"
+    ((passed + skipped == checks_count && checks_count > 0))
 }

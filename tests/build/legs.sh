@@ -4,26 +4,49 @@
 # debug information, and 67 s with the sanitizers besides; it takes clang++ 3 s at -O0 and 9 s at -O1, with the
 # sanitizers 7 s and 18 s. The kit takes three times as long, so tests/support/compiled has it for several tests,
 # every leg builds Quick, and the sanitizers are clang's; g++ also warns with them of what is not there.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034 # running.sh reads the lists.
 # shellcheck source=tests/build/building.sh
 source tests/build/building.sh
 
-# Each run has three lists of legs:
+# Continuous integration asks whether a change has broken the product. The nightly run has the long runs, and the checks of
+# the surroundings. Each run has three lists of legs:
 # - The foreground has the tests with real time, which often leave a core idle.
 # - The background takes the processor time that the foreground leaves. Its legs only compute, and have no timeouts.
 #   They must not configure a build directory while the foreground uses it.
 # - The last legs begin when the background has ended.
-ci_foreground=(format lint workflows budget tests slow extended starter compat workloads node-ratchet current packages
-    playground asan-services tsan tsan-services)
+ci_foreground=(format lint workflows budget tests slow examples node-consumers starter compat upgrade asan-services tsan
+    tsan-services)
 ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
-ci_last=(asan determinism) # They use what the background has built.
-nightly_foreground=(services sanitized-services kv-run monitoring kubernetes targets traces node-fuzz sanitized-kit
-    sanitized-simulation volume)
+ci_last=(asan) # It uses what the background has built.
+nightly_foreground=(services plain-cmake as-users older-upgrades stores clients packages other-compilers current playground
+    workloads node-ratchet healthy-loads sanitized-services kv-run monitoring kubernetes targets determinism traces node-fuzz
+    sanitized-kit sanitized-simulation volume)
 nightly_background=(node-soak planted alone)
 nightly_last=(node-loads node-large manual) # They measure latencies.
 
 # The leg of the background for which a leg of the foreground waits, since both use the same build directory.
 declare -A built_by=([asan-services]=asan-services-build [tsan]=tsan-services-build [tsan-services]=tsan-services-build)
+
+# Each part of a leg stops at its first error, and the later parts still run. With `||`, Bash would ignore the errors in a part.
+run_each() ( # 'COMMAND ARGUMENT...'...
+    set +e
+    failures=0
+    for part; do
+        (
+            set -e
+            $part
+        )
+        failures=$((failures + ($? != 0)))
+    done
+    ((failures == 0))
+)
+
+# The packages that many legs need.
+leg_tools() {
+    need_for_build
+    tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:curl deb:git deb:iproute2 deb:llvm deb:make \
+        deb:nlohmann-json3-dev deb:libraft-dev deb:libuv1-dev
+}
 
 leg_format() {
     tests/build/need clang-format
@@ -43,15 +66,19 @@ leg_budget() {
 leg_ratchet() { tests/bench/ratchet; }
 leg_node-ratchet() { tests/bench/node/ratchet; }
 leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5 && tests/bench/node/overload --loads 0.5 10 100 --seconds 4; }
-leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1; }
+leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1 --noisy-host; }
 leg_manual() { tests/docs/long_commands; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
 leg_tests() { test_product quick; }
 leg_slow() { test_product slow; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
+leg_other-compilers() { COMPILER=clang++ run_each leg_hygiene leg_must-not-compile; }
 leg_consumers() { tests/build/consumers/run; }
-leg_packages() { tests/build/packages; }
+leg_node-consumers() { build_and_test tests/node/consumers; }
+leg_packages() { run_each tests/build/packages 'build_and_test kv.packages'; }
+leg_clients() { build_and_test clients; }
+leg_stores() { build_and_test rocks_store sqlite_store; }
 leg_targets() { tests/build/targets/run; }
 leg_lint() { tests/build/lint; }
 leg_workflows() { tests/build/workflows; }
@@ -62,15 +89,17 @@ leg_monitoring() { build_and_test monitoring; }
 leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
 leg_alone() { tests/build/alone; }
-leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
+leg_services() { KV_NOISY_HOST=1 KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 
-leg_extended() {
-    configure
-    require_tests clients upgrade rocks_store sqlite_store packaging docs
-    build clients upgrade rocks_store sqlite_store packaging docs
-    run_tests clients upgrade rocks_store sqlite_store
-    leg_examples
-    run_tests packaging
+# The commands in tests/README.md.
+leg_plain-cmake() {
+    local -x KV_NOISY_HOST=1
+    need_for_build
+    cmake -B .build/plain -G Ninja -DCMAKE_BUILD_TYPE=Quick
+    cmake --build .build/plain -j 2 --target tests_unit
+    ctest --test-dir .build/plain -L unit --output-on-failure --no-tests=error
+    cmake --build .build/plain -j 2
+    ctest --test-dir .build/plain -j 2 --output-on-failure
 }
 
 leg_examples() {
@@ -87,14 +116,25 @@ leg_starter() {
         asio openssl httplib deb:libfmt-dev deb:nlohmann-json3-dev deb:curl
     local -x PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1
     /usr/bin/python3 tests/build/consumers/starter.py
-    /usr/bin/python3 tests/build/consumers/service_starter.py
+    configure
+    build_targets little_raft_node_compiled little_raft_node_testing
+    /usr/bin/python3 tests/build/consumers/service_starter.py "$build_dir"
 }
 
-leg_compat() {
-    configure
-    build_targets little_raft_kv_server little_raft_node_compiled little_raft_node_testing
-    LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run
+# In these legs, users' projects otherwise get the engine and the simulation from tests/build/prebuilt.
+leg_as-users() {
+    local -x LITTLE_RAFT_AS_USERS=1
+    run_each leg_examples leg_node-consumers leg_starter 'check_compatibility de9d032/stored_data'
 }
+
+check_compatibility() { # CHECK_OR_GROUP
+    configure
+    LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run "$1"
+}
+
+leg_compat() { run_each 'check_compatibility compat' 'build_and_test kv_migration'; }
+leg_upgrade() { check_compatibility upgrade; }
+leg_older-upgrades() { run_each 'check_compatibility older-upgrades' 'build_and_test kv_upgrade'; }
 
 leg_kubernetes() {
     configure
@@ -108,62 +148,62 @@ leg_workloads() {
     "$build_dir/tests/bench/little_raft_bench" --once
 }
 
-test_sanitized_node() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
-    local names
-    configure && require_tests node && build node || return 1
-    mapfile -t names < <(look_up 1 node | grep -vxE "$1")
-    run_tests "${names[@]}"
+# These tests and files take long with sanitizers, and mostly repeat at volume what shorter tests do. Continuous integration runs
+# them without sanitizers, and the nightly run with sanitizers.
+long_service_tests=(
+    node.{command_lines,first_start_model,interrupted_recoveries,kills,large_state_waits_for_the_log_to_grow,members,wiped}
+    node.power_{through_the_page_cache,where_direct_appends_are_not_synced,without_direct_appends} node.storage_contract
+    tests/node/{nodes/two_programs.cpp,processes/rotation.py,storage/wal_crashes.cpp}
+    kv.{first_start_disks,half_open,large_values,members_tls,overwrites,random_commands,snapshots,stop_all,uninvited}
+    kv.{streaming_in_proportion,streaming_kills,wiped_majority,wiped_voter}
+)
+long_header_tests=(kit simulation example_bring_your_own_test{,_bug} growth membership pure_enumeration sessions)
+simulated_loop_tests=(node_parts.{driver,driver_endings,driver_leaders,loop})
+
+# Sets `names` to the tests of the groups, without those that the array `left_out` names.
+choose_tests() { # GROUP...
+    require_tests "$@" || return 1
+    mapfile -t names < <(look_up 1 "$@" | grep -vxFf <(look_up 1 "${left_out[@]}"))
 }
 
-# The node, and the present build's kv_server under the ordinary build's tests.
-test_sanitized_services() { # PATTERN_OF_TESTS_TO_LEAVE_OUT
-    local status=0 names
+test_sanitized_node() { configure && choose_tests node && build "${names[@]}" && run_tests "${names[@]}"; }
+
+# The present build's kv_server under the ordinary build's tests.
+test_sanitized_server() {
     configure
     build_targets little_raft_kv_server
-    test_sanitized_node "$1" || status=1
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
     compiler=g++ sanitize='' configure
     build_targets kv_tests
-    mapfile -t names < <(look_up 1 kv | grep -vxE "$1")
-    run_tests "${names[@]}" || status=1
-    return "$status"
+    choose_tests kv
+    run_tests "${names[@]}"
 }
 
-# These repeat at volume what shorter tests do, so only the nightly run repeats them with sanitizers.
-long_service_tests='node.(command_lines|first_start_model|interrupted_recoveries|kills|large_state_waits_for_the_log_to_grow)'
-long_service_tests+='|kv.(large_values|members_tls|snapshots|stop_all|streaming_(in_proportion|kills)|wiped_(majority|voter))'
-# These run on the simulated disk in one thread, so ThreadSanitizer has nothing to find.
-long_tests_without_threads='node.log_(survives_a_power_loss_at_each_step|trusts_no_failed_operation|warns_of_no_torn_write_after_a_kill)'
-
-# These compile the kit for types of their own or run it for long, so only the nightly run repeats them with sanitizers.
-kit_tests=(kit explore example_bring_your_own_test example_bring_your_own_test_bug membership sessions soak)
-
-# Sets asan_tests. The node's parts have their sanitizers in asan-services, and its simulation in sanitized-simulation.
 leg_asan-build() {
-    compiler=clang++ sanitize=address,undefined stdlib=libc++
+    compiler=clang++ sanitize=address,undefined stdlib=libc++ left_out=("${long_header_tests[@]}")
     configure
-    mapfile -t asan_tests < <(look_up 1 "${header_groups[@]}" | grep -vxFf <(look_up 1 "${kit_tests[@]}" node_parts node_simulation))
-    build "${asan_tests[@]}"
+    choose_tests unit protocol addons
+    build "${names[@]}"
 }
 
 leg_asan() {
     leg_asan-build
-    run_tests "${asan_tests[@]}"
+    run_tests "${names[@]}"
 }
 
 leg_asan-services-build() {
     local programs
-    compiler=clang++ sanitize=address,undefined
+    compiler=clang++ sanitize=address,undefined left_out=("${long_service_tests[@]}" "${simulated_loop_tests[@]}")
     configure
-    require_tests node node_parts fuzz
-    mapfile -t programs < <(look_up 3 node node_parts fuzz)
+    choose_tests node node_parts fuzz
+    mapfile -t programs < <(look_up 3 "${names[@]}")
     build_targets little_raft_kv_server "${programs[@]}"
 }
 
 leg_asan-services() {
     leg_asan-services-build
-    run_tests fuzz node_parts
-    test_sanitized_services "$long_service_tests"
+    choose_tests fuzz node_parts
+    run_each "run_tests ${names[*]}" test_sanitized_node test_sanitized_server
 }
 
 leg_tsan() {
@@ -172,25 +212,28 @@ leg_tsan() {
 }
 
 leg_tsan-services-build() {
-    compiler=clang++ sanitize=thread
+    compiler=clang++ sanitize=thread left_out=("${long_service_tests[@]}")
     configure
-    build node
+    choose_tests node
+    build "${names[@]}"
 }
 
 # Apart from saving and loading, kv_server's threads run the node's code. So only the nightly run repeats this with it.
 leg_tsan-services() {
-    compiler=clang++ sanitize=thread
-    test_sanitized_node "$long_service_tests|$long_tests_without_threads"
+    leg_tsan-services-build
+    run_tests "${names[@]}"
 }
 
-leg_sanitized-services() {
-    (compiler=clang++ sanitize=address,undefined && test_sanitized_services '')
-    (compiler=clang++ sanitize=thread && test_sanitized_services '')
+test_services_with() { # SANITIZERS
+    compiler=clang++ sanitize=$1 left_out=()
+    run_each test_sanitized_node test_sanitized_server
 }
+
+leg_sanitized-services() { KV_NOISY_HOST=1 run_each 'test_services_with address,undefined' 'test_services_with thread'; }
 
 leg_sanitized-kit() {
     local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # Few states, since sanitizers make each costly.
-    compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${kit_tests[@]}"
+    compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${long_header_tests[@]}"
     local with_rapidcheck
     mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
     compiler=clang++ sanitize=address,undefined build_and_test "${with_rapidcheck[@]}"
@@ -199,7 +242,6 @@ leg_sanitized-kit() {
     compare_traces 'g++ libstdc++' 'clang++ libstdc++ thread'
 }
 
-# The builds of tests and asan have the kit compiled already.
 leg_determinism() { compare_traces 'g++ libstdc++' 'clang++ libc++ address,undefined'; }
 
 compare_traces() { # 'COMPILER STDLIB [SANITIZER]'...
@@ -249,7 +291,13 @@ leg_node-soak() {
     return "$status"
 }
 
-leg_sanitized-simulation() { compiler=clang++ sanitize=address,undefined build_and_test node_simulation; }
+leg_healthy-loads() {
+    configure
+    build_targets node_healthy_loads
+    "$build_dir/tests/node/simulation/node_healthy_loads"
+}
+
+leg_sanitized-simulation() { compiler=clang++ sanitize=address,undefined build_and_test node_simulation "${simulated_loop_tests[@]}"; }
 
 # Other random choices each day; LITTLE_RAFT_SEED repeats them.
 leg_node-fuzz() {
@@ -260,97 +308,4 @@ leg_node-fuzz() {
     mapfile -t names < <(look_up 1 fuzz | grep '^node[.]')
     echo "LITTLE_RAFT_SEED=$LITTLE_RAFT_SEED"
     build_and_test "${names[@]}"
-}
-
-# ----- Running legs ------------------------------------------------------------------------------
-
-# The checks of which a leg's output tells: "PASSED ALL".
-count_checks() { # LOG
-    local good=0 all=0 these of
-    while read -r these of; do
-        good=$((good + these)) all=$((all + of))
-    done < <(sed -nE -e 's/^[a-z-]+: ([0-9]+) of ([0-9]+) checks pass$/\1 \2/p' \
-        -e 's/^.* tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\2-\1 \2/p' \
-        -e 's/^([0-9]+) passed, ([0-9]+) failed$/\1 \1+\2/p' "$1")
-    echo "$good $all"
-}
-
-# Leaves "STATUS SECONDS PROCESSOR_SECONDS" in .build/logs/LEG.result. In a subshell, `time` does not count the
-# background, which may end meanwhile.
-run_leg() ( # LEG
-    local log=.build/logs/$1 status elapsed user system TIMEFORMAT='%0R %0U %0S'
-    echo "== $1"
-    # A leg changes the variables of its own shell only, and stops at its first error.
-    set +e
-    {
-        time (
-            set -e
-            "leg_$1"
-        ) 2>&1 | tee "$log"
-        status=${PIPESTATUS[0]}
-    } 2>"$log.time"
-    set -e
-    read -r elapsed user system <"$log.time"
-    echo "$status $elapsed $((user + system))" >"$log.result"
-    if ((status == 0)); then echo "== $1 passed in $elapsed s"; else echo "== $1 FAILED (again: tests/run $1)"; fi
-    echo
-)
-
-summarize() { # LEG...
-    local leg status elapsed processor good all not_run passed=0 failed=0 skipped=0
-    printf '%-18s %8s %12s\n' leg seconds 'processor s'
-    for leg; do
-        read -r status elapsed processor <".build/logs/$leg.result"
-        read -r good all <<<"$(count_checks ".build/logs/$leg")"
-        ((status == 0 || good < all)) || all=$((good + 1))
-        ((status != 0 || all > 0)) || good=1 all=1
-        not_run=$(grep -ac '[*]Skipped ' ".build/logs/$leg" || true) # CTest counts these as passed.
-        passed=$((passed + good - not_run)) failed=$((failed + all - good)) skipped=$((skipped + not_run))
-        printf '%-18s %8s %12s %s\n' "$leg" "$elapsed" "$processor" "$( ((good == all)) || echo FAILED)"
-    done
-    echo "$SECONDS s in all"
-    ((skipped == 0)) || echo "$skipped skipped"
-    echo "$passed passed, $failed failed"
-    ((failed == 0))
-}
-
-wait_for_background_leg() { # LEG PROCESS_OF_BACKGROUND
-    until grep -qaE "^== $1 (passed|FAILED)" .build/logs/background || ! kill -0 "$2" 2>/dev/null; do sleep 1; done
-}
-
-run_legs() { # LEG_OR_all_OR_nightly...
-    local leg foreground=() background=() last=() legs process
-    for leg; do
-        case $leg in
-            all) foreground+=("${ci_foreground[@]}") background+=("${ci_background[@]}") last+=("${ci_last[@]}") ;;
-            nightly) foreground+=("${nightly_foreground[@]}") background+=("${nightly_background[@]}") last+=("${nightly_last[@]}") ;;
-            *) foreground+=("$leg") ;;
-        esac
-    done
-    legs=("${foreground[@]}" "${background[@]}" "${last[@]}")
-    mkdir -p .build/logs
-    : >.build/logs/background
-    for leg in "${legs[@]}"; do echo 1 0 0 >".build/logs/$leg.result" && : >".build/logs/$leg"; done # Until it ends.
-    # An installation at low priority would hold up the others.
-    if ((${#background[@]} > 0)); then
-        need_for_build
-        tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:llvm deb:nlohmann-json3-dev deb:libraft-dev \
-            deb:libuv1-dev
-        # If this package is not available, only its leg fails.
-        if is_one_of tidy "${background[@]}"; then tests/build/need deb:clang-tidy-22 || true; fi
-    fi
-    (
-        self=$BASHPID
-        renice -n 19 -p "$self" >/dev/null
-        for leg in "${background[@]}"; do run_leg "$leg"; done
-    ) >>.build/logs/background 2>&1 &
-    process=$!
-    for leg in "${foreground[@]}"; do
-        if is_one_of "${built_by[$leg]:-}" "${background[@]}"; then wait_for_background_leg "${built_by[$leg]}" "$process"; fi
-        run_leg "$leg"
-    done
-    wait
-    cat .build/logs/background
-    for leg in "${last[@]}"; do run_leg "$leg"; done
-    summarize "${legs[@]}"
 }

@@ -6,7 +6,10 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 LONG_COMMANDS = "tests/docs/long_commands"
 # Each program, and the legs that run it.
 ELSEWHERE = {
+    "cmake -B .build/plain": ["plain-cmake"],
+    "cmake --build .build/plain": ["plain-cmake"],
     "cpack": ["manual"],
+    "ctest --test-dir .build/plain": ["plain-cmake"],
     "examples/kv/run": ["kv-run", "manual"],
     "tests/bench/node/idle": ["manual"],
     "tests/bench/node/large": ["node-large"],
@@ -15,7 +18,8 @@ ELSEWHERE = {
     "tests/bench/node/service": ["manual"],
     "tests/bench/node/run": ["node-loads", "manual"],
     "tests/bench/ratchet": ["ratchet"],
-    "tests/compat/run": ["compat", "manual"],
+    "tests/compat/run": ["manual"],
+    "tests/compat/sources": ["manual"],
     "tests/run": ["manual"],
 }
 LEFT_OUT = re.compile(rf"^({'|'.join(map(re.escape, ELSEWHERE))})(?!\S)([^#\n]*).*\n?", re.MULTILINE)

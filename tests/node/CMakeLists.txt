@@ -44,16 +44,14 @@ function(little_raft_wrap_system_calls target)
 endfunction()
 
 # Files share a program if they instantiate the same templates. node_loops and node_real_parts are programs of their own only so
-# that tests/run can leave them out. Builds with sanitizers and clang-tidy take all files, and are faster with fewer units.
+# that tests/run can leave them out. clang-tidy takes all files, and is faster with fewer units. So are builds with sanitizers,
+# except that they can leave out node_loops.
 option(LITTLE_RAFT_FEW_UNITS "Compile the node's tests in as few translation units as possible" OFF)
 mark_as_advanced(LITTLE_RAFT_FEW_UNITS)
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-    set(LITTLE_RAFT_FEW_UNITS ON)
-endif()
 function(little_raft_find_program result source is_in_group_node)
     if(source MATCHES "/nodes/two_programs.cpp$")
         set(${result} node_two_programs PARENT_SCOPE)
-    elseif(source MATCHES "/nodes/[^/]+$" OR (is_in_group_node AND LITTLE_RAFT_FEW_UNITS))
+    elseif(source MATCHES "/nodes/[^/]+$" OR (is_in_group_node AND (LITTLE_RAFT_FEW_UNITS OR CMAKE_CXX_FLAGS MATCHES "-fsanitize=")))
         set(${result} node_tests PARENT_SCOPE)
     elseif(source MATCHES "/(engine/loop|cluster/driver[a-z_]*).cpp$" AND NOT LITTLE_RAFT_FEW_UNITS)
         set(${result} node_loops PARENT_SCOPE)
@@ -109,7 +107,7 @@ unset(little_raft_shared_programs)
 if(LITTLE_RAFT_EXTENDED_TESTS)
     foreach(way IN ITEMS cmake meson missing)
         little_raft_add_test(node.consumer_${way} packaging little_raft_node_compiled consumers
-                             "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} $<TARGET_FILE:little_raft_node_compiled>)
+                             "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
     endforeach()
 endif()
 

@@ -77,7 +77,8 @@ function(little_raft_find_cases result)
     set(${result} ${names} PARENT_SCOPE)
 endfunction()
 
-# A CTest test with one label. The file tests.txt tells tests/run its target and its source file.
+# A CTest test with one label. The target tests_LABEL builds what the tests with that label need, and is built by default.
+# The file tests.txt tells tests/run its target and its source file.
 file(WRITE "${PROJECT_BINARY_DIR}/tests.txt" "")
 function(little_raft_add_test name label target source)
     add_test(NAME ${name} COMMAND ${ARGN})
@@ -86,6 +87,10 @@ function(little_raft_add_test name label target source)
                          TIMEOUT 900 # Against what hangs, under sanitizers on a busy machine too.
                          FAIL_REGULAR_EXPRESSION "test cases: +0 "
                          ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+    if(NOT TARGET tests_${label})
+        add_custom_target(tests_${label} ALL)
+    endif()
+    add_dependencies(tests_${label} ${target})
     little_raft_path_of(path "${source}")
     file(APPEND "${PROJECT_BINARY_DIR}/tests.txt" "${name} ${label} ${target} ${path}\n")
 endfunction()

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Uses examples/service_starter as a new user does: in a copy outside the repository, with the commands of its README.md."""
+"""Uses examples/service_starter as a new user does: in a copy outside the repository, with the commands of its README.md.
+
+Usage: service_starter.py BUILD, which is a CMake build with the node's libraries. See tests/build/prebuilt.
+"""
 import http.client
 import importlib
 import json
@@ -189,6 +192,7 @@ def runs_as_a_pod_with_tls():
 
 
 def main():
+    os.environ["CMAKE_CXX_COMPILER_LAUNCHER"] = f"{ROOT}/tests/build/prebuilt;{os.path.abspath(sys.argv[1])}"
     with scratch_directory() as home:
         enter_copy(STARTER, home, "clang++")
         sys.path.insert(0, os.getcwd())

@@ -34,6 +34,6 @@ foreach(script IN LISTS scripts)
         little_raft_add_test(node.${name} ${group} node_service "${script}" Python3::Interpreter "${script}" ${name})
         set_property(TEST node.${name} APPEND PROPERTY ENVIRONMENT
                      NODE_SERVICE=$<TARGET_FILE:node_service> BROKEN_DISK=$<TARGET_FILE:broken_disk>)
-        set_tests_properties(node.${name} PROPERTIES COST 10)
+        set_tests_properties(node.${name} PROPERTIES COST 10 SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
 endforeach()

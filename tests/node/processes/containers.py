@@ -57,7 +57,7 @@ def test_process_one(c):
     """SIGTERM ends process 1 of a container, although the program has not called wait()."""
     unshare = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
     if subprocess.run([*unshare, "true"]).returncode != 0:
-        return print("left out: there are no namespaces")
+        return print("skipped: there are no namespaces")
     with Process([*unshare, SERVICE, "--id=1", "--dir=data1", *c.members([1])]) as outer:
         try:
             outer.write_line("tag flags")
@@ -97,7 +97,7 @@ def test_names_of_both_families(c):
     if "OWN_NETWORK" not in os.environ:
         unshare = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && ip address show lo | grep -q ::1 && exec "$@"', "sh"]
         if subprocess.run([*unshare, "true"]).returncode != 0:
-            return print("left out: there are no namespaces, or no IPv6")
+            return print("skipped: there are no namespaces, or no IPv6")
         return subprocess.run([*unshare, sys.executable, SCRIPT, sys.argv[1]], env={**os.environ, "OWN_NETWORK": "1"}, check=True)
     members = ["--members", f"1=six.test:{PORT + 1}", f"2=127.0.0.1_127.0.0.2:{PORT + 2}", f"3=[::1]:{PORT + 3}"]
     c.start(1, members)

@@ -71,7 +71,7 @@ def main_with_own_mounts(tests):
     if "OWN_MOUNTS" in os.environ:
         return main(tests)
     if subprocess.run(["unshare", "-rm", "true"], timeout=TIMEOUT).returncode != 0:
-        return print("left out: there are no namespaces of users, to mount a small disk")
+        return print("skipped: there are no namespaces of users, to mount a small disk")
     os.execvpe("unshare", ["unshare", "-rm", sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
 
 

@@ -43,7 +43,7 @@ def test_confined(c):
     libc = ctypes.CDLL(None)
     ruleset = libc.syscall(create_ruleset, struct.pack("Q", read_directory), 8, 0)
     if ruleset < 0:
-        return print("left out: there is no Landlock")
+        return print("skipped: there is no Landlock")
     os.mkdir("data1")
     rule = struct.pack("=Qi", read_directory, os.open("data1", os.O_PATH))
     assert libc.syscall(add_rule, ruleset, path_beneath, rule, 0) == 0

@@ -2,15 +2,16 @@
 Its data and its backup count as version 1: old commands keep their results, and the migration runs once. Until the version
 rises, a replica can go back. Afterwards the way back is a backup from before.
 
-Usage: second_version.py RELEASED SECOND journal|table HOST, in an empty directory.
+Usage: second_version.py COMMIT RELEASED SECOND journal|table HOST, in an empty directory.
 """
 import itertools
 import sys
 
 from cluster import Cluster
+from releases import RELEASES
 from service import Service, expect, soon
 
-released, second, machine, host = sys.argv[1:]
+commit, released, second, machine, host = sys.argv[1:]
 
 
 def rules(lines):
@@ -25,7 +26,7 @@ def restored(program, directory):
     return Service(program, machine, directory, "--id", 9).await_ready()
 
 
-cluster = Cluster(released, machine, host)
+cluster = Cluster(RELEASES[commit], released, machine, host)
 cluster.replace(1, second, Service.kill)
 soon("a transfer", lambda: cluster.running[1].admin("transfer", 1)[0], 0)
 cluster.replace(2, second, Service.stop)

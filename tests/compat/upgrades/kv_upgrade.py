@@ -1,11 +1,11 @@
-"""A cluster of kv_server is upgraded from commit b6e482b one replica at a time, under writes and scripts on all replicas.
+"""A cluster of kv_server is upgraded from an earlier release one replica at a time, under writes and scripts on all replicas.
 Each release leads the other release, takes its forwarded writes, and sends it snapshots. Replicas can go back while a member
-runs the released program, or while --cluster-version-max 2 holds the version. No acknowledged write may be lost.
+runs the released program, or while --cluster-version-max holds the version. No acknowledged write may be lost.
 
-Then cluster version 3 comes into force. From then on the released program is refused: at its start, as a peer, and with a
-later backup. An earlier backup is the way back.
+Then the latest cluster version comes into force. If the release has that version, the whole cluster goes back once more.
+Otherwise the released program is refused: at its start, as a peer, and with a later backup. An earlier backup is the way back.
 
-Usage: kv_upgrade.py RELEASED PRESENT, in an empty directory.
+Usage: kv_upgrade.py COMMIT RELEASED PRESENT, in an empty directory.
 """
 import itertools
 import json
@@ -16,14 +16,17 @@ import sys
 import time
 
 from harness import PORT, TIMEOUT, beside, reserve_network
+from releases import LATEST, RELEASES
 from resp import ask_once, insist
 from service import expect, files_of, finish, log_format, soon, started
 
-RELEASED, PRESENT = map(os.path.abspath, sys.argv[1:])
+FORMATS = RELEASES[sys.argv[1]]
+VERSION_RISES = FORMATS.kv < LATEST.kv
+RELEASED, PRESENT = map(os.path.abspath, sys.argv[2:])
 REPLICAS = (1, 2, 3)
 NETWORK = reserve_network()
 UNKNOWN = 4  # An exit status of --admin.
-HELD = ("--cluster-version-max", 2)
+HELD = ("--cluster-version-max", FORMATS.kv)
 APPENDS = [("APPEND",), ("EVAL", "return redis.call('append', KEYS[1], ARGV[1])", "1")]
 
 
@@ -89,7 +92,7 @@ class Cluster:
             self.start(replica, RELEASED)
         self.clients = [beside(self.write, replica) for replica in REPLICAS]
         self.await_writes(30)
-        soon("the cluster versions of the release", cluster_versions, {2})
+        soon("the cluster versions of the release", cluster_versions, {FORMATS.kv})
 
     def write(self, replica):
         for number in itertools.takewhile(lambda _: self.is_loaded, itertools.count()):
@@ -144,9 +147,9 @@ class Cluster:
         return value
 
 
-def expect_cluster_version_2():
-    soon("the cluster versions", cluster_versions, {2})
-    expect("the formats of the logs", log_formats(), {"little_raft log 1"})
+def expect_formats_of_release():
+    soon("the cluster versions", cluster_versions, {FORMATS.kv})
+    expect("the formats of the logs", log_formats(), {FORMATS.log})
 
 
 def backup(replica, file):
@@ -159,7 +162,7 @@ def mixed_cluster(cluster):
     cluster.lead(2)
     cluster.lead(1)
     cluster.replace(2, RELEASED, stop)
-    expect_cluster_version_2()
+    expect_formats_of_release()
     cluster.replace(1, RELEASED, kill)
 
 
@@ -168,7 +171,7 @@ def held_upgrade(cluster):
     for replica in REPLICAS:
         cluster.replace(replica, PRESENT, kill, *HELD)
     cluster.lead(3)
-    expect_cluster_version_2()
+    expect_formats_of_release()
     backup(3, "before")
     cluster.replace(3, RELEASED, stop)
     cluster.replace(2, RELEASED, kill)
@@ -177,13 +180,20 @@ def held_upgrade(cluster):
 def whole_upgrade(cluster):
     for replica in REPLICAS:
         cluster.replace(replica, PRESENT, stop)
-    soon("the cluster versions", cluster_versions, {3})
-    soon("the formats of the logs", log_formats, {"little_raft log 2"})
+    soon("the cluster versions", cluster_versions, {LATEST.kv})
+    soon("the formats of the logs", log_formats, {LATEST.log})
+
+
+def whole_downgrade(cluster):
+    for replica, end in zip(REPLICAS, (stop, kill, stop)):
+        cluster.replace(replica, RELEASED, end)
+    expect_formats_of_release()
+    cluster.replace(1, PRESENT, stop)  # For the backup.
 
 
 def expect_refusal(*arguments):
     said = finish(RELEASED, *arguments, status=1)
-    expect(f"'{said}' names the reason", "needs cluster version 3" in said, True)
+    expect(f"'{said}' names the reason", f"needs cluster version {LATEST.kv}" in said, True)
 
 
 def refusal_at_start(cluster):
@@ -209,8 +219,9 @@ def way_back(cluster, words):
     for replica in REPLICAS:
         stop(cluster.running.pop(replica))
     restore = (*options_of(9), "--address", address(9), "--restore")
-    expect_refusal(*restore, "after")
-    finish(RELEASED, *restore, "before")
+    if VERSION_RISES:
+        expect_refusal(*restore, "after")
+    finish(RELEASED, *restore, "before" if VERSION_RISES else "after")
     cluster.start(9, RELEASED)
     restored = insist(endpoint(9), "GET", "words")
     expect("the restored words are the first words", restored.count(",") >= 30 and words.startswith(restored), True)
@@ -218,7 +229,8 @@ def way_back(cluster, words):
 
 def main():
     cluster = Cluster()
-    for step in (mixed_cluster, held_upgrade, whole_upgrade, refusal_at_start, refusal_at_handshake):
+    afterwards = [refusal_at_start, refusal_at_handshake] if VERSION_RISES else [whole_downgrade]
+    for step in (mixed_cluster, held_upgrade, whole_upgrade, *afterwards):
         step(cluster)
     way_back(cluster, cluster.check_words())
     print(f"holds: {cluster.acknowledged()} writes to kv_server during an upgrade, each once")

@@ -4,7 +4,7 @@
 #include <iostream>
 #include <sstream>
 
-#include "machines.hpp"
+#include "../b6e482b/machines.hpp"
 
 namespace lr = little_raft;
 using namespace std::literals;

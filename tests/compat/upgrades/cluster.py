@@ -1,9 +1,11 @@
-"""Three replicas that begin with the program of commit b6e482b. Each replica that runs takes writes with keys."""
+"""Three replicas that begin with the program of an earlier release. Each replica that runs takes writes with keys. If the release
+has sequence numbers, every second write has a sequence number instead."""
 import itertools
 import pathlib
 import threading
 import time
 
+from releases import VERSION_WITH_SEQUENCE_NUMBERS
 from service import Service, expect, finish, kind, soon
 
 REPLICAS = (1, 2, 3)
@@ -11,7 +13,9 @@ COMMON = ("--secret-file", "secret", "--snapshot-every", 20, "--log-bytes-max", 
 
 
 class Cluster:
-    def __init__(self, released, machine, host):
+    def __init__(self, formats, released, machine, host):
+        self.has_sequence_numbers = formats.node >= VERSION_WITH_SEQUENCE_NUMBERS
+        self.last_request_of_client = {}
         self.machine, self.host = machine, host
         self.running, self.answers, self.numbers = {}, {}, itertools.count(1)
         self.locks = {replica: threading.Lock() for replica in REPLICAS}
@@ -22,6 +26,7 @@ class Cluster:
             self.running[replica] = self.start(replica, released)
         for replica in REPLICAS:
             self.running[replica].await_ready()
+        soon("the cluster versions of the release", lambda: self.statuses("cluster_version"), [formats.node] * 3)
         for replica in REPLICAS:
             threading.Thread(target=self.write, args=[replica], daemon=True).start()
         self.await_writes(50)
@@ -30,11 +35,16 @@ class Cluster:
         return f"{self.host}:{15260 + replica}"
 
     def write(self, replica):
+        sequences, takes_sequence = itertools.count(1), itertools.cycle([False, self.has_sequence_numbers])
         while True:
             with self.locks[replica]:
                 if replica in self.running:
                     n = next(self.numbers)
-                    self.answers[n] = self.running[replica].ask(f"put {n} key{n}")
+                    request = f"put {n} key{n}"
+                    if next(takes_sequence):
+                        request = f"put {n} client{replica} {next(sequences)}"
+                        self.last_request_of_client[replica] = n, request
+                    self.answers[n] = self.running[replica].ask(request)
             time.sleep(0.03)
 
     def ask(self, replica, line):
@@ -54,7 +64,11 @@ class Cluster:
             end(self.running.pop(replica))
 
     def bring_up(self, replica, program, *options):
-        self.running[replica] = self.start(replica, program, *options).await_ready()
+        service = self.start(replica, program, *options).await_ready()
+        if replica in self.last_request_of_client:  # That client has paused while its replica was down.
+            n, request = self.last_request_of_client[replica]
+            expect(f"a retry with a sequence number on replica {replica}", service.ask(request), self.answers[n])
+        self.running[replica] = service
         again = self.ask(replica, "put 1 key1")
         if self.machine == "journal" or kind(again) != "unknown":
             expect(f"a retry on replica {replica}", again, self.answers[1])

@@ -1,0 +1,79 @@
+# The job that ci.yml and nightly.yml share.
+name: Leg
+
+on:
+  workflow_call:
+    inputs:
+      leg:
+        description: A leg of tests/legs.md, or all
+        type: string
+        required: true
+      minutes:
+        description: The time limit of the tests
+        type: number
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    # The instruction counts in tests/bench were recorded with Debian 12's compiler and libraries.
+    container:
+      image: debian:12
+      # --init reaps the servers that tests kill. Without --privileged, tests that create namespaces are skipped.
+      # Docker's default of 64 MB for /dev/shm is too small for the tests.
+      options: --init --privileged --shm-size 2g
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      CCACHE_MAXSIZE: 2G
+    steps:
+      - name: Install what the actions need
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
+
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The tests build earlier releases from the history.
+          persist-credentials: false
+
+      - name: Let Git read the checkout, which belongs to the host's user
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+
+      - name: Install micromamba
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
+      - name: Restore the compiler cache
+        uses: actions/cache/restore@v5
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ccache-
+
+      - name: Install the packages that many legs need
+        run: .ci/run tools
+
+      - name: Test
+        run: .ci/run "$LEG"
+        env:
+          LEG: ${{ inputs.leg }}
+        timeout-minutes: ${{ inputs.minutes }} # With a limit for the whole job, the steps below would not run.
+
+      - name: Save the compiler cache
+        if: ${{ !cancelled() && inputs.leg == 'all' }} # A cache for each nightly job would exceed GitHub's quota.
+        uses: actions/cache/save@v5
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
+
+      - name: Keep the logs and timelines of a failure
+        if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: logs-${{ inputs.leg }}
+          include-hidden-files: true
+          path: |
+            .build/logs
+            .build/**/little_raft_*_*.html
