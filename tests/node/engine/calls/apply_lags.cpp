@@ -64,6 +64,17 @@ TEST_CASE("lag_of_the_fastest_majority_of_voters_counts") {
     CHECK(lags.of_majority(replica.now + 1001ms).lag == 0s);  // The first report is old.
 }
 
+TEST_CASE("lag_counts_unless_more_than_half_of_the_voters_have_none") {
+    for (std::uint64_t voters = 2; voters <= 4; ++voters) {
+        Lagging replica;
+        for (Progress& member : replica.status.progress) member.votes = member.id.value <= voters;
+        for (std::uint64_t lagging = 1; lagging < voters; ++lagging) {
+            replica.lags.on({1 + lagging}, {5s}, replica.now);
+            CHECK(replica.lags.of_majority(replica.now).lag == (2 * lagging < voters ? 0s : 5s));
+        }
+    }
+}
+
 TEST_CASE("speed_of_the_majority_outlasts_its_lag") {
     Lagging replica;
     replica.commit(0);
