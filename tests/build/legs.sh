@@ -20,7 +20,7 @@ ci_background=(asan-services-build tsan-services-build asan-build ratchet consum
 ci_last=(asan) # It uses what the background has built.
 nightly_foreground=(services plain-cmake as-users older-upgrades stores clients packages other-compilers current playground
     workloads node-ratchet healthy-loads sanitized-services kv-run monitoring kubernetes targets determinism traces node-fuzz
-    sanitized-kit sanitized-simulation volume)
+    sanitized-kit sanitized-simulation feature-pairs volume)
 nightly_background=(node-soak planted alone)
 nightly_last=(node-loads node-large manual) # They measure latencies.
 
@@ -289,6 +289,13 @@ leg_node-soak() {
     done
     wait "$longest" || status=1
     return "$status"
+}
+
+# The seeds are fixed, so the result does not depend on luck.
+leg_feature-pairs() {
+    configure
+    build_targets node_soak
+    "$build_dir/tests/node/simulation/node_soak" --all-pairs 1 20000
 }
 
 leg_healthy-loads() {

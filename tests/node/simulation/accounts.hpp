@@ -133,6 +133,8 @@ class OnDisk {
     using NodeState = NodeStateOnDisk;
     using Command = typename Types::Command;
 
+    explicit OnDisk(bool has_subdirectory) : database_(has_subdirectory) {}
+
     Account<Types> account;
 
     std::uint64_t apply(const Command& command, const NodeApplyContext& context) {
@@ -180,7 +182,7 @@ class OnDisk {
     };
 
     void store(const NodeApplyContext& context, std::optional<std::uint64_t> number) {
-        position_ = context.position();
+        if (context.number > 0) position_ = context.position();  // Imported data has no position.
         database_.append(node::to_bytes(Record{position_, number, account.totals}));
     }
 
@@ -189,8 +191,8 @@ class OnDisk {
 };
 
 template <class M>
-Release::Instance make_instance() {
-    const auto machine = std::make_shared<M>();
+Release::Instance make_instance(auto... arguments) {
+    const auto machine = std::make_shared<M>(arguments...);
     return {machine, node::service_of(*machine), [machine] { return machine->account.view(); }};
 }
 
@@ -199,9 +201,10 @@ Release release() {
     return {version_min,
             version,
             Account<Types>::has_new_types,
-            [](bool is_on_disk) {
-                return is_on_disk ? make_instance<OnDisk<Types, version_min, version>>()
-                                  : make_instance<InMemory<Types, version_min, version>>();
+            [](bool is_on_disk, bool has_subdirectory) {
+                return is_on_disk
+                           ? make_instance<OnDisk<Types, version_min, version>>(has_subdirectory)
+                           : make_instance<InMemory<Types, version_min, version>>();
             },
             [](const Payment& payment) { return node::to_bytes(Types::command_for(payment)); },
             Account<Types>::has_timers};

@@ -31,3 +31,8 @@ inline Locks::Command draw_lock_command(little_raft::testing::Random& random) {
     return {!random.one_in(3), static_cast<int>(random.below(8)),
             static_cast<int>(random.below(3))};
 }
+
+inline auto locks_subject() {
+    return little_raft::node::detail::simulation::make_subject<Locks>(
+        draw_lock_command, [] { return std::make_shared<Locks>(); });
+}

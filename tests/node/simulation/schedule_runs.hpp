@@ -21,13 +21,15 @@ inline constexpr std::size_t schedules_divisor = 1;
 
 /// Runs `count` schedules, and then more until each situation has occurred. So a change of the node
 /// that moves a rare situation to another seed does not fail the test.
-inline void run_schedules(const Subject& subject, const std::function<Schedule()>& next,
-                          std::size_t count, Situations missing = {}) {
+inline void run_schedules(
+    const Subject& subject, const std::function<Schedule()>& next, std::size_t count,
+    Situations missing = {}, const std::function<void(const RunResult&)>& observe = [](auto&) {}) {
     const std::size_t least = count / schedules_divisor;
     for (std::size_t done = 0; done < (missing.empty() ? least : 4 * count); ++done) {
         const Schedule schedule = next();
         const RunResult result = run_schedule(subject, schedule);
         if (!result.law.empty()) FAIL(shrink_and_describe(subject, schedule, result, 10s));
+        observe(result);
         for (const auto& [what, times] : result.reached) missing.erase(what);
     }
     CHECK_MESSAGE(missing.empty(), "no schedule has had ", missing.empty() ? "" : *missing.begin());

@@ -12,13 +12,9 @@ using namespace schedule_runs;
 
 constexpr std::size_t share = 250;
 
-Subject locks() {
-    return make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
-}
-
 void run_usual_share(std::uint64_t number) {
     run_schedules(
-        locks(), from_seed(1 + (number - 1) * share, draw_schedule), share,
+        locks_subject(), from_seed(1 + (number - 1) * share, draw_schedule), share,
         {"a database ahead of its log", "a divergence", "a load in a job", "a timer",
          "a refusal for a term", "a refusal for too many keys", "a refusal for the cluster version",
          "an answered retry whose term is over", "an answer to a client's later number",
@@ -27,7 +23,8 @@ void run_usual_share(std::uint64_t number) {
 }
 
 void run_share_with_options(std::uint64_t number) {
-    run_schedules(locks(), from_seed(1 + (number - 1) * share, draw_option_schedule), share);
+    run_schedules(locks_subject(), from_seed(1 + (number - 1) * share, draw_option_schedule),
+                  share);
 }
 
 using Values = std::map<std::string, std::int64_t>;
@@ -101,14 +98,14 @@ TEST_CASE("schedules_with_drawn_options_2") { run_share_with_options(2); }
 
 // All replicas restart with a new program 64 ms after a transfer for a priority.
 TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {
-    const RunResult result = run_schedule(locks(), draw_schedule(20261228000796));
+    const RunResult result = run_schedule(locks_subject(), draw_schedule(20261228000796));
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.reached.contains("a transfer for a priority"));
 }
 
 // The preferred replica gets the leadership less than 5 s after its disk has stopped hanging.
 TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
-    const RunResult result = run_schedule(locks(), draw_schedule(20261228006718));
+    const RunResult result = run_schedule(locks_subject(), draw_schedule(20261228006718));
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.reached.contains("a backoff that a transfer has ended"));
 }
@@ -117,7 +114,7 @@ TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
 // restart, and let the straggler in again.
 TEST_CASE("a_removed_replica_does_not_bring_back_a_backoff") {
     const Schedule schedule = accounts::draw_straggler_schedule(20261229001709);
-    const RunResult result = run_schedule(locks(), schedule);
+    const RunResult result = run_schedule(locks_subject(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.reached.contains("a backoff that a transfer has ended"));
 }
@@ -127,7 +124,7 @@ TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
     const Schedule schedule = draw_option_schedule(20261228002478);
     REQUIRE(schedule.setup.uses_auto_join);
     REQUIRE(!schedule.setup.priorities.empty());
-    const RunResult result = run_schedule(locks(), schedule);
+    const RunResult result = run_schedule(locks_subject(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law);
 }
 
@@ -137,7 +134,7 @@ TEST_CASE("a_lost_member_is_replaced_before_snapshots_are_possible") {
     const Schedule schedule = draw_option_schedule(20261231006120);
     REQUIRE(schedule.setup.uses_auto_join);
     REQUIRE(schedule.setup.has_subdirectory());
-    const RunResult result = run_schedule(locks(), schedule);
+    const RunResult result = run_schedule(locks_subject(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.has_recovered);
 }
@@ -167,5 +164,5 @@ TEST_CASE("schedules_with_a_disk_that_goes_back_in_time") {
     auto next = [seed = std::uint64_t{1}]() mutable {
         return draw_rollback_schedule(std::exchange(seed, seed + 4));
     };
-    run_schedules(locks(), next, 150, {"a disk that went back in time"});
+    run_schedules(locks_subject(), next, 150, {"a disk that went back in time"});
 }

@@ -4,17 +4,19 @@
 //
 // It ends after so many schedules or seconds. KIND is one of the flags in take_kind().
 // The kind --load-shapes runs the scenarios of load_shapes.hpp instead of schedules.
-// Without it, each fourth seed has a second schedule, in which a disk goes back in time.
+// The kind --all-pairs is --combined, but ends when all possible pairs of features have met. It
+// fails if they have not.
+// Without a kind, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <csignal>
 #include <ctime>
 #include <iostream>
 
+#include "feature_pairs.hpp"
 #include "little_raft/node/testing/further_schedules.hpp"
 #include "little_raft/node/util/numbers.hpp"
 #include "load_shapes.hpp"
 #include "locks.hpp"
-#include "upgrade_schedules.hpp"
 
 using namespace little_raft;
 using namespace node::detail::simulation;
@@ -24,6 +26,8 @@ using Draw = Schedule (*)(std::uint64_t seed);
 /// Takes the flag from the arguments, if there is one.
 static Draw take_kind(int& argc, char**& argv) {
     const std::map<std::string_view, Draw> kinds{
+        {"--combined", features::draw_combined_schedule},
+        {"--all-pairs", features::draw_combined_schedule},
         {"--options", draw_option_schedule},
         {"--load", draw_loaded_schedule},
         {"--load-shapes", nullptr},
@@ -66,22 +70,24 @@ static void report_abort(int) {
 }
 
 int main(int argc, char** argv) {
+    const bool wants_all_pairs = argc > 1 && argv[1] == std::string_view("--all-pairs");
     const Draw draw = take_kind(argc, argv);
     auto argument = [&](int place) {
         return place < argc ? node::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
-        std::cerr << "Usage: node_soak [--options | --load | --load-shapes | --upgrades | "
+        std::cerr << "Usage: node_soak [--combined | --all-pairs | --options | --load | "
+                     "--load-shapes | --upgrades | "
                      "--stragglers | --timer-trials | --paused-rollouts] FIRST_SEED "
                      "SCHEDULES [SECONDS], with numbers from 1 on\n";
         return 2;
     }
-    const Subject subject =
-        make_subject<Locks>(draw_lock_command, [] { return std::make_shared<Locks>(); });
+    const Subject subject = locks_subject();
     // Processor time, so that a soak at low priority runs as many schedules.
     auto seconds = [] { return static_cast<std::uint64_t>(std::clock() / CLOCKS_PER_SEC); };
     std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
+    features::Pairs pairs;
     std::signal(SIGABRT, report_abort);
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
         schedules_begun = count + 1;
@@ -95,6 +101,8 @@ int main(int argc, char** argv) {
         for (const auto& [what, times] : result.reached) ++reached[what];
         answers += result.answers;
         recoveries += result.has_recovered;
+        pairs.add(result.exercises);
+        if (wants_all_pairs && pairs.percent_met() == 100) break;
         if (std::exchange(minutes, seconds() / 60) < seconds() / 60)
             std::cout << count << " schedules so far" << std::endl;
     }
@@ -102,4 +110,6 @@ int main(int argc, char** argv) {
               << " commands were answered, and " << recoveries
               << " clusters had the disks to recover\n";
     for (const auto& [what, schedules] : reached) std::cout << schedules << " had " << what << '\n';
+    if (draw == features::draw_combined_schedule) std::cout << pairs.report();
+    return pairs.has_impossible_pair() || (wants_all_pairs && pairs.percent_met() < 100) ? 1 : 0;
 }

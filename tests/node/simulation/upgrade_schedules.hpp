@@ -25,6 +25,12 @@ inline Rollout draw_rollout(Random& random, std::size_t initial_members) {
     return rollout;
 }
 
+/// Before cluster version 4, only needs_version protects a program from new commands. A release
+/// without the oldest rules needs that cluster version from the beginning.
+inline bool allows_old_library(const Rollout& rollout) {
+    return rollout.names_versions && rollout.releases.back().version_min == 1;
+}
+
 /// The kinds of steps that are added to the usual kinds.
 inline std::vector<Step::Kind> draw_upgrade_kinds(Random& random) {
     constexpr std::pair<Step::Kind, std::size_t> weights[] = {
@@ -58,13 +64,11 @@ inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
     schedule.seed = seed;
     Setup& setup = schedule.setup;
     setup.rollout = draw_rollout(random, setup.initial_members);
-    setup.uses_auto_join = false;
+    setup.uses_auto_join = setup.may_have_subdirectory = false;
     setup.uses_time = setup.timers_store_position = true;
     if (setup.keeping == Keeping::bytes) setup.keeping = Keeping::streams_off_loop;
-    // Before cluster version 4, only needs_version protects a program from new commands.
-    // A release without the oldest rules needs that cluster version from the beginning.
-    const bool has_old_library = setup.rollout->names_versions && random.one_in(3) &&
-                                 setup.rollout->releases.back().version_min == 1;
+    const bool has_old_library =
+        setup.rollout->names_versions && random.one_in(3) && allows_old_library(*setup.rollout);
     setup.begins_with_old_program = has_old_library;
     setup.old_cluster_version = 3;
     const std::vector<Step::Kind> kinds = draw_upgrade_kinds(random);
@@ -102,7 +106,7 @@ inline Schedule draw_paused_rollout_schedule(std::uint64_t seed) {
     schedule.seed = seed;
     Setup& setup = schedule.setup;
     setup.uses_auto_join = setup.uses_init = setup.uses_time = setup.timers_store_position = true;
-    setup.begins_with_old_program = false;
+    setup.begins_with_old_program = setup.may_have_subdirectory = false;
     if (setup.keeping == Keeping::bytes) setup.keeping = Keeping::streams_off_loop;
     setup.rollout = {{release<OldTypes, 1, 1>(), release<NewTypes, 1, 2>()}, {}, true};
     setup.rollout->first_releases.assign(setup.initial_members, Rollout::new_release);

@@ -13,7 +13,8 @@ namespace little_raft::node::detail {
 
 class Monitor {
  public:
-    explicit Monitor(std::string cluster) : cluster_(std::move(cluster)) {}
+    explicit Monitor(std::string cluster, Time (*now)() = Clock::now)
+        : cluster_(std::move(cluster)), now_(now) {}
 
     /// The same hook, but its events name the cluster, and this remembers them. This outlives the
     /// result's last call.
@@ -44,7 +45,7 @@ class Monitor {
     void on_read() { has_caught_up_ = true; }
 
     void before_poll(const Status& status) {
-        poll_began_ = Clock::now();
+        poll_began_ = now_();
         if (has_caught_up_ || !status.leader || poll_began_ < next_read_) return;
         next_read_ = poll_began_ + read_every;
         program_.begin_read();
@@ -52,7 +53,7 @@ class Monitor {
 
     /// True: it is time to publish.
     bool after_poll(const Status& status, const auto& storage_figures) {
-        const Time now = Clock::now();
+        const Time now = now_();
         stopwatch_.on_poll(status, poll_began_, now);
         stopwatch_.on_syncs(storage_figures.syncs, storage_figures.last);
         return is_wanted_ || now >= sampled_.taken + sample_every;
@@ -60,7 +61,7 @@ class Monitor {
 
     void publish(Report report) {
         program_.complete_report(report);
-        report.taken = Clock::now();
+        report.taken = now_();
         report.has_caught_up = has_caught_up_;
         report.cluster = cluster_;
         report.timings = stopwatch_.timings();
@@ -85,10 +86,16 @@ class Monitor {
             published_.wait_for(lock, wait_max, [this] { return !is_wanted_; });
         }
         Report report = latest_;
-        if (is_wanted_ && !report.has_stopped) report.blocked_for = Clock::now() - report.taken;
+        if (is_wanted_ && !report.has_stopped) report.blocked_for = now_() - report.taken;
         report.history = history_;
         report.events = events_;
         return report;
+    }
+
+    /// For the simulation, which cannot wait for the loop. The report may be a second old.
+    Report last_report() {
+        std::lock_guard lock(mutex_);
+        return latest_;
     }
 
  private:
@@ -135,6 +142,7 @@ class Monitor {
     }
 
     std::string cluster_;
+    Time (*now_)();
     std::function<void()> wake_;
     std::atomic<bool> is_wanted_ = false;
 

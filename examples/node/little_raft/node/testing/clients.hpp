@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_CLIENTS_HPP
 #define LITTLE_RAFT_NODE_CLIENTS_HPP
 
+#include "backup_laws.hpp"
 #include "refusal_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -17,7 +18,8 @@ class Clients {
     struct Backup {
         Computer* computer;
         std::string file;
-        std::size_t commands;  ///< At least.
+        std::size_t commands;                                    ///< At least.
+        std::uint64_t cluster_version = latest_cluster_version;  ///< It suffices for a restore.
     };
 
     Clients(World& world, Computers& computers) : world_(world), computers_(computers) {}
@@ -63,6 +65,9 @@ class Clients {
         if (!takes_calls(at)) return;
         command.number =
             world_.ledger.on_submit(at.run()->number, conditions, command.answer_bytes);
+        // Without a context, the machine counts a timer from 1970.
+        if (command.timer && !world_.setup.apply_takes_context)
+            *command.timer += at.wall_time().time_since_epoch();
         Call submit{Call::submit, at.run()->machine.encode(command)};
         submit.frees_room = frees_room;
         submit.has_sequence = conditions.sequence > 0;
@@ -71,13 +76,15 @@ class Clients {
         if (submit.has_conditions) submit.bytes.insert(0, to_bytes(conditions));
         const RefusalLaws::Submission submission = refusal_laws_.on_submit(at, command);
         call(at, std::move(submit), timeout,
-             [this, submission, on_end](const NodeError* error, std::string_view answer) {
+             [this, submission, on_end, is_large = command.padding.size() > 50'000](
+                 const NodeError* error, std::string_view answer) {
                  if (error) {
                      world_.ledger.on_error(submission.number, *error);
                      refusal_laws_.on_error(submission, *error);
                  } else {
                      world_.ledger.on_answer(submission.number,
-                                             WatchedMachine::position_in(answer));
+                                             submission.run->machine.read_answer(answer));
+                     if (is_large) world_.note("large commands");
                      refusal_laws_.on_answer(submission);
                      ++answers;
                  }
@@ -138,7 +145,7 @@ class Clients {
              });
     }
 
-    void backup(Computer& at, Duration timeout) {
+    void backup(Computer& at, Duration timeout, const OnEnd& on_end = {}) {
         if (!takes_calls(at)) return;
         const Backup backup{&at, fmt::format("/backups/{}", calls_), world_.ledger.seen()};
         if (!at.volume.find("/backups")) {
@@ -146,9 +153,13 @@ class Clients {
             at.volume.sync_root();
         }
         call(at, {Call::backup, backup.file}, timeout,
-             [this, backup, run = at.run()](const NodeError* error, auto) {
+             [this, backup, on_end, run = at.run(), claims = BackupClaims(world_, at)](
+                 const NodeError* error, auto) {
+                 if (on_end) on_end(!error);
                  if (error) return;
                  last_backup = backup;
+                 if (world_.setup.combines_features && !backup.computer->is_wiped)
+                     last_backup->cluster_version = claims.check(backup.file);
                  // A database has no state while a job replaces it.
                  world_.verdict.require(world_.setup.keeping == Keeping::database ||
                                             run->machine.count() >= backup.commands,
@@ -157,8 +168,11 @@ class Clients {
              });
     }
 
-    void snapshot(Computer& at, Duration timeout) {
-        if (takes_calls(at)) call(at, {Call::snapshot}, timeout, [](auto...) {});
+    void snapshot(Computer& at, Duration timeout, const OnEnd& on_end = {}) {
+        if (!takes_calls(at)) return;
+        call(at, {Call::snapshot}, timeout, [on_end](const NodeError* error, auto) {
+            if (on_end) on_end(!error);
+        });
     }
 
     void administer(Computer& at, Call::Kind kind, const Member& member, Duration timeout) {
@@ -195,6 +209,7 @@ class Clients {
         removals_.clear();
     }
 
+    void on_auto_join(ReplicaId id) { ++additions_[id].possible; }
     bool may_be_removed(ReplicaId id) { return removals_[id].possible > 0; }
 
     /// For the members when all has come to rest.
@@ -275,6 +290,76 @@ class Clients {
                                [&] { return error.what(); });
     }
 
+    /// An error that is passed on must keep its reason, and not only its text.
+    static bool names_a_reason(std::string_view text) {
+        for (const char* words :
+             {"the time is over", "no leader is known", "this replica stops",
+              "this replica has stopped", "this replica is no member", "too many"})
+            if (text.find(words) != text.npos) return true;
+        return false;
+    }
+
+    /// A new reason causes a warning here.
+    bool has_cause(const NodeError& error, const Computer& at, Run& run) {
+        switch (error.reason()) {
+            case Reason::other:
+                return !names_a_reason(error.what());
+            case Reason::no_room:
+                return world_.may_lack_room;
+            case Reason::stopping:
+                return run.was_asked_to_stop || run.loop->status().stopped;
+            case Reason::takes_no_part:
+                return at.is_wiped || may_be_removed(at.id) || world_.setup.uses_auto_join ||
+                       !at.is_initial_member() || run.loop->status().raft.last_applied == Index{};
+            case Reason::invalid:
+                return false;
+            // Any fault can cause these. A Checkup accepts none of them.
+            case Reason::timeout:
+            case Reason::no_leader:
+            case Reason::overloaded:
+            // RefusalLaws and the Ledger judge these.
+            case Reason::needs_version:
+            case Reason::term_is_over:
+            case Reason::too_many_keys:
+            case Reason::answer_is_gone:
+            case Reason::old_sequence:
+            case Reason::forgotten_client:
+                break;
+        }
+        return true;
+    }
+
+    /// What the call exercises if it succeeds. Null: nothing in particular.
+    const char* feature_of(const Call& call) const {
+        if (call.condition) return "watches";
+        switch (call.kind) {
+            case Call::submit:
+                return call.frees_room ? "commands that free room" : nullptr;
+            case Call::read:
+                return world_.setup.uses_leases ? "leases" : "reads without leases";
+            case Call::read_local:
+                return "local reads";
+            case Call::add:
+                return "an addition";
+            case Call::remove:
+                return "a removal";
+            case Call::transfer:
+                return "a transfer of leadership";
+            case Call::backup:
+                return "a backup";
+            case Call::verify:
+                return "verify";
+            case Call::release_version:
+                return "release-version";
+            case Call::snapshot:
+                return "a snapshot on request";
+            case Call::stop:
+            case Call::log_error:
+                break;
+        }
+        return nullptr;
+    }
+
     void call(Computer& at, Call call, Duration timeout,
               std::function<void(const NodeError*, std::string_view)> ended) {
         Run& run = *at.run();
@@ -284,11 +369,20 @@ class Clients {
                                          call.bytes.size()});
         largest_call_ = std::max(largest_call_, call.bytes.size());
         call.deadline = SimulatedClock::now() + timeout;
-        call.ended = [this, number = calls_, deadline = call.deadline, ended = std::move(ended)](
-                         const NodeError* error, std::string_view answer) {
+        call.ended = [this, &at, &run, number = calls_, feature = feature_of(call),
+                      deadline = call.deadline,
+                      ended = std::move(ended)](const NodeError* error, std::string_view answer) {
             if (!Process::current->is_alive) return;
             open_.erase(number);
-            if (error) require_not_early(*error, deadline);
+            if (error) {
+                require_not_early(*error, deadline);
+                world_.verdict.require(has_cause(*error, at, run), "a refusal has a cause", [&] {
+                    return fmt::format("replica {} says: {}", at.id.value, error->what());
+                });
+                if (error->reason() == Reason::overloaded) world_.note("overload");
+            } else if (feature) {
+                world_.note(feature);
+            }
             ended(error, answer);
         };
         run.loop->ask(std::move(call));

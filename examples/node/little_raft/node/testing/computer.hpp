@@ -5,6 +5,7 @@
 
 #include <numeric>
 
+#include "../cluster/monitor.hpp"
 #include "../engine/state/replicated_state.hpp"
 #include "durability_laws.hpp"
 #include "observed_machine.hpp"
@@ -20,17 +21,20 @@ struct Run {
         std::unique_ptr<WatchedMachine> its_machine)
         : process(std::move(its_process)),
           number(++world.processes),
+          seen_at_start(world.ledger.awaits_recovery() ? 0 : world.ledger.seen()),
           deployment(its_deployment),
           owned_machine(std::move(its_machine)) {}
 
     std::shared_ptr<Process> process;
     std::uint64_t number;
+    std::size_t seen_at_start;  ///< See Ledger::seen.
     const Deployment deployment;
     const std::unique_ptr<WatchedMachine> owned_machine;
     WatchedMachine& machine = *owned_machine;
+    std::optional<Monitor> monitor;
     std::optional<SimulatedLoop> loop;
     Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
-    bool has_ended = false;
+    bool was_asked_to_stop = false, has_ended = false;
     bool has_lost_directory = false;
     std::uint64_t sent_until_told = 0;  ///< See Computer::on_told.
 };
@@ -50,6 +54,7 @@ class Computer {
         volume.least_latency = world.setup.disk_latency;
         volume.faults.size = world.setup.disk_bytes;
         volume.copies_on_write = world.setup.copies_on_write;
+        volume.on_lack_of_descriptors = [&world] { world.note("no descriptors"); };
     }
     Computer(const Computer&) = delete;
     ~Computer() { retire(); }
@@ -59,7 +64,12 @@ class Computer {
     Volume volume;
     bool is_wiped = false;  ///< Its disk was emptied, or went back in time.
     bool was_told = false;  ///< That its disk went back in time, since the last wipe.
+    /// The end of its log when the others lost its commits. It also counts as wiped from then on.
+    std::optional<Index> contradicted_at;
     bool has_crashed = false;
+    bool asks_to_join = false;  ///< With --auto-join, under the id that --init has stored.
+    bool accepts_changed_types = false;
+    std::string warnings;  ///< The lines that its replicas have logged as warnings or errors.
     bool runs_old_program = false, has_run_new_program = false;
     Deployment deployment;  ///< Of its next process, if the setup has a rollout.
     bool has_run_new_release = false;
@@ -72,7 +82,8 @@ class Computer {
     /// A recovery has made it that of a new cluster.
     void become_sole_member() {
         members_ = {{id, address_of(id)}};
-        repeats_first_command_line = false;
+        repeats_first_command_line = asks_to_join = is_wiped = false;
+        contradicted_at.reset();
     }
     bool is_retired() const { return is_retired_; }
     /// Null unless a replica runs.
@@ -116,9 +127,7 @@ class Computer {
             options.join = members_.empty();
             options.address = address;
         } else if (world_.setup.uses_auto_join) {
-            options = {.directory = directory, .address = address};
-            for (std::uint64_t seed = 1; seed <= seed_count; ++seed)
-                options.auto_join.push_back(address_of({seed}));
+            use_auto_join(options, seed_count);
         }
         options.cluster = world_.setup.cluster;
         options.heartbeat = world_.setup.heartbeat;
@@ -128,9 +137,11 @@ class Computer {
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
         if (world_.setup.uses_leases) options.lease_drift = world_.setup.lease_drift;
         if (runs_old_program) options.cluster_version_max = world_.setup.old_cluster_version;
+        options.accept_changed_types = accepts_changed_types;
         options.hold_version = deployment.hold;
         options.priority = world_.setup.priority_of(id);
         options.on_event = [this](const Event& event) {
+            if (event.level >= Event::warning) warnings.append(event.text) += '\n';
             world_.placement.on_event(id, event.text, world_.scheduler.now());
             if (world_.is_verbose && Process::current->is_alive)
                 world_.tell(fmt::format("    replica {}: {}", id.value, event.text));
@@ -138,15 +149,17 @@ class Computer {
         return options;
     }
 
-    /// What `Node::recover` says or throws.
-    std::pair<bool, std::string> run_offline(const NodeOptions& options) {
+    /// What `Node::recover` says or throws. With commands, it imports the state that they lead to.
+    std::pair<bool, std::string> run_offline(const NodeOptions& options,
+                                             const std::vector<ObservedCommand>& imported = {}) {
         LITTLE_RAFT_ASSERT(!run(), "no replica runs");
         offline_ = make_process();
         const InProcess in_process(offline_.get());
         std::pair<bool, std::string> result;
         try {
             const std::unique_ptr<WatchedMachine> machine = make_machine(false);
-            result = run_simulated_offline(options, machine->service());
+            result = imported.empty() ? run_simulated_offline(options, machine->service())
+                                      : std::pair(true, import_into(*machine, options, imported));
             result.first = result.first && offline_->is_alive;
         } catch (const std::exception& failure) {
             result = {false, failure.what()};
@@ -169,8 +182,10 @@ class Computer {
         run_ = std::make_unique<Run>(world_, make_process(), deployment, make_machine(true));
         run_->machine.save_time = [this] { return std::exchange(next_save_takes, {}); };
         const InProcess in_process(run_->process.get());
+        NodeOptions given = options(repeats_first_command_line);
+        if (asks_to_join) use_auto_join(given, id.value - 1);
         try {
-            run_->loop.emplace(options(repeats_first_command_line), run_->machine.service(),
+            run_->loop.emplace(given, run_->machine.service(),
                                [run = run_.get()] { run->has_ended = true; });
             on_started();
             return {};
@@ -187,6 +202,7 @@ class Computer {
 
     /// It may be called within the process. That is started again after `down`.
     void crash(bool loses_power, Duration down) {
+        if (run() && !is_retired_) world_.note(loses_power ? "a power loss" : "a kill");
         for (Process* process : {run_ ? run_->process.get() : nullptr, offline_.get()}) {
             if (!process) continue;
             process->is_alive = false;
@@ -201,6 +217,8 @@ class Computer {
         LITTLE_RAFT_ASSERT(run_, "a replica runs");
         const InProcess in_process(run_->process.get());
         stay_down_for(down);
+        run_->was_asked_to_stop = true;
+        world_.note("a stop");
         run_->loop->ask({Call::stop});
     }
     void stay_down_for(Duration down) { down_until_ = world_.scheduler.now() + down; }
@@ -238,7 +256,31 @@ class Computer {
     }
 
  private:
+    /// The first computers are the seeds.
+    void use_auto_join(NodeOptions& options, std::uint64_t seeds) const {
+        options.id = {};
+        options.address = address;
+        for (std::uint64_t seed = 1; seed <= seeds; ++seed)
+            options.auto_join.push_back(address_of({seed}));
+    }
+
+    static std::string import_into(WatchedMachine& machine, const NodeOptions& options,
+                                   const std::vector<ObservedCommand>& commands) {
+        const Service service = machine.service();
+        return run_simulated_import(options, service, [&] {
+            for (const ObservedCommand& command : commands)
+                if (service.apply_in_context)
+                    service.apply_in_context(machine.encode(command),
+                                             {.version = service.version_min});
+                else
+                    service.apply(machine.encode(command));
+        });
+    }
+
     void on_started() {
+        if (world_.setup.combines_features)
+            run_->loop->report_to(run_->monitor.emplace(world_.setup.cluster, SimulatedClock::now));
+        if (accepts_changed_types) world_.note("--accept-changed-types");
         run_->machine.on_started();
         if (run_->machine.stored_number() / numbers_per_entry > status().raft.last_log_index.value)
             ++world_.reached["a database ahead of its log"];
@@ -273,9 +315,10 @@ class Computer {
         const bool is_too_old =
             runs_old_program && fault.find("needs cluster version") != fault.npos;
         const bool disk_has_failed = volume.errors_injected > errors_at_start_;
+        if (disk_has_failed) world_.note("a disk error");
         const bool could_not_open = !run_->loop && volume.shortages > shortages_at_start_;
-        if (is_excused || (is_wiped && !was_told) || is_too_old || disk_has_failed ||
-            could_not_open)
+        if (is_excused || (is_wiped && !was_told && !contradicted_at) || is_too_old ||
+            disk_has_failed || could_not_open)
             return;
         const std::string text = fmt::format("replica {} says: {}", id.value, fault);
         was_refused =

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_FINALE_HPP
 #define LITTLE_RAFT_NODE_FINALE_HPP
 
+#include "checkup.hpp"
 #include "last_calls.hpp"
 #include "placement_laws.hpp"
 
@@ -21,6 +22,10 @@ class Finale {
         recover_beside_sick_replica();
         if (!recover()) return false;
         PlacementLaws(cluster_).check();
+        if (world_.setup.combines_features) {
+            for (Computer* computer : cluster_.active()) computer->set_wall_clock_right();
+            cluster_.run_for(Checkup::time_to_calm_down);
+        }
         come_to_rest();
         return true;
     }
@@ -216,6 +221,7 @@ class Finale {
                                        return fmt::format("replicas {} and {} differ",
                                                           all.front()->id.value, member->id.value);
                                    });
+        if (world_.setup.combines_features) Checkup(cluster_, all).run();
         if (std::all_of(all.begin(), all.end(), [](const Computer* member) {
                 return member->status().cluster_version == latest_cluster_version;
             }))

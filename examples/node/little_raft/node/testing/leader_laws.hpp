@@ -6,12 +6,13 @@
 
 namespace little_raft::node::detail::simulation {
 
-/// Whether this replica needs another replica for a majority.
-inline bool has_several_voters(const NodeStatus& status) {
+inline std::ptrdiff_t count_voters(const NodeStatus& status) {
     const std::vector<Member>& members = status.membership.members;
     return std::count_if(members.begin(), members.end(),
-                         [](const Member& member) { return !member.learner; }) > 1;
+                         [](const Member& member) { return !member.learner; });
 }
+/// Whether this replica needs another replica for a majority.
+inline bool has_several_voters(const NodeStatus& status) { return count_voters(status) > 1; }
 
 class LeaderLaws {
  public:

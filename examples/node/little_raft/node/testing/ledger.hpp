@@ -9,6 +9,7 @@
 #include <set>
 
 #include "../api/request.hpp"
+#include "../engine/state/proposal.hpp"
 #include "client_model.hpp"
 #include "excerpts.hpp"
 #include "schedule.hpp"
@@ -52,6 +53,8 @@ class Ledger {
     const std::vector<NodeLeadership>& leaderships() const { return leaderships_; }
     /// Commands that any replica has applied.
     std::size_t applied() const { return order_.size(); }
+    /// In the context of the last command or timer.
+    WallTime last_time() const { return order_.back().time; }
     /// Also the number of the next command.
     std::uint64_t submitted() const { return commands_.size(); }
     /// Whether its call has ended as not_done or refused.
@@ -86,6 +89,17 @@ class Ledger {
         const Command& command = commands_.at(testing::as_size(number));
         const auto* client = clients_.find(command.conditions.key);
         return client && client->known_since < command.applied_before;
+    }
+    /// The cluster version that the keys and sequence numbers of the first commands need.
+    std::uint64_t cluster_version_for(std::size_t count) const {
+        std::uint64_t version = first_cluster_version;
+        for (std::size_t position = 0; position < count; ++position) {
+            if (order_[position].number >= timer_mark) continue;
+            const Conditions& conditions = conditions_of(order_[position].number);
+            if (conditions.sequence > 0) return version_of_sequences;
+            if (!conditions.key.empty()) version = version_of_services;
+        }
+        return version;
     }
     /// A read that begins now must see so many.
     std::size_t seen() const { return seen_; }
@@ -135,6 +149,7 @@ class Ledger {
             return found != order_[position].keepers.end() && found->second == volume.power_losses;
         };
         std::set<KeyAndSequence> kept;
+        if (changes_answers()) return kept;
         for (const auto& [text, key] : keys_)
             if (key.positions.size() == 1 && keyed_ - key.keyed_before <= setup_.tuning.keys_max &&
                 is_kept(*key.positions.begin()))
@@ -166,6 +181,8 @@ class Ledger {
 
     /// The next state that is loaded begins a new cluster, and has at least so many commands.
     void on_recovery(std::size_t kept) { kept_by_recovery_ = kept; }
+    /// An imported state has no history, so the numbers of the contexts begin anew.
+    void on_import() { last_number_ = 0; }
     bool awaits_recovery() const { return kept_by_recovery_.has_value(); }
 
     /// `position` is what the answer says.
@@ -220,6 +237,9 @@ class Ledger {
         std::set<std::size_t> positions;
         std::size_t keyed_before = 0;  // Commands with any key, before its last one.
     };
+
+    /// A program does not get an answer that a program with another type of answers has kept.
+    bool changes_answers() const { return setup_.rollout && setup_.rollout->changes_answers(); }
 
     bool has_key_of(const Command& retry, std::size_t position) const {
         if (position >= order_.size() || order_[position].number >= timer_mark) return false;
@@ -308,6 +328,7 @@ class Ledger {
             sequence > 0 ? clients_.highest_of(key) >= sequence : keys_.contains(key);
         verdict_.require(command.position || is_used, "a gone answer was applied", detail);
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
+        if (changes_answers()) return;
         const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);
         verdict_.require(setup_.keeping == Keeping::database && !kept.contains({key, sequence}),
                          first_answer_law, detail);

@@ -64,7 +64,7 @@ class ObservedMachine final : public WatchedMachine {
         };
         service.apply = apply;
         if (!world_.setup.uses_time) return;
-        service.apply_in_context = apply;
+        if (world_.setup.apply_takes_context) service.apply_in_context = apply;
         service.next_timer = [this] {
             require_own_thread();
             require_free();
@@ -74,6 +74,7 @@ class ObservedMachine final : public WatchedMachine {
             const std::optional<WallTime> due = state_.next_timer();
             require(due && *due <= context.time, "a timer fires only when it is due");
             ++world_.reached["a timer"];
+            note_timer();
             return take(ObservedInput::of(std::nullopt, context));
         };
     }
@@ -96,6 +97,7 @@ class ObservedMachine final : public WatchedMachine {
     }
 
     void store_position(const ObservedInput& input) {
+        if (input.number == 0) return;  // Imported data has no position.
         if (input.command || world_.setup.timers_store_position)
             position_ = input.context().position();
     }

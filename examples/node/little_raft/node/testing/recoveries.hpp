@@ -13,21 +13,28 @@ class Recoveries {
  public:
     explicit Recoveries(SimulatedCluster& cluster) : cluster_(cluster) {}
 
-    /// If no disk is lost, the replica with the latest entry has all that was answered.
+    /// If no disk is lost, the replica with the latest entry has all that was answered. The
+    /// operator prefers a contradicted replica.
     void go_on_alone(const Step& step) {
         Computer* survivor = nullptr;
         std::pair<std::uint64_t, std::uint64_t> latest;
-        for (const Computer* computer : cluster_.active())
-            if (computer->is_wiped || world_.ledger.seen() == 0) return;
-        for (Computer* computer : cluster_.active()) {
+        const std::optional<std::size_t> kept = count_surviving_commands();
+        if (!kept) return;
+        const std::vector<Computer*> all = cluster_.active();
+        const bool has_witness = std::any_of(all.begin(), all.end(), is_witness);
+        for (Computer* computer : all) {
+            const bool is_candidate = has_witness ? is_witness(computer) : !computer->is_wiped;
             computer->volume.faults = {};
             computer->crash(false, {});
             computer->reap();
+            if (!is_candidate) continue;
             if (const auto last = inspect(*computer); last > latest)
                 std::tie(latest, survivor) = std::pair(last, computer);
         }
         require(survivor != nullptr, "no replica has a log");
         if (!survivor) return;
+        world_.note("--alone");
+        if (has_witness) ++world_.reached["a recovery from a contradicted replica"];
         survivor->runs_old_program = false;
         if (world_.upgrade_laws && step.count % 2 == 0)
             survivor->deployment = {Rollout::old_release};
@@ -35,7 +42,7 @@ class Recoveries {
         options.alone = true;
         options.index_gap = world_.setup.index_gap;
         if (!run_and_crash(*survivor, options, step)) repeat(*survivor, options);
-        begin_with(*survivor, world_.ledger.seen());
+        begin_with(*survivor, *kept);
         survivor->start();
     }
 
@@ -49,7 +56,57 @@ class Recoveries {
         options.restore = backup->file;
         options.index_gap = world_.setup.index_gap;
         options.address = Computer::address_of(computer.id);
+        options.cluster_version_max = backup->cluster_version;
+        world_.note("a restore");
         begin_with(computer, backup->commands);
+        fill_and_start(computer, options, step);
+    }
+
+    /// The data is what some new commands lead to.
+    void import_data(const Step& step) {
+        const std::uint64_t process = ++world_.processes;
+        while (imported_.size() < step.count)
+            imported_.emplace_back(world_.draw_command()).number =
+                world_.ledger.on_submit(process, {}, 0);
+        Computer& computer = cluster_.add_computer();
+        NodeOptions options = computer.options(false);
+        options.address = computer.address;
+        world_.note("an import");
+        world_.ledger.on_import();
+        begin_with(computer, 0);
+        fill_and_start(computer, options, step);
+        require(world_.ledger.applied() == imported_.size(), "it lacks imported data");
+    }
+
+ private:
+    static bool is_witness(const Computer* computer) {
+        return computer->contradicted_at && computer->run();
+    }
+
+    /// At least so many. Nothing: no recovery is tried. After the loss of a disk, only a log that
+    /// has been committed to its end is certain to hold no overruled command.
+    std::optional<std::size_t> count_surviving_commands() const {
+        const std::vector<Computer*> all = cluster_.active();
+        if (world_.ledger.seen() == 0) return std::nullopt;
+        if (std::none_of(all.begin(), all.end(), std::mem_fn(&Computer::is_wiped)))
+            return world_.ledger.seen();
+        if (!world_.setup.combines_features) return std::nullopt;
+        if (const auto witness = std::find_if(all.begin(), all.end(), is_witness);
+            witness != all.end())
+            return (*witness)->run()->machine.count();
+        for (const Computer* computer : all) {
+            const Status raft = computer->status().raft;
+            if (computer->run() && !computer->is_wiped && raft.last_applied > Index{} &&
+                raft.progress.front().match_index >= raft.last_log_index &&
+                raft.last_applied == raft.last_log_index &&
+                computer->run()->machine.count() == world_.ledger.applied())
+                return world_.ledger.seen();
+        }
+        return std::nullopt;
+    }
+
+    /// For a new directory.
+    void fill_and_start(Computer& computer, const NodeOptions& options, const Step& step) {
         if (run_and_crash(computer, options, step)) return void(computer.start());
         // A supervisor may start it first. It must have the whole state then, or refuse.
         computer.excuse_one_start();
@@ -60,7 +117,6 @@ class Recoveries {
         computer.start();
     }
 
- private:
     void require(bool holds, const std::string& why) {
         world_.verdict.require(holds, "a recovery is all or nothing", [&] { return why; });
     }
@@ -81,7 +137,7 @@ class Recoveries {
     /// If the computer's release is refused, the operator takes the new release.
     std::pair<bool, std::string> recover(Computer& computer, const NodeOptions& options) {
         const bool awaits_crash = computer.volume.faults.crash != nullptr;
-        auto result = computer.run_offline(options);
+        auto result = computer.run_offline(options, imported_);
         const bool has_crashed = awaits_crash && !computer.volume.faults.crash;
         if (!world_.upgrade_laws || has_crashed) return result;
         if (result.first && computer.deployment.release == Rollout::old_release)
@@ -91,7 +147,7 @@ class Recoveries {
             return result;
         world_.tell("    the new release takes over, after: " + result.second);
         computer.deployment.release = Rollout::new_release;
-        return computer.run_offline(options);
+        return computer.run_offline(options, imported_);
     }
 
     /// True: it has ended before the crash.
@@ -123,6 +179,7 @@ class Recoveries {
 
     SimulatedCluster& cluster_;
     World& world_ = cluster_.world;
+    std::vector<ObservedCommand> imported_;
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -9,7 +9,7 @@ namespace little_raft::node::detail::simulation {
 
 class RefusalLaws {
  public:
-    /// `other` stands for errors that any command may get, such as a timeout.
+    /// `other` stands for errors that any command may get, such as a timeout. Clients judges them.
     enum class Refusal {
         other,
         term,
@@ -64,6 +64,8 @@ class RefusalLaws {
     void on_answer(const Submission& submission) {
         const auto& [key, in_term, needs_version, sequence] =
             ledger_.conditions_of(submission.number);
+        if (!key.empty()) world_.note(sequence > 0 ? "sequence numbers" : "idempotency keys");
+        if (in_term) world_.note("commands for one term");
         if (sequence > 1) ++world_.reached["an answer to a client's later number"];
         if (key.empty() || !in_term) return;
         if (needs_version > first_node_version) ++world_.reached["an answer with all options"];

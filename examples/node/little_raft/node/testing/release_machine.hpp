@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_RELEASE_MACHINE_HPP
 #define LITTLE_RAFT_NODE_RELEASE_MACHINE_HPP
 
+#include "../api/erased_machine.hpp"
 #include "watched_machine.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -21,6 +22,17 @@ inline Novelty draw_novelty(Random& random) {
     return random.one_in(2) ? Novelty::new_alternative : Novelty::new_member;
 }
 
+/// See Rollout::answers.
+struct OldReceipt {
+    std::uint64_t position = 0;
+};
+struct SignedReceipt {
+    std::int64_t position = 0;
+};
+struct LongerReceipt {
+    std::uint64_t position = 0, more = 1;
+};
+
 class ReleaseMachine final : public WatchedMachine {
  public:
     /// The release outlives this.
@@ -37,11 +49,21 @@ class ReleaseMachine final : public WatchedMachine {
         service.has_thread = has_thread();
         service.on_leadership = [this](const auto& leadership) { on_leadership(leadership); };
         watch_changes(service);
+        if (world_.setup.rollout->changes_answers()) declare_answers(service);
         if (service.database)
             watch_database(*service.database);
         else
             watch_streams(service);
         return service;
+    }
+
+    std::size_t read_answer(std::string_view answer) const override {
+        if (!world_.setup.rollout->changes_answers()) return position_in(answer);
+        return std::visit(
+            [&]<class Receipt>(Receipt) {
+                return static_cast<std::size_t>(decoded<Receipt>(answer, "the answer").position);
+            },
+            receipt_for(0));
     }
 
     std::string encode(const ObservedCommand& command) const override {
@@ -62,6 +84,26 @@ class ReleaseMachine final : public WatchedMachine {
 
  private:
     bool is_old() const { return &release_ == &laws_.release_of({Rollout::old_release}); }
+
+    /// The answer in a rollout that changes its type.
+    std::variant<OldReceipt, SignedReceipt, LongerReceipt> receipt_for(std::size_t position) const {
+        if (is_old()) return OldReceipt{position};
+        if (world_.setup.rollout->answers == Rollout::further_field) return LongerReceipt{position};
+        return SignedReceipt{static_cast<std::int64_t>(position)};
+    }
+    std::string answer_for(std::size_t position) const {
+        if (!world_.setup.rollout->changes_answers()) return to_bytes(position);
+        return std::visit([](const auto& receipt) { return to_bytes(receipt); },
+                          receipt_for(position));
+    }
+    void declare_answers(Service& service) const {
+        auto shape = decoded<MachineShape>(service.shape, "the shape");
+        shape.answer =
+            std::visit([]<class Receipt>(Receipt) { return ShapeBuilder::type_of<Receipt>(); },
+                       receipt_for(0));
+        shape.answer_id = identify_type(shape.answer);
+        service.shape = to_bytes(shape);
+    }
 
     const CommandNumbers& applied() const override { return instance_.view().history; }
     std::string stored_position() const override {
@@ -88,13 +130,20 @@ class ReleaseMachine final : public WatchedMachine {
         service.apply_in_context = [this](std::string_view bytes, const NodeApplyContext& context) {
             return take(context, [&] { return own_.apply_in_context(bytes, context); });
         };
+        if (!world_.setup.apply_takes_context)
+            service.apply = [this, apply = std::exchange(service.apply_in_context, nullptr)](
+                                std::string_view bytes) {
+                return apply(bytes, {.version = instance_.view().version()});
+            };
         if (own_.on_timer)
             service.on_timer = [this](const NodeApplyContext& context) {
+                note_timer();
                 return take(context, [&] { return own_.on_timer(context); });
             };
         if (!own_.on_upgrade) return;
         service.on_upgrade = [this](const NodeApplyContext& context) {
             read();
+            world_.note("a migration");
             if (Process::current->is_alive)
                 laws_.check_context(release_, instance_.view().version() + 1, context.version);
             return own_.on_upgrade(context);
@@ -116,7 +165,7 @@ class ReleaseMachine final : public WatchedMachine {
             if (number < Ledger::timer_mark) laws_.on_apply(number, context.version);
             if (release_.version_min > 1) ++world_.reached["a program without the oldest rules"];
         }
-        answer.bytes = to_bytes(position);
+        answer.bytes = answer_for(position);
         answer.digest += answers_diverge;
         return answer;
     }
@@ -133,6 +182,10 @@ class ReleaseMachine final : public WatchedMachine {
             count_received_snapshot();
             on_loaded();
         };
+        if (keeping_ != Keeping::bytes) return;
+        add_bytes_from_streams(service);
+        service.write_state = nullptr;
+        service.read_state = nullptr;
     }
 
     void watch_database(DatabaseCalls& calls) {
@@ -157,7 +210,8 @@ class ReleaseMachine final : public WatchedMachine {
 
     const Release& release_;
     UpgradeLaws& laws_ = *world_.upgrade_laws;
-    const Release::Instance instance_ = release_.make_machine(keeping_ == Keeping::database);
+    const Release::Instance instance_ =
+        release_.make_machine(keeping_ == Keeping::database, world_.setup.has_subdirectory());
     const Service& own_ = instance_.service;
     bool is_open_ = false;
 };

@@ -43,7 +43,7 @@ struct Release {
 
     std::uint64_t version_min, version;
     bool has_new_types;
-    Instance (*make_machine)(bool is_on_disk);
+    Instance (*make_machine)(bool is_on_disk, bool has_subdirectory);
     /// Only for a novelty that its types have.
     std::string (*encode)(const Payment&);
     bool has_timers = true;
@@ -66,6 +66,11 @@ struct Rollout {
     std::vector<std::size_t> first_releases = {};
     /// Commands with a novelty are submitted with needs_version.
     bool names_versions = false;
+    /// How the answers of the later releases differ from those of the old release. Replicas would
+    /// misread a signed answer. With a further field, they compare the field that both have.
+    enum Answers { unchanged, signed_number, further_field } answers = unchanged;
+
+    bool changes_answers() const { return answers != unchanged; }
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -19,6 +19,10 @@ class RollbackLaws {
             verdict_.require(status.lost_disk && !status.takes_part && !status.raft.leader &&
                                  computer.messages_sent() == computer.run()->sent_until_told,
                              "a replica that was told takes no part", detail);
+        if (computer.contradicted_at)
+            verdict_.require(status.is_contradicted && !status.takes_part && !status.raft.leader &&
+                                 status.raft.last_log_index == computer.contradicted_at,
+                             "a contradicted replica keeps its log, and takes no part", detail);
         if (computer.is_wiped) return;
         verdict_.require(!status.is_contradicted, "no leader contradicts what is committed",
                          detail);
@@ -28,6 +32,9 @@ class RollbackLaws {
         if (status.raft.role == Role::leader && !status.identity.empty())
             record_acknowledgements(status);
     }
+
+    /// The disks of a majority have gone back, and no leader remembers what they had.
+    void forget_acknowledgements() { acknowledged_.clear(); }
 
  private:
     static bool is_marked(const Computer& computer) {

@@ -14,15 +14,48 @@ class Rollbacks {
  public:
     explicit Rollbacks(SimulatedCluster& cluster) : cluster_(cluster) {}
 
-    /// Of each replica that runs, has a durable log, and has no image yet.
+    /// Of each replica that runs, has a durable log, and has no image yet. The image of a single
+    /// voter could elect itself.
     void take_images() {
         for (const Computer* computer : cluster_.active()) {
-            const Status raft = computer->status().raft;
-            if (!computer->run() || raft.progress.front().match_index == Index{}) continue;
-            images_.try_emplace(
-                computer->id,
-                Image{computer->volume.take_image(Computer::directory), raft.last_log_index});
+            const NodeStatus status = computer->status();
+            if (computer->run() && !computer->is_wiped &&
+                status.raft.progress.front().match_index > Index{} && has_several_voters(status))
+                images_.try_emplace(computer->id, image_of(*computer));
         }
+    }
+    /// A recovery begins another cluster.
+    void forget_images() { images_.clear(); }
+
+    /// All disks but that of one follower go back, and their replicas elect a leader. The lost
+    /// entry is that of verify(), so no command is lost. Called when all faults have ended.
+    void contradict(const Step& step) {
+        for (Computer* computer : cluster_.active()) cluster_.end_faults(*computer);
+        if (!cluster_.run_until([this] { return is_at_rest(); }, 5s)) return;
+        Computer &leader = cluster_.find(0), &witness = cluster_.find(1 + step.who);
+        const NodeStatus before = leader.status();
+        const auto voters = count_voters(before);
+        if (&witness == &leader || voters < 3) return;
+        std::map<ReplicaId, Image> images;
+        for (const Computer* other : cluster_.active())
+            if (other != &witness) images.emplace(other->id, image_of(*other));
+        const Index lost = before.raft.last_log_index + 1;
+        const auto is_verified = std::make_shared<bool>();
+        cluster_.clients.verify(leader, 1s,
+                                [is_verified](const auto* result) { *is_verified = result; });
+        if (!cluster_.run_until([&] { return *is_verified && is_at_rest(); }, 1s) ||
+            witness.status().raft.commit_index != lost)
+            return;
+        world_.tell(
+            fmt::format("    only replica {} keeps entry {}", witness.id.value, lost.value));
+        for (Computer* other : cluster_.active()) {
+            if (other == &witness) continue;
+            other->crash(false, {});
+            other->reap();
+            other->volume.restore_image(Computer::directory, *images.at(other->id).directory);
+        }
+        cluster_.rollback_laws.forget_acknowledgements();
+        await_contradiction(witness, lost);
     }
 
     /// Does nothing unless all voters follow a leader. Called when all faults have ended.
@@ -38,8 +71,8 @@ class Rollbacks {
         const Status raft = leader.status().raft;
         const Progress* progress = little_raft::detail::find_peer(raft.progress, follower.id);
         const auto image = images_.find(follower.id);
-        if (&follower == &leader || !progress || image == images_.end() ||
-            progress->match_index <= image->second.last_index)
+        if (&follower == &leader || follower.is_wiped || leader.is_wiped || !progress ||
+            image == images_.end() || progress->match_index <= image->second.last_index)
             return;
         restore_image(follower, image->second, step);
         keep_busy(leader, step);
@@ -56,6 +89,52 @@ class Rollbacks {
     /// A silent connection takes 11 s to notice.
     static constexpr Duration patience = 20s;
 
+    static Image image_of(const Computer& computer) {
+        return {computer.volume.take_image(Computer::directory),
+                computer.status().raft.last_log_index};
+    }
+
+    /// All disks are whole, and all members have stored and applied the leader's whole log.
+    bool is_at_rest() {
+        const std::vector<Computer*> all = cluster_.active();
+        if (!has_leader() || cluster_.clients.has_open_calls() ||
+            !std::all_of(all.begin(), all.end(),
+                         [](const Computer* one) { return one->run() && !one->is_wiped; }))
+            return false;
+        const Status raft = cluster_.find(0).status().raft;
+        return std::all_of(raft.progress.begin(), raft.progress.end(), [&](const Progress& peer) {
+            return peer.match_index == raft.last_log_index &&
+                   cluster_.computers[peer.id.value - 1].status().raft.last_applied ==
+                       raft.last_log_index;
+        });
+    }
+
+    /// The witness is isolated until the others have a leader. It can miss the loss if a snapshot
+    /// has replaced that part of a log. The operator then turns it off.
+    void await_contradiction(Computer& witness, Index lost) {
+        witness.is_wiped = true;
+        auto& blocked = world_.wires.blocked;
+        for (const Computer* other : cluster_.active())
+            blocked.insert(
+                {{witness.id.value, other->id.value}, {other->id.value, witness.id.value}});
+        const bool has_new_history = cluster_.run_until(
+            [&] { return has_leader() && cluster_.find(0).status().raft.commit_index >= lost; },
+            patience);
+        blocked.clear();
+        auto has_noticed = [&] { return witness.status().is_contradicted; };
+        auto is_excused = [&] {
+            return !has_new_history || !has_leader() || !witness.run() ||
+                   cluster_.find(0).status().raft.snapshot.index >= lost;
+        };
+        world_.verdict.require(
+            cluster_.run_until([&] { return has_noticed() || is_excused(); }, patience),
+            "a replica notices that the leader lacks its commits",
+            [&] { return fmt::format("replica {} does not", witness.id.value); });
+        if (!has_noticed()) return witness.retire();
+        cluster_.run_for(1500ms);  // Until its mark is durable, and its report is new.
+        witness.contradicted_at = lost;
+    }
+
     static bool leads(const Computer& computer) {
         return computer.run() && computer.status().raft.role == Role::leader;
     }
@@ -68,7 +147,8 @@ class Rollbacks {
             if (computer->status().raft.term > raft.term) return false;
         return leads(leader) &&
                std::all_of(raft.progress.begin(), raft.progress.end(), [&](const Progress& peer) {
-                   return !peer.votes || peer.match_index > before;
+                   return !peer.votes || cluster_.computers[peer.id.value - 1].contradicted_at ||
+                          peer.match_index > before;
                });
     }
 
@@ -80,6 +160,7 @@ class Rollbacks {
         computer.crash(false, draw_one_of<Duration>(random, {0ms, 200ms, 2s}));
         computer.reap();
         computer.is_wiped = true;
+        computer.deployment = {};  // Another release might refuse the image.
         computer.volume.restore_image(Computer::directory, *image.directory);
         Volume::Faults& faults = computer.volume.faults;
         faults.latency = draw_one_of<Duration>(random, {1ms, 300ms});

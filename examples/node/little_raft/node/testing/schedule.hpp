@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include <map>
+#include <set>
+
 #include "../api/options.hpp"
 #include "load.hpp"
 #include "releases.hpp"
@@ -66,9 +69,17 @@ struct Step {
         replay,
         go_on_alone,
         restore,
-        // Only in schedules of draw_rollback_schedule().
+        // See Rollbacks.
         take_images,
         roll_back,
+        // Only in schedules that combine features.
+        contradict,
+        import_data,
+        auto_join,
+        snapshot,
+        accept_changed_types,
+        hang_machine,
+        fall_behind,
         // Only in schedules with loads.
         long_save,
         burst,
@@ -147,6 +158,13 @@ inline constexpr StepKind step_kinds[] = {
     {"restore", 2},
     {"take images of all disks", 0},
     {"end all faults, and restore an image", 0},
+    {"end all faults, and restore the images of a majority, also", 0},
+    {"import data into a new cluster, instead of the cluster", 0},
+    {"start a new computer with --auto-join, whose seeds are", 0},
+    {"request a snapshot", 0},
+    {"start once with --accept-changed-types", 0},
+    {"hang the machine's thread", 0},
+    {"isolate while the others take commands", 0},
     {"long saves everywhere, also", 0},
     {"burst of commands", 0},
     {"burst of commands with large answers", 0},
@@ -205,6 +223,10 @@ struct Setup {
     std::vector<double> speeds = {};
     std::optional<std::uint64_t> disk_bytes = {};  ///< Until the faults end.
     bool copies_on_write = false;
+    bool apply_takes_context = true;  ///< With uses_time. Otherwise only the timers get a context.
+    /// The run records which features it exercises. It also probes the replicas, reads their
+    /// backups, recovers from lost disks, and ends with a Checkup.
+    bool combines_features = false;
 
     double speed_of(std::size_t computer) const {
         return computer <= speeds.size() ? speeds[computer - 1] : 1;
@@ -219,6 +241,9 @@ struct Setup {
         return std::chrono::duration<double>(lease_drift) / election_timeout;
     }
 };
+
+/// By the name of a feature: the seconds of a run in which that feature has had an effect.
+using Exercises = std::map<std::string_view, std::set<std::int64_t>>;
 
 struct Schedule {
     std::uint64_t seed;
@@ -336,10 +361,12 @@ inline std::string describe_options(const Setup& setup) {
     for (const double speed : setup.speeds) text += fmt::format(", a speed of {}", speed);
     add("bytes of a disk", setup.disk_bytes.value_or(0), 0U);
     add("copy-on-write", setup.copies_on_write, false);
+    add("a context for apply", setup.apply_takes_context, true);
     add("earlier cluster version", setup.old_cluster_version, usual.old_cluster_version);
     if (!setup.rollout) return text;
     for (const Release& release : setup.rollout->releases) text += ", " + release.text();
     add("needs_version", setup.rollout->names_versions, false);
+    add("another type of answers", static_cast<int>(setup.rollout->answers), 0);
     for (const std::size_t release : setup.rollout->first_releases)
         text += fmt::format(", a member with release {}", release + 1);
     return text;

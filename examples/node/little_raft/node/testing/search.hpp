@@ -14,6 +14,7 @@ struct RunResult {
     std::uint64_t answers;                         ///< Of commands.
     bool has_recovered;                            ///< False if too many disks were lost.
     std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
+    Exercises exercises = {};
 };
 
 /// With `is_verbose`, the story has the replicas' events, too.

@@ -56,8 +56,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
     } catch (const std::exception& thrown) {
         world.verdict.require(false, "no exception leaves the loop", [&] { return thrown.what(); });
     }
-    return {world.verdict.law(),     world.verdict.detail(), world.story,  world.scheduler.trace(),
-            cluster.clients.answers, has_recovered,          world.reached};
+    return {world.verdict.law(),     world.verdict.detail(), world.story,   world.scheduler.trace(),
+            cluster.clients.answers, has_recovered,          world.reached, world.exercises};
 }
 
 inline bool parse(std::string_view text, std::uint64_t& number) {

@@ -2,8 +2,10 @@
 #ifndef LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 
+#include "lasting_features.hpp"
 #include "leader_laws.hpp"
 #include "member_version_laws.hpp"
+#include "probe_laws.hpp"
 #include "rollback_laws.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -29,6 +31,7 @@ class SimulatedCluster {
     World world;
     Computers computers;
     Clients clients{world, computers};
+    RollbackLaws rollback_laws{world.verdict};
 
     ReplicaId next_id() const { return {computers.size() + 1}; }
     Computer& add_computer(std::vector<Member> members = {}) {
@@ -42,8 +45,15 @@ class SimulatedCluster {
         computer.runs_old_program = world.setup.begins_with_old_program && world.random.one_in(2);
         initialize(computer);
     }
+    /// A drawn id would not tell the computer, so --init stores an id first.
+    void add_auto_joining_computer() {
+        Computer& computer = add_computer();
+        computer.asks_to_join = true;
+        clients.on_auto_join(computer.id);
+        initialize(computer);
+    }
     void initialize(Computer& computer) {
-        if (!world.setup.uses_init) return;
+        if (!world.setup.uses_init && !computer.asks_to_join) return;
         NodeOptions options = computer.options(true);
         options.init = true;
         const auto result = computer.run_offline(options);
@@ -72,7 +82,8 @@ class SimulatedCluster {
         if (!computer.is_wiped && computer.is_initial_member())
             lost_identities_[computer.id] = computer.status().identity;
         computer.is_wiped = true;
-        computer.was_told = false;
+        computer.was_told = computer.asks_to_join = false;
+        computer.contradicted_at.reset();
         computer.volume.wipe();
     }
 
@@ -146,7 +157,7 @@ class SimulatedCluster {
                 return fmt::format("{} events wait for replica {}", events, computer->id.value);
             });
             check_wiped(*computer, status);
-            rollback_laws_.check(*computer, status);
+            rollback_laws.check(*computer, status);
             check_cluster_version(*computer, status);
             member_version_laws_.check(*computer, status);
             check_drafts(*computer);
@@ -154,6 +165,9 @@ class SimulatedCluster {
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
                 record_version(*computer, status);
+            if (!world.setup.combines_features) continue;
+            check_probes(world, clients, *computer);
+            note_lasting_features(world, computers, *computer, status);
         }
     }
 
@@ -223,7 +237,6 @@ class SimulatedCluster {
     }
 
     std::map<ReplicaId, std::string> lost_identities_;  // Of wiped initial members.
-    RollbackLaws rollback_laws_{world.verdict};
     MemberVersionLaws member_version_laws_{world, computers};
     LeaderLaws leader_laws_{world, computers, clients};
     Time next_check_ = {};

@@ -143,6 +143,7 @@ class SimulatedFile {
         if (volume_.faults.opens_without_descriptor > 0) {
             --volume_.faults.opens_without_descriptor;
             ++volume_.shortages;
+            volume_.on_lack_of_descriptors();
             throw DiskError::of_code("cannot open " + path, EMFILE);
         }
         if (!inode_ && (flags & O_CREAT) && volume_.find(Volume::parent_of(path)))
@@ -291,8 +292,8 @@ struct SimulatedDisk : SimulatedHost {
     using MappedPage = SimulatedPage;
 
     /// The log's blocks and its spare files suit the small segments of a run.
-    static Tuning tuning() {
-        Tuning lowered = SimulatedHost::tuning();
+    static Tuning tuning() { return with_small_log(SimulatedHost::tuning()); }
+    static Tuning with_small_log(Tuning lowered) {
         lowered.log_block_bytes = Inode::block_bytes;
         lowered.spare_segments_max = 2;
         return lowered;

@@ -39,6 +39,11 @@ class SimulatedLoop {
 LITTLE_RAFT_NODE_TESTING_INLINE std::pair<bool, std::string> run_simulated_offline(
     const NodeOptions& options, const Service& service);
 
+/// Returns the text for the operator.
+LITTLE_RAFT_NODE_TESTING_INLINE std::string run_simulated_import(const NodeOptions& options,
+                                                                 const Service& service,
+                                                                 const std::function<void()>& fill);
+
 }  // namespace simulation
 
 }  // namespace little_raft::node::detail

@@ -50,6 +50,10 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::pair<bool, std::string> run_simulated_offli
     OfflineResult result = run_offline<SimulatedEnvironment>(options, service);
     return {!result.found_damage, std::move(result.text)};
 }
+LITTLE_RAFT_NODE_TESTING_INLINE std::string run_simulated_import(
+    const NodeOptions& options, const Service& service, const std::function<void()>& fill) {
+    return import_data<SimulatedEnvironment>(options, service, fill);
+}
 // NOLINTEND(misc-definitions-in-headers)
 
 }  // namespace little_raft::node::detail::simulation

@@ -30,9 +30,19 @@ class Steps {
         if (step.kind <= Step::delete_directory) return disturb_disk(step, at);
         if (step.kind == Step::replay) return replay(step, at);
         if (step.kind == Step::take_images) return rollbacks_.take_images();
-        if (step.kind == Step::roll_back) return roll_back(step);
+        if (step.kind == Step::roll_back || step.kind == Step::contradict) return roll_back(step);
+        if (step.kind == Step::snapshot) return clients_.snapshot(at, step.lasts);
+        if (step.kind == Step::accept_changed_types) return accept_changed_types(at);
+        if (step.kind == Step::hang_machine) return hang_machine(step, at);
+        if (step.kind == Step::fall_behind) return fall_behind(step, at);
+        const bool is_full = cluster_.computers.size() >= computers_max;
+        if (step.kind == Step::auto_join)
+            return is_full ? void() : cluster_.add_auto_joining_computer();
+        rollbacks_.forget_images();
         if (step.kind == Step::go_on_alone) return Recoveries(cluster_).go_on_alone(step);
-        if (cluster_.computers.size() < computers_max) Recoveries(cluster_).restore(step);
+        if (is_full) return;
+        if (step.kind == Step::import_data) return Recoveries(cluster_).import_data(step);
+        Recoveries(cluster_).restore(step);
     }
 
     /// When the faults so far end by themselves.
@@ -152,16 +162,51 @@ class Steps {
         at.reap();
         NodeOptions options = at.options(false);
         options.replay = true;
-        at.run_offline(options);
+        if (at.run_offline(options).first) world_.note("--replay");
     }
 
     void roll_back(const Step& step) {
         while (!world_.verdict.has_failed() && world_.scheduler.now() <= faults_end_)
             cluster_.run_for(100ms);
-        rollbacks_.roll_back(step);
+        step.kind == Step::contradict ? rollbacks_.contradict(step) : rollbacks_.roll_back(step);
+    }
+
+    /// In half of the cases, the replica then misses commands. So a snapshot may overtake its
+    /// thread.
+    void hang_machine(Step step, Computer& at) {
+        if (at.run()) at.run()->machine.hangs_until = world_.scheduler.now() + step.lasts;
+        at_its_end(step, [] {});
+        clients_.submit(cluster_.find(0), world_.draw_command(), step.lasts);
+        if (step.seed % 2 == 0) return;
+        cluster_.run_for(150ms);
+        step.lasts /= 2;
+        fall_behind(step, at);
+    }
+
+    /// The process keeps all that it has in memory, and may then need a snapshot.
+    void fall_behind(Step step, const Computer& at) {
+        step.kind = Step::isolate;
+        disturb_network(step, at);
+        // A connection that survives the isolation would deliver the missed entries.
+        for (std::size_t i = 0; i < 4 * cluster_.computers.size(); ++i)
+            world_.wires.break_one(at.id.value);
+        for (Duration wait = {}; wait < step.lasts; wait += 20ms + step.lasts / 30)
+            world_.scheduler.after(
+                wait, [this] { clients_.submit(cluster_.find(0), world_.draw_command(), 1s); });
+    }
+
+    /// There is nothing to lose yet. All later data must be guarded as without that start.
+    void accept_changed_types(Computer& at) {
+        if (world_.upgrade_laws && world_.upgrade_laws->has_novelties()) return;
+        at.crash(false, {});
+        at.accepts_changed_types = true;
+        at.start();
+        at.accepts_changed_types = false;
+        at.crash(false, {});
     }
 
     void fill_disk(const Step& step, Volume& volume) {
+        world_.may_lack_room = true;
         volume.faults.capacity = volume.bytes_used() + 40 * step.count;
         at_its_end(step, [&volume] { volume.faults.capacity.reset(); });
     }
@@ -195,6 +240,7 @@ class Steps {
             at_its_end(step, [] {});
         } else if (run && step.kind == Step::clock_jump) {
             if (world_.setup.uses_leases) return;  // They forbid it.
+            world_.note("a jump of the steady clock");
             run->process->clock_offset += step.count == 1 ? 1h : step.lasts;
         } else if (step.kind == Step::switch_program) {
             at.crash(false, step.lasts / 8);
@@ -206,6 +252,10 @@ class Steps {
 
     void disturb_network(const Step& step, const Computer& at) {
         Wires& wires = world_.wires;
+        const bool hits_connection =
+            step.kind == Step::silence_connection || step.kind == Step::break_connection;
+        if (hits_connection && at.run() && at.status().membership.members.size() > 1)
+            world_.note("a lost connection");
         if (step.kind == Step::silence_connection) return wires.silence_one(at.id.value);
         if (step.kind == Step::break_connection) return wires.break_one(at.id.value);
         if (step.kind == Step::slow_network) {

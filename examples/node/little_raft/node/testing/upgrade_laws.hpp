@@ -50,6 +50,7 @@ class UpgradeLaws {
     /// Calls of release-version that may have had an effect.
     std::uint64_t possible_releases = 0;
 
+    bool has_novelties() const { return !novelties_.empty(); }
     void on_novelty(std::uint64_t number) {
         novelties_.insert(number);
         if (!novelties_need_version(number)) early_novelties_.insert(number);

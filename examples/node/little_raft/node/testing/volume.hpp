@@ -99,8 +99,9 @@ struct Inode {
 class Volume {
  public:
     struct Faults {
-        std::optional<std::uint64_t> size;      ///< Of a small disk.
-        std::optional<std::uint64_t> capacity;  ///< What other programs leave of the disk.
+        std::optional<std::uint64_t> size;         ///< Of a small disk.
+        std::optional<std::uint64_t> capacity;     ///< What other programs leave of the disk.
+        std::optional<std::uint64_t> steady_room;  ///< Other programs keep the free bytes at this.
         std::uint64_t operations_until_error = 0, operations_until_crash = 0;  ///< 0: never.
         Action crash;
         std::string counted_paths;  ///< The operations until the crash have this in their path.
@@ -115,6 +116,7 @@ class Volume {
     std::function<void(const std::string& from, const std::string& to)> before_rename =
         [](auto&, auto&) {};
     std::function<void(const std::string& path)> before_remove = [](auto&) {};
+    Action on_lack_of_descriptors = [] {};
     /// How a process can append to its log. Nothing: each process draws a way.
     enum class Appends { through_cache, direct_in_job, direct_on_loop };
     std::optional<Appends> appends;
@@ -163,9 +165,9 @@ class Volume {
         std::set<const Inode*> counted;
         return bytes_in(*root_, counted);
     }
-    bool is_limited() const { return faults.size || faults.capacity; }
+    bool is_limited() const { return faults.size || faults.capacity || faults.steady_room; }
     std::optional<std::uint64_t> bytes_free() const {
-        if (!is_limited()) return std::nullopt;
+        if (faults.steady_room || !is_limited()) return faults.steady_room;
         const std::uint64_t limit =
             std::min(faults.size.value_or(UINT64_MAX), faults.capacity.value_or(UINT64_MAX));
         return limit - std::min(limit, bytes_used());

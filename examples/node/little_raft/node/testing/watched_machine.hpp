@@ -17,6 +17,8 @@ class WatchedMachine {
 
     /// These change its digests, and nothing that the ledger sees.
     bool answers_diverge = false, state_diverges = false;
+    /// Its thread hangs in each command and timer until then.
+    Time hangs_until = {};
     /// Called in each save that holds the state. It returns how long that takes.
     std::function<Duration()> save_time = [] { return Duration{}; };
 
@@ -27,6 +29,9 @@ class WatchedMachine {
         if (in.failed()) throw_unreadable("the answer");
         return position;
     }
+
+    /// The position in an answer, as this machine's program reads it.
+    virtual std::size_t read_answer(std::string_view answer) const { return position_in(answer); }
 
     /// An answer begins with the position of its command. This outlives the result.
     virtual Service service() = 0;
@@ -103,6 +108,12 @@ class WatchedMachine {
         cost = share_of(cost, 1 / world_.setup.speed_of(Process::current->computer));
         if (!SimulatedMachineThread::is_current()) return world_.scheduler.work(cost);
         ++world_.reached["a command in the machine's thread"];
+        world_.note("a thread for the machine");
+        if (const Duration rest = hangs_until - world_.scheduler.now(); rest > Duration{}) {
+            world_.note("a hung machine");
+            SimulatedHost::take_time(rest);
+            world_.note("a hung machine");
+        }
         if (cost > Duration{}) SimulatedHost::take_time(cost);
         if (world_.setup.thread_stalls) SimulatedHost::let_others_run(20);
     }
@@ -122,8 +133,14 @@ class WatchedMachine {
 
     void on_save() {
         ++world_.reached["a save"];
+        note_keeping();
         check_state();
         SimulatedHost::take_time(save_time());
+    }
+
+    void note_timer() {
+        world_.note("timers");
+        if (!world_.setup.apply_takes_context) world_.note("timers without a context");
     }
 
     void on_opened() {
@@ -132,6 +149,8 @@ class WatchedMachine {
     virtual void on_loaded() {
         if (!is_watched()) return;
         world_.ledger.on_load(applied());
+        if (count() > 0) note_keeping();
+        if (has_started_ && count() > 0) world_.note("a transfer of a snapshot");
         if (Process::current->is_in_job) ++world_.reached["a load in a job"];
     }
 
@@ -146,6 +165,14 @@ class WatchedMachine {
     const Keeping keeping_ = world_.setup.keeping;
 
  private:
+    void note_keeping() {
+        constexpr const char* features[] = {"a state as bytes", "streams on the loop",
+                                            "streams off the loop", "a database"};
+        world_.note(features[static_cast<int>(keeping_)]);
+        if (keeping_ == Keeping::database && world_.setup.has_subdirectory())
+            world_.note("subdirectories");
+    }
+
     bool is_watched_;
     std::optional<std::size_t> last_taken_;
     std::optional<NodeLeadership> leadership_;

@@ -29,6 +29,11 @@ struct World {
                              std::chrono::duration<double>(scheduler.now() - Time{}).count(), line);
     }
 
+    /// A feature or fault has an effect now. The name must be a literal.
+    void note(std::string_view feature) {
+        if (setup.combines_features) exercises[feature].insert((scheduler.now() - Time{}) / 1s);
+    }
+
     const Subject& subject;
     Setup setup;
     Random random;
@@ -43,6 +48,8 @@ struct World {
     std::uint64_t processes = 0;                   ///< That were ever started.
     std::optional<ReplicaId> diverged;             ///< On purpose.
     std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
+    Exercises exercises;
+    bool may_lack_room = setup.disk_bytes.has_value();  ///< A disk has had a limit.
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -1,0 +1,41 @@
+// The laws about probes and alarms that hold during any fault. A Checkup has the stricter laws for
+// a cluster without faults.
+#ifndef LITTLE_RAFT_NODE_PROBE_LAWS_HPP
+#define LITTLE_RAFT_NODE_PROBE_LAWS_HPP
+
+#include "../operations/diagnosis.hpp"
+#include "clients.hpp"
+
+namespace little_raft::node::detail::simulation {
+
+/// What the report says without a cause. Null: nothing.
+inline const char* find_false_claim(const World& world, const Computer& computer,
+                                    const Report& report, bool may_be_removed) {
+    const Run& run = *computer.run();
+    const RoomReport& room = report.room;
+    if (!why_not_live(report).empty()) return "is not live";
+    if (report.is_stopping && !run.was_asked_to_stop) return "is stopping";
+    if (report.lost_disk && !computer.is_wiped) return "has lost its disk";
+    if (report.was_removed && !may_be_removed && !computer.is_wiped) return "was removed";
+    if (report.is_joining && !computer.asks_to_join && !computer.is_wiped) return "is joining";
+    if ((room.is_full || room.holds_up_log) && !world.may_lack_room) return "has a full disk";
+    if (!why_not_ready(report).empty()) return nullptr;
+    if (computer.contradicted_at) return "is ready, although it is contradicted";
+    // A database has no state while a job replaces it.
+    const bool is_behind = !computer.is_wiped && world.setup.keeping != Keeping::database &&
+                           computer.status().snapshot_work.empty() &&
+                           run.machine.count() < run.seen_at_start;
+    return is_behind ? "is ready, although it has not caught up" : nullptr;
+}
+
+inline void check_probes(World& world, Clients& clients, const Computer& computer) {
+    const char* claim = find_false_claim(world, computer, computer.run()->monitor->last_report(),
+                                         clients.may_be_removed(computer.id));
+    world.verdict.require(!claim, "a probe or an alarm has a cause", [&] {
+        return fmt::format("replica {} says that it {}", computer.id.value, claim);
+    });
+}
+
+}  // namespace little_raft::node::detail::simulation
+
+#endif  // LITTLE_RAFT_NODE_PROBE_LAWS_HPP

@@ -1,0 +1,43 @@
+// The node's features and faults together. The nightly run requires all pairs; see soak.cpp.
+#include "feature_pairs.hpp"
+#include "locks.hpp"
+#include "schedule_runs.hpp"
+
+using namespace features;
+using namespace schedule_runs;
+
+TEST_CASE("most_pairs_of_features_meet") {
+    Pairs pairs;
+    run_schedules(locks_subject(), from_seed(1, draw_combined_schedule), 500,
+                  {"a checkup with full disks", "a checkup with wrong clocks",
+                   "a checkup of half of the voters", "a recovery from a contradicted replica"},
+                  [&](const RunResult& result) { pairs.add(result.exercises); });
+    INFO(pairs.report());
+    CHECK(pairs.percent_met() >= 80);
+    CHECK(!pairs.has_impossible_pair());
+}
+
+TEST_CASE("features_meet_only_in_one_run_and_at_one_time") {
+    Pairs pairs;
+    auto is_missing = [&] {
+        return pairs.report().find("missing: leases with timers\n") != std::string::npos;
+    };
+    pairs.add({{"leases", {10}}});
+    pairs.add({{"timers", {10}}});
+    pairs.add({{"leases", {10}}, {"timers", {1, 20}}});
+    CHECK(is_missing());
+    pairs.add({{"leases", {10, 21}}, {"timers", {1, 20}}});
+    CHECK(!is_missing());
+    CHECK_THROWS(pairs.add({{"leases", {1}}, {"a feature without a row", {1}}}));
+    pairs.add({{"leases", {1}}, {"reads without leases", {1}}});
+    CHECK(pairs.has_impossible_pair());
+}
+
+TEST_CASE("each_kind_of_step_belongs_to_a_feature") {
+    // Each schedule submits commands. The other four kinds need a schedule of their own.
+    std::set<std::size_t> used{Step::submit, Step::long_save, Step::burst,
+                               Step::burst_of_large_answers, Step::straggle};
+    for (const Feature& feature : all) used.insert(feature.steps.begin(), feature.steps.end());
+    for (std::size_t kind = 0; kind < std::size(step_kinds); ++kind)
+        CHECK_MESSAGE(used.contains(kind), std::string(step_kinds[kind].name));
+}
