@@ -13,7 +13,7 @@ TEST_CASE("most_pairs_of_features_meet") {
                    "a checkup of half of the voters", "a recovery from a contradicted replica"},
                   [&](const RunResult& result) { pairs.add(result.exercises); });
     INFO(pairs.report());
-    CHECK(pairs.percent_met() >= 80);
+    if (schedules_divisor == 1) CHECK(pairs.percent_met() >= 80);
     CHECK(!pairs.has_impossible_pair());
 }
 

@@ -1,5 +1,4 @@
-// Simulated clusters whose disks fill up, and whose clocks are wrong. The Checkup of the drawn
-// schedules covers which majority decides.
+// Simulated clusters whose disks fill up, and whose clocks are wrong.
 #include <doctest/doctest.h>
 
 #include "little_raft/node/testing/scripted_cluster.hpp"
@@ -58,6 +57,13 @@ Setup with_small_segments(bool copies_on_write = false) {
     Setup setup = default_setup();
     setup.tuning.segment_bytes = reserve;
     setup.copies_on_write = copies_on_write;
+    return setup;
+}
+
+Setup with_time(std::size_t members = 3) {
+    Setup setup = default_setup();
+    setup.initial_members = members;
+    setup.uses_time = true;
     return setup;
 }
 
@@ -139,6 +145,19 @@ TEST_CASE("a_follower_recovers_with_less_room_than_the_entries_that_have_waited"
     cluster.check_serves(on(full));
 }
 
+TEST_CASE("commands_are_refused_unless_a_majority_has_room") {
+    Trial cluster(with_small_segments());
+    const ReplicaId leader = cluster.leader(), full = cluster.follower();
+    cluster.leave_room(full, 0);
+    const ReplicaId third{full.value % 3 + 1};
+    cluster.take({Step::kill, {}, static_cast<std::size_t>(third.value), 10s, 1, 0});
+    cluster.run_for(2s);
+    cluster.check_refuses(on(leader));
+    CHECK(cluster.says("the disks of other replicas are full"));
+    cluster.run_for(10s);
+    cluster.check_serves(on(leader));
+}
+
 TEST_CASE("replicas_start_on_full_disks") {
     for (const bool copies_on_write : {false, true}) {
         Trial cluster(with_small_segments(copies_on_write));
@@ -156,8 +175,7 @@ TEST_CASE("replicas_start_on_full_disks") {
 
 TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
     for (const Duration step : {Duration(2min), Duration(-2min)}) {
-        Setup setup = default_setup();
-        setup.uses_time = true;
+        Setup setup = with_time();
         setup.priorities = {1};
         Trial cluster(setup);
         const ReplicaId preferred{1};
@@ -178,4 +196,32 @@ TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
         cluster.step_wall_clock(preferred, -step);
         CHECK(cluster.run_until([&] { return cluster.leader() == preferred; }, 15s));
     }
+}
+
+TEST_CASE("a_leader_stays_unless_a_majority_agrees_against_its_clock") {
+    auto check_stays = [](const Setup& setup, const std::vector<Duration>& steps, bool warns) {
+        Trial cluster(setup);
+        const ReplicaId leader = cluster.leader();
+        const Term term = cluster.status(leader).raft.term;
+        for (std::size_t i = 0; i < steps.size(); ++i)
+            cluster.step_wall_clock({(leader.value - 1 + i) % cluster.all.size() + 1}, steps[i]);
+        cluster.check_serves({});
+        CHECK_MESSAGE(cluster.status(leader).raft.term == term, cluster.story());
+        CHECK(cluster.says("the clock of replica") == warns);
+    };
+    check_stays(with_time(), {1h, 1h, 1h}, false);
+    check_stays(with_time(), {0s, 1h}, true);
+    check_stays(with_time(), {1h, 2h}, true);
+    check_stays(with_time(2), {1h}, true);
+    check_stays(default_setup(), {1h}, true);
+}
+
+TEST_CASE("a_leader_gives_way_when_the_other_clocks_are_corrected") {
+    Trial cluster(with_time());
+    const ReplicaId leader = cluster.leader();
+    for (const ReplicaId id : cluster.all)
+        if (id != leader) cluster.step_wall_clock(id, -1h);
+    cluster.run_for(2s);
+    CHECK(cluster.leader() != leader);
+    cluster.check_serves({});
 }

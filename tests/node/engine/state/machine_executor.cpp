@@ -2,11 +2,14 @@
 // Group: node
 #include "little_raft/node/engine/state/machine_executor.hpp"
 
-#include "tests/node/fixtures/parts.hpp"
+#include <doctest/doctest.h>
 
 namespace {
 
-using namespace part_tests;
+using namespace little_raft;
+using namespace std::chrono_literals;
+using node::detail::CallbackNesting;
+using node::detail::MachineExecutor;
 
 struct Queue {
     /// The work writes its letter into `worked`, and the loop writes the result into `taken`.
@@ -85,16 +88,16 @@ TEST_CASE("executor_measures_a_wait_from_its_last_progress") {
     Queue queue;
     for (int round = 0; round < 2; ++round) {
         Queue::now += 1h;
-        CHECK(queue.executor.waited() == 0s);
+        CHECK((queue.executor.waited() == 0s));
         queue.change('a');
         Queue::now += 3s;
         queue.change('b');
         queue.executor.advance();
-        CHECK(queue.executor.waited() == 3s);
+        CHECK((queue.executor.waited() == 3s));
         queue.step();
         queue.executor.advance();
         Queue::now += 1s;
-        CHECK(queue.executor.waited() == 1s);
+        CHECK((queue.executor.waited() == 1s));
         queue.step();
         queue.executor.advance();
     }

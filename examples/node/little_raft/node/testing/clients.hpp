@@ -301,6 +301,8 @@ class Clients {
 
     /// A new reason causes a warning here.
     bool has_cause(const NodeError& error, const Computer& at, Run& run) {
+        // A user's machine can have larger commands, and exceptions with any text.
+        if (!world_.setup.combines_features) return true;
         switch (error.reason()) {
             case Reason::other:
                 return !names_a_reason(error.what());

@@ -95,7 +95,6 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::cut(ReplicaId a, ReplicaId
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::leave_room(
     ReplicaId id, std::optional<std::uint64_t> bytes) {
     Volume& volume = parts_->computer(id).volume;
-    parts_->world.may_lack_room = true;
     volume.faults.capacity = bytes ? std::optional(volume.bytes_used() + *bytes) : std::nullopt;
 }
 
