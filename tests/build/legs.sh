@@ -19,8 +19,8 @@ ci_foreground=(format lint workflows budget tests slow examples node-consumers s
 ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
 ci_last=(asan) # It uses what the background has built.
 nightly_foreground=(services plain-cmake as-users older-upgrades stores clients packages other-compilers current playground
-    workloads node-ratchet healthy-loads sanitized-services kv-run monitoring kubernetes targets determinism traces node-fuzz
-    sanitized-kit sanitized-simulation feature-pairs volume)
+    workloads node-ratchet healthy-loads sanitized-services kv-run monitoring kubernetes targets determinism traces fuzzers
+    node-fuzz sanitized-kit sanitized-simulation feature-pairs volume)
 nightly_background=(node-soak planted alone)
 nightly_last=(node-loads node-large manual) # They measure latencies.
 
@@ -157,7 +157,8 @@ long_service_tests=(
     kv.{first_start_disks,half_open,large_values,members_tls,overwrites,random_commands,snapshots,stop_all,uninvited}
     kv.{streaming_in_proportion,streaming_kills,wiped_majority,wiped_voter}
 )
-long_header_tests=(kit simulation example_bring_your_own_test{,_bug} growth membership pure_enumeration sessions)
+long_header_tests=(kit simulation example_bring_your_own_test{,_bug} growth membership pure_enumeration sessions
+    disk_costs health interruptions kept_log learners snapshot_window)
 simulated_loop_tests=(node_parts.{driver,driver_endings,driver_leaders,loop})
 
 # Sets `names` to the tests of the groups, without those that the array `left_out` names.
@@ -195,14 +196,14 @@ leg_asan-services-build() {
     local programs
     compiler=clang++ sanitize=address,undefined left_out=("${long_service_tests[@]}" "${simulated_loop_tests[@]}")
     configure
-    choose_tests node node_parts fuzz
+    choose_tests node node_parts
     mapfile -t programs < <(look_up 3 "${names[@]}")
     build_targets little_raft_kv_server "${programs[@]}"
 }
 
 leg_asan-services() {
     leg_asan-services-build
-    choose_tests fuzz node_parts
+    choose_tests node_parts
     run_each "run_tests ${names[*]}" test_sanitized_node test_sanitized_server
 }
 
@@ -305,6 +306,8 @@ leg_healthy-loads() {
 }
 
 leg_sanitized-simulation() { compiler=clang++ sanitize=address,undefined build_and_test node_simulation "${simulated_loop_tests[@]}"; }
+
+leg_fuzzers() { compiler=clang++ sanitize=address,undefined build_and_test fuzz; }
 
 # Other random choices each day; LITTLE_RAFT_SEED repeats them.
 leg_node-fuzz() {
