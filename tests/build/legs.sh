@@ -159,6 +159,8 @@ long_service_tests=(
 )
 long_header_tests=(kit simulation example_bring_your_own_test{,_bug} growth membership pure_enumeration sessions
     disk_costs health interruptions kept_log learners snapshot_window)
+# These files start many processes, which is slow with ThreadSanitizer. The tests with several nodes in a process run the same threads.
+tests_with_many_processes=(tests/node/processes/{accidents,processes}.py)
 simulated_loop_tests=(node_parts.{driver,driver_endings,driver_leaders,loop})
 
 # Sets `names` to the tests of the groups, without those that the array `left_out` names.
@@ -213,7 +215,7 @@ leg_tsan() {
 }
 
 leg_tsan-services-build() {
-    compiler=clang++ sanitize=thread left_out=("${long_service_tests[@]}")
+    compiler=clang++ sanitize=thread left_out=("${long_service_tests[@]}" "${tests_with_many_processes[@]}")
     configure
     choose_tests node
     build "${names[@]}"
@@ -232,15 +234,25 @@ test_services_with() { # SANITIZERS
 
 leg_sanitized-services() { KV_NOISY_HOST=1 run_each 'test_services_with address,undefined' 'test_services_with thread'; }
 
-leg_sanitized-kit() {
-    local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # Few states, since sanitizers make each costly.
+test_long_header_tests_with_asan() {
     compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${long_header_tests[@]}"
+}
+
+test_properties_with_asan() {
     local with_rapidcheck
     mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp | xargs basename -s .cpp)
     compiler=clang++ sanitize=address,undefined build_and_test "${with_rapidcheck[@]}"
+}
+
+test_kit_with_tsan() {
     compiler=clang++ sanitize=thread
     LITTLE_RAFT_SEED=4 LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 build_and_test swarm swarm_members explore
     compare_traces 'g++ libstdc++' 'clang++ libstdc++ thread'
+}
+
+leg_sanitized-kit() {
+    local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # Few states, since sanitizers make each costly.
+    run_each test_long_header_tests_with_asan test_properties_with_asan test_kit_with_tsan
 }
 
 leg_determinism() { compare_traces 'g++ libstdc++' 'clang++ libc++ address,undefined'; }

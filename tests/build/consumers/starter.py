@@ -154,8 +154,8 @@ def workflow_keeps_the_timeline_of_a_mistake():
 
 def main():
     # Each check continues in the copy that the earlier checks have built.
-    checks = [asks_for_the_url, passes_with_an_installed_copy, passes_with_cmake, passes_with_meson, workflow_passes,
-              workflow_keeps_the_timeline_of_a_mistake]
+    other_builds = [passes_with_an_installed_copy, passes_with_meson] if os.environ.get("LITTLE_RAFT_AS_USERS") else []
+    checks = [asks_for_the_url, passes_with_cmake, *other_builds, workflow_passes, workflow_keeps_the_timeline_of_a_mistake]
     with scratch_directory() as home:
         enter_copy(STARTER, home, "g++")
         for check in checks:
