@@ -5,6 +5,8 @@
 // impossible.
 #pragma once
 
+#include <span>
+
 #include "upgrade_schedules.hpp"
 
 namespace features {
@@ -186,6 +188,16 @@ inline void configure(Setup& setup, Random& random, const Names& names) {
     configure_releases(setup, random, has);
 }
 
+/// A fault excuses most failures. So the first half of the steps has no faults.
+inline void begin_calmly(Schedule& schedule, std::vector<Step::Kind> kinds, Random& random) {
+    schedule.setup.begins_calmly = true;
+    std::erase_if(kinds, std::not_fn(is_harmless));
+    for (Step& step : std::span(schedule.steps).first(schedule.steps.size() / 2)) {
+        step.kind = kinds[random.index(kinds.size())];
+        step.lasts = ample_timeout;
+    }
+}
+
 /// The options and the times of the steps are those of draw_option_schedule().
 inline Schedule draw_combined_schedule(std::uint64_t seed) {
     Random random(mix(seed, 9));
@@ -208,6 +220,8 @@ inline Schedule draw_combined_schedule(std::uint64_t seed) {
             step.kind = Step::add;
         }
     }
+    if (!schedule.setup.disk_bytes && !schedule.setup.clocks_differ && random.one_in(4))
+        begin_calmly(schedule, kinds, random);
     return schedule;
 }
 

@@ -60,9 +60,8 @@ Setup with_small_segments(bool copies_on_write = false) {
     return setup;
 }
 
-Setup with_time(std::size_t members = 3) {
+Setup with_time() {
     Setup setup = default_setup();
-    setup.initial_members = members;
     setup.uses_time = true;
     return setup;
 }
@@ -198,30 +197,14 @@ TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
     }
 }
 
-TEST_CASE("a_leader_stays_unless_a_majority_agrees_against_its_clock") {
-    auto check_stays = [](const Setup& setup, const std::vector<Duration>& steps, bool warns) {
-        Trial cluster(setup);
-        const ReplicaId leader = cluster.leader();
-        const Term term = cluster.status(leader).raft.term;
-        for (std::size_t i = 0; i < steps.size(); ++i)
-            cluster.step_wall_clock({(leader.value - 1 + i) % cluster.all.size() + 1}, steps[i]);
-        cluster.check_serves({});
-        CHECK_MESSAGE(cluster.status(leader).raft.term == term, cluster.story());
-        CHECK(cluster.says("the clock of replica") == warns);
-    };
-    check_stays(with_time(), {1h, 1h, 1h}, false);
-    check_stays(with_time(), {0s, 1h}, true);
-    check_stays(with_time(), {1h, 2h}, true);
-    check_stays(with_time(2), {1h}, true);
-    check_stays(default_setup(), {1h}, true);
-}
-
-TEST_CASE("a_leader_gives_way_when_the_other_clocks_are_corrected") {
+// A Checkup draws clusters with two different times.
+TEST_CASE("a_leader_stays_if_no_two_clocks_agree") {
     Trial cluster(with_time());
     const ReplicaId leader = cluster.leader();
-    for (const ReplicaId id : cluster.all)
-        if (id != leader) cluster.step_wall_clock(id, -1h);
-    cluster.run_for(2s);
-    CHECK(cluster.leader() != leader);
+    const Term term = cluster.status(leader).raft.term;
+    cluster.step_wall_clock(leader, 1h);
+    cluster.step_wall_clock(cluster.follower(), 2h);
     cluster.check_serves({});
+    CHECK_MESSAGE(cluster.status(leader).raft.term == term, cluster.story());
+    CHECK(cluster.says("the clock of replica"));
 }

@@ -5,6 +5,7 @@
 #define LITTLE_RAFT_NODE_BACKUP_LAWS_HPP
 
 #include "../engine/state/database.hpp"
+#include "../engine/state/stored_types.hpp"
 #include "computer.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -20,6 +21,12 @@ class BackupClaims {
 
     /// Called when the file is written. Returns the cluster version that it claims to need.
     std::uint64_t check(const std::string& file) const {
+        Volume copy;  // No fault disturbs it.
+        for (const char* ending : {"", ".types"}) copy.copy_file(at_.volume, file + ending);
+        Process process(world_.scheduler, copy, world_.wires, 0, 0);
+        const InProcess in_process(&process);
+        world_.verdict.require(names_own_types(file), "a backup names the types that wrote it",
+                               [&] { return "not " + file; });
         const ClusterState claims = read(file);
         const std::uint64_t most_node_version =
             at_.run()->loop->replicated_state().cluster.node_version;
@@ -45,12 +52,13 @@ class BackupClaims {
             node_version > first_node_version ? version_of_programs : first_cluster_version);
     }
 
-    /// It reads a copy, which no fault disturbs.
+    bool names_own_types(const std::string& file) const {
+        const std::string shape = at_.run()->machine.service().shape;
+        return SimulatedDisk::exists(file + ".types") &&
+               StoredTypes<SimulatedDisk>::check_backup(file, shape).states.empty();
+    }
+
     ClusterState read(const std::string& file) const {
-        Volume copy;
-        copy.copy_file(at_.volume, file);
-        Process process(world_.scheduler, copy, world_.wires, 0, 0);
-        const InProcess in_process(&process);
         SnapshotReader<Membership, SimulatedDisk> reader(
             open_checked<Membership, SimulatedDisk>(file, SnapshotCheck::with_checkpoint));
         StreamReader in = reader.stream(0);

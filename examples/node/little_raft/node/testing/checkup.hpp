@@ -26,7 +26,7 @@ class Checkup {
 
  private:
     using Group = std::set<ReplicaId>;
-    static constexpr Duration time_to_react = 5s, timeout = 20s;
+    static constexpr Duration time_to_react = 5s, timeout = ample_timeout;
 
     void require(bool holds, const char* law, const Computer& at) {
         world_.verdict.require(holds, law,
@@ -121,7 +121,10 @@ class Checkup {
         constexpr const char* law = "a healthy cluster refuses nothing";
         world_.tell("the checkup begins");
         const Term term = raft().term;
-        for (Computer* member : members_) member->warnings.clear();
+        for (Computer* member : members_) {
+            member->warnings.clear();
+            member->volume.was_limited = false;
+        }
         for (Computer* member : members_)
             require(command_ends_with(*member, {}) && reads(*member), law, *member);
         Computer& at = any_member();
@@ -161,7 +164,6 @@ class Checkup {
             is_full ? reserve / 4 * 3
                     : draw_one_of(world_.random, {reserve / 2 * 3, 100 * reserve});
         world_.tell(fmt::format("replica {} has {} free bytes", member.id.value, room));
-        world_.may_lack_room = true;
         member.volume.faults.steady_room = room;
     }
 

@@ -299,15 +299,27 @@ class Clients {
         return false;
     }
 
+    bool has_limited_disk() const {
+        return std::any_of(computers_.begin(), computers_.end(), [](const Computer& computer) {
+            return computer.volume.was_limited && !computer.is_retired();
+        });
+    }
+
+    /// Such a call succeeds in a calm cluster. Other calls may wait for a newcomer or a condition.
+    static bool needs_only_time(const Call& call, const Computer& at, Duration timeout) {
+        return timeout >= ample_timeout && at.is_initial_member() && !call.condition &&
+               call.kind != Call::add;
+    }
+
     /// A new reason causes a warning here.
-    bool has_cause(const NodeError& error, const Computer& at, Run& run) {
+    bool has_cause(const NodeError& error, const Computer& at, Run& run, bool is_easy) {
         // A user's machine can have larger commands, and exceptions with any text.
         if (!world_.setup.combines_features) return true;
         switch (error.reason()) {
             case Reason::other:
                 return !names_a_reason(error.what());
             case Reason::no_room:
-                return world_.may_lack_room;
+                return has_limited_disk();
             case Reason::stopping:
                 return run.was_asked_to_stop || run.loop->status().stopped;
             case Reason::takes_no_part:
@@ -315,10 +327,12 @@ class Clients {
                        !at.is_initial_member() || run.loop->status().raft.last_applied == Index{};
             case Reason::invalid:
                 return false;
-            // Any fault can cause these. A Checkup accepts none of them.
             case Reason::timeout:
             case Reason::no_leader:
+                return !world_.is_calm || !is_easy;
             case Reason::overloaded:
+                return !world_.is_calm || !is_easy ||
+                       (world_.setup.waiting_bytes_max < 100'000 && has_open_calls());
             // RefusalLaws and the Ledger judge these.
             case Reason::needs_version:
             case Reason::term_is_over:
@@ -372,15 +386,15 @@ class Clients {
         largest_call_ = std::max(largest_call_, call.bytes.size());
         call.deadline = SimulatedClock::now() + timeout;
         call.ended = [this, &at, &run, number = calls_, feature = feature_of(call),
-                      deadline = call.deadline,
+                      deadline = call.deadline, is_easy = needs_only_time(call, at, timeout),
                       ended = std::move(ended)](const NodeError* error, std::string_view answer) {
             if (!Process::current->is_alive) return;
             open_.erase(number);
             if (error) {
                 require_not_early(*error, deadline);
-                world_.verdict.require(has_cause(*error, at, run), "a refusal has a cause", [&] {
-                    return fmt::format("replica {} says: {}", at.id.value, error->what());
-                });
+                world_.verdict.require(
+                    has_cause(*error, at, run, is_easy), "a refusal has a cause",
+                    [&] { return fmt::format("replica {} says: {}", at.id.value, error->what()); });
                 if (error->reason() == Reason::overloaded) world_.note("overload");
             } else if (feature) {
                 world_.note(feature);

@@ -8,6 +8,13 @@
 
 namespace little_raft::node::detail::simulation {
 
+inline bool may_be_unready(const World& world, const Computer& computer, const Report& report) {
+    if (!world.is_calm || !computer.is_initial_member()) return true;
+    if (!report.raft.leader) return !world.setup.priorities.empty();
+    // The simulation makes threads stall now and then.
+    return !report.snapshots.empty() || report.apply_wait > 1s || report.machine_wait > 1s;
+}
+
 /// What the report says without a cause. Null: nothing.
 inline const char* find_false_claim(const World& world, const Computer& computer,
                                     const Report& report, bool may_be_removed) {
@@ -18,8 +25,10 @@ inline const char* find_false_claim(const World& world, const Computer& computer
     if (report.lost_disk && !computer.is_wiped) return "has lost its disk";
     if (report.was_removed && !may_be_removed && !computer.is_wiped) return "was removed";
     if (report.is_joining && !computer.asks_to_join && !computer.is_wiped) return "is joining";
-    if ((room.is_full || room.holds_up_log) && !world.may_lack_room) return "has a full disk";
-    if (!why_not_ready(report).empty()) return nullptr;
+    if ((room.is_full || room.holds_up_log) && !computer.volume.was_limited)
+        return "has a full disk";
+    if (!why_not_ready(report).empty())
+        return may_be_unready(world, computer, report) ? nullptr : "is not ready";
     if (computer.contradicted_at) return "is ready, although it is contradicted";
     // A database has no state while a job replaces it.
     const bool is_behind = !computer.is_wiped && world.setup.keeping != Keeping::database &&

@@ -103,6 +103,15 @@ struct Step {
     std::uint64_t seed;  ///< Of all else.
 };
 
+/// Such a step is no fault, and leaves the leader in office.
+inline bool is_harmless(Step::Kind kind) {
+    if (kind == Step::submit_large || kind == Step::submit_costly) return false;
+    return kind <= Step::backup || kind == Step::add || kind == Step::add_learner ||
+           kind == Step::auto_join || kind == Step::snapshot || kind == Step::submit_novelties;
+}
+/// Without a fault, no call needs more time.
+inline constexpr Duration ample_timeout = 20s;
+
 struct StepKind {
     const char* name;
     std::uint64_t weight;
@@ -227,6 +236,7 @@ struct Setup {
     /// The run records which features it exercises. It also probes the replicas, reads their
     /// backups, recovers from lost disks, and ends with a Checkup.
     bool combines_features = false;
+    bool begins_calmly = false;  ///< Until the first step that is not harmless; see World::is_calm.
 
     double speed_of(std::size_t computer) const {
         return computer <= speeds.size() ? speeds[computer - 1] : 1;

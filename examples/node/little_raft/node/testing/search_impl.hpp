@@ -27,8 +27,10 @@ inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
     if (schedule.setup.uses_auto_join) by_template.emplace(cluster, steps);
     // A quarter of the schedules disturb the first start.
     if (schedule.seed % 4 != 0) cluster.run_for(2500ms);
+    if (schedule.setup.begins_calmly) cluster.begin_calm();
     for (const Step& step : schedule.steps) {
         cluster.run_for(step.wait);
+        if (!is_harmless(step.kind)) cluster.end_calm();
         if (world.verdict.has_failed()) break;
         if (by_template)
             by_template->take(step);
@@ -39,6 +41,7 @@ inline bool take_steps(SimulatedCluster& cluster, const Schedule& schedule) {
         else
             steps.take(step);
     }
+    cluster.end_calm();
     cluster.run_for(std::max<Duration>(steps.faults_end() - world.scheduler.now(), 1s));
     if (world.verdict.has_failed()) return false;
     return by_template ? by_template->finish() : Finale(cluster).run();

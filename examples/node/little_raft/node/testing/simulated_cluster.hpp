@@ -115,6 +115,21 @@ class SimulatedCluster {
                               [] { return "not within a minute"; });
     }
 
+    void begin_calm() {
+        auto is_ready = [](const Computer& one) {
+            return one.run() && why_not_ready(one.run()->monitor->last_report()).empty();
+        };
+        world.is_calm = run_until(
+            [&] { return std::all_of(computers.begin(), computers.end(), is_ready); }, 20s);
+    }
+    /// A later fault must not excuse the open calls.
+    void end_calm() {
+        if (!world.is_calm) return;
+        run_until([this] { return !clients.has_open_calls(); }, 2 * ample_timeout);
+        ++world.reached["calls without a fault"];
+        world.is_calm = false;
+    }
+
     void end_faults(Computer& computer) {
         computer.volume.faults = {};
         computer.stay_down_for({});

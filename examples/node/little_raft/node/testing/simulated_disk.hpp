@@ -180,6 +180,7 @@ class SimulatedFile {
         offset_ += fitting.size();
         if (fitting.size() == bytes.size()) return;
         ++volume_.errors_injected;
+        volume_.was_limited = true;
         throw DiskError::of_code("cannot write " + path_, ENOSPC);
     }
     void truncate(std::uint64_t size) {
@@ -321,6 +322,7 @@ struct SimulatedDisk : SimulatedHost {
     }
     static std::optional<std::uint64_t> free_bytes(const std::string&) {
         volume().shortages += volume().is_limited();
+        volume().was_limited |= volume().is_limited();
         return volume().bytes_free();
     }
     static std::string absolute(const std::string& path) { return path; }

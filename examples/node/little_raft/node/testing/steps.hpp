@@ -206,7 +206,6 @@ class Steps {
     }
 
     void fill_disk(const Step& step, Volume& volume) {
-        world_.may_lack_room = true;
         volume.faults.capacity = volume.bytes_used() + 40 * step.count;
         at_its_end(step, [&volume] { volume.faults.capacity.reset(); });
     }

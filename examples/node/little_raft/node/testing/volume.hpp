@@ -129,6 +129,8 @@ class Volume {
     std::uint64_t errors_injected = 0;
     /// Of descriptors or room. A further reason not to start.
     std::uint64_t shortages = 0;
+    /// A process has met a limit of the room, and may still remember that.
+    bool was_limited = false;
     /// Also wipes and restored images: whatever may have lost a write that was not synced.
     std::uint64_t power_losses = 0;
 

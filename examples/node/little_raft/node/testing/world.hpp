@@ -49,7 +49,9 @@ struct World {
     std::optional<ReplicaId> diverged;             ///< On purpose.
     std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
     Exercises exercises;
-    bool may_lack_room = setup.disk_bytes.has_value();  ///< A disk has had a limit.
+    /// All founders have been ready, and no fault has happened since. Almost no failure has a
+    /// cause.
+    bool is_calm = false;
 };
 
 }  // namespace little_raft::node::detail::simulation
