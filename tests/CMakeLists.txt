@@ -34,7 +34,7 @@ set(files_of_storage async_storage durability log_size lost_disk machines snapsh
     large_snapshots)
 set(files_of_simulator kit kit_costs kit_laws kit_members)
 set(files_of_swarms metamorphic swarm swarm_members)
-set(files_of_watched disk_costs interruptions kept_log learners)
+set(files_of_watched disk_costs interruptions kept_entries kept_log large_database learners)
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})

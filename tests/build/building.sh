@@ -16,7 +16,7 @@ slow_tests=(
     sessions sessions_properties
     example_bring_your_own_test example_bring_your_own_test_bug example_replicated_sqlite
     # Slow to run:
-    growth kit_members pure_enumeration soak timeline
+    growth kit_members large_database pure_enumeration soak timeline
     node.{interrupted_recoveries,kills,large_state_waits_for_the_log_to_grow,stateful_set}
     kv.{large_values,members_tls,overwrites,random_commands,snapshots,snapshots_logged,stop_all,version_rules}
     kv.script_{burst,flood,limits,patterns,replay} kv.streaming_{in_proportion,kills,memory} kv.wiped_{majority,voter}

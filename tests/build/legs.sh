@@ -158,7 +158,7 @@ long_service_tests=(
     kv.{streaming_in_proportion,streaming_kills,wiped_majority,wiped_voter}
 )
 long_header_tests=(kit simulation example_bring_your_own_test{,_bug} growth membership pure_enumeration sessions
-    disk_costs health interruptions kept_log learners snapshot_window)
+    disk_costs health interruptions kept_entries kept_log large_database learners snapshot_window)
 # These files start many processes, which is slow with ThreadSanitizer. The tests with several nodes in a process run the same threads.
 tests_with_many_processes=(tests/node/processes/{accidents,processes}.py)
 simulated_loop_tests=(node_parts.{driver,driver_endings,driver_leaders,loop})

@@ -27,6 +27,7 @@ class WatchedCluster {
     std::deque<Replica> replicas;
     std::set<std::uint64_t> isolated;
     std::map<std::uint64_t, std::size_t> entries_sent;  ///< By their receiver.
+    std::function<void(Replica&)> after_poll = [](Replica&) {};
 
     WatchedCluster(const Ids& voters, const Ids& learners, const lr::Options<M>& options) {
         for (std::uint64_t id = 1; id <= 4; ++id)
@@ -183,6 +184,7 @@ class WatchedCluster {
         now = std::max(now, end);
         if (!first) return;
         first->poll(now);
+        after_poll(*first);
         for (auto& [left, message] : first->wire.sent) {
             if (const auto* append = std::get_if<Append>(&message.body))
                 entries_sent[message.to.value] += append->entries.size();

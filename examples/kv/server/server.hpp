@@ -254,6 +254,7 @@ class Server {
         backup_.stop();
         shell_.stop();
         machine_.stop();
+        driver_.stop_reading();
         if (fault.empty()) spdlog::info("stopped");
     }
 

@@ -6,6 +6,8 @@
 //     catch_up          waits until it has applied all that was committed
 //     settle            waits until no snapshot is under way, and returns free memory to the system
 //     pace RATE         from now on it begins so many writes a second, and a read every 10 ms
+//     overwrite RATE    the same, but each write replaces an entry of the fill
+//     progress          its indexes, the snapshots that it has sent, and the size of its kept log
 //     report            what it has seen since the last report
 //     pause             ends the load, and waits for its answers
 //     sample            the hash of a thousand entries
@@ -188,6 +190,8 @@ class Program {
     std::string carry_out(const std::string& order, const std::string& argument) {
         if (order == "leads") return node_.status().raft.role == Role::leader ? "true" : "false";
         if (order == "report") return observer_.report(node_.status().raft.term);
+        if (order == "progress") return progress();
+        if (order == "overwrite") overwrites_ = true;
         if (order == "sample") return std::to_string(sample());
         if (order == "admin") return '"' + administer(node_, argument) + '"';
         if (order == "fill")
@@ -196,7 +200,7 @@ class Program {
             node_.read([](const Machine&) { return 0; }, never_late).get();
         else if (order == "settle")
             settle();
-        else if (order == "pace")
+        else if (order == "pace" || order == "overwrite")
             rate_ = std::stod(argument);
         else if (order == "pause")
             pause();
@@ -208,6 +212,13 @@ class Program {
  private:
     static constexpr std::chrono::hours never_late{1};
     static constexpr int tick_ms = 5;
+
+    std::string progress() {
+        const NodeStatus status = node_.status();
+        return fmt::format(R"({{"committed":{},"applied":{},"transfers":{},"kept_bytes":{}}})",
+                           status.raft.commit_index.value, status.raft.last_applied.value,
+                           status.raft.counters.snapshots_sent, status.kept_log_bytes);
+    }
 
     void fill() {
         std::mt19937_64 random;
@@ -258,7 +269,9 @@ class Program {
             };
             for (owed += rate_ * tick_ms / 1000; owed >= 1; owed -= 1) {
                 const std::uint64_t key = random_() % entries_;
-                node_.submit_then(Subject::write(key, random_bytes(small_bytes, random_)),
+                node_.submit_then(overwrites_
+                                      ? Subject::fill(key, entries_, random_)
+                                      : Subject::write(key, random_bytes(small_bytes, random_)),
                                   handler());
             }
             if (rate_ > 0 && tick % 2 == 0)
@@ -269,6 +282,7 @@ class Program {
     std::uint64_t entries_;
     std::mt19937_64 random_;  // For thread_.
     std::atomic<double> rate_ = 0;
+    std::atomic<bool> overwrites_ = false;
     std::atomic<std::uint64_t> outstanding_ = 0;
     Observer observer_;
     Node<Machine> node_;
@@ -291,7 +305,7 @@ int main(int argc, char** argv) {
         node_options(argc, argv,
                      {.secret = "only for measuring on loopback",
                       .timeout = std::chrono::minutes(1),
-                      .change_timeout = std::chrono::minutes(10)},
+                      .change_timeout = std::chrono::minutes(15)},
                      {.flags = {{"--entries N", &entries}, {"--on-disk", &on_disk}}});
     try {
         on_disk ? serve<OnDisk>(options, entries) : serve<InMemory>(options, entries);

@@ -32,6 +32,18 @@ TEST_CASE("probes_turn_at_their_limits") {
         {[](Report& r) { r.raft.leader.reset(); }, "no leader"},
         {[](Report& r) { r.is_joining = true; }, "is joining"},
         {[](Report& r) {
+             r.catch_ups.push_back({{1}, false, 20, 31});
+         },
+         "has 20 of 31 entries"},
+        {[](Report& r) {
+             r.catch_ups.push_back({{1}, false, 20, 30});
+         },
+         ""},
+        {[](Report& r) {
+             r.catch_ups.push_back({{2}, false, 20, 31});
+         },
+         ""},
+        {[](Report& r) {
              r.snapshots = {{"saving"}, {"receiving"}};
          },
          "is receiving"},

@@ -51,6 +51,9 @@ inline const std::vector<Feature> all{
     {"priorities", 8},
     // Operations.
     {"a transfer of a snapshot", 2, {Step::fault_in_snapshot, Step::fall_behind}},
+    {"a catch-up from the kept log",
+     2,
+     {Step::fall_behind, Step::fall_behind, Step::stall_kept_log, Step::damage_kept_log}},
     {"a snapshot on request", 3, {Step::snapshot}},
     {"verify", 3, {Step::verify}},
     {"a backup", 3, {Step::backup}},
@@ -183,6 +186,11 @@ inline void configure(Setup& setup, Random& random, const Names& names) {
     if (has("priorities")) setup.priorities = draw_priorities(random.next());
     if (has("a transfer of a snapshot"))
         setup.snapshot_every = draw_one_of<std::uint64_t>(random, {3, 10});
+    if (has("a catch-up from the kept log")) {
+        setup.snapshot_every = draw_one_of<std::uint64_t>(random, {3, 10});
+        setup.tuning.kept_snapshots = draw_one_of<std::uint64_t>(random, {3, 100'000, 100'000});
+        setup.tuning.claim_time_min = draw_one_of(random, {2s, 30s});
+    }
     setup.clocks_differ = has("a wrong clock");
     if (!has("a full disk")) setup.disk_bytes.reset();
     configure_releases(setup, random, has);

@@ -70,6 +70,8 @@ struct NodeStatus {
     Duration clock_difference = {};
     /// NodeOptions::advertise of this replica and of the connected members, unless it is empty.
     std::map<ReplicaId, std::string> advertised = {};
+    /// The size of the directory kept/, which has earlier entries for members that lag.
+    std::uint64_t kept_log_bytes = 0;
 };
 
 namespace node {

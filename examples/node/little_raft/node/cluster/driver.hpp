@@ -15,6 +15,7 @@
 #include "cluster_id.hpp"
 #include "environment.hpp"
 #include "health.hpp"
+#include "kept_sender.hpp"
 #include "leader_placement.hpp"
 #include "monitor.hpp"
 #include "rollback_guard.hpp"
@@ -117,6 +118,7 @@ class Driver {
         report.is_full |= vitals_.is_own_disk_full();
         return report;
     }
+    const KeptLog<typename Env::Disk>& kept_log() const { return kept_log_; }
     const Vitals<Transport, typename Env::Disk>& vitals() const { return vitals_; }
 
     /// See Vitals. Only a leader's entries wait.
@@ -166,6 +168,8 @@ class Driver {
             due = poll();
         if (monitor_ && monitor_->after_poll(status(), storage_.figures())) publish_report();
         if (std::string why = fault(); !why.empty()) return end(why);
+        if (leads() || !kept_sender_.is_idle()) kept_sender_.advance(replica_, view(), began);
+        if (lagging_.advance(began)) vitals_.tell_all();
         if (administration_.advance(now())) due = began;
         if (maybe_prepare_addition()) due = began;
         if (placement_.is_due(began) && place_leader()) due = began;
@@ -195,6 +199,9 @@ class Driver {
         if (monitor_) publish_report(!fault.empty());
         program_.on_end(fault);
     }
+
+    /// After the end, for a program that exits without destroying this. Waits for a thread.
+    void stop_reading() { kept_sender_.stop(); }
 
     /// For whoever cannot wait for the loop. A leader tells a follower to take over, if that has
     /// the whole log already. The replica takes in no further message.
@@ -243,6 +250,7 @@ class Driver {
         constexpr std::chrono::microseconds repeat_within{200};
         const Time began = now();
         if (std::exchange(options_.test_hooks.campaigns_at_once, false)) replica_.campaign();
+        replica_.set_first_kept_entry(kept_log_.base() + 1);
         for (Time at = began;; at = now()) {
             const bool campaigns = may_lead_at_once();
             if (campaigns) replica_.campaign();
@@ -477,6 +485,8 @@ class Driver {
         Report report = make_report(status(), transport_, storage_);
         report.snapshot_failures = machine_.snapshot_failures().in_a_row();
         report.room = room_report();
+        report.kept_log_bytes = kept_log_.bytes_on_disk();
+        report.catch_ups = lagging_.catch_ups();
         for (MemberReport& member : report.members)
             member.clock_lead = vitals_.clocks().lead_of(member.id);
         report.takes_part = takes_part();
@@ -503,6 +513,7 @@ class Driver {
     std::string fault_;  // Of the machine.
 
     Storage storage_;
+    KeptLog<typename Env::Disk>& kept_log_ = storage_.begin_keeping();
     DiskRoom<typename Env::Disk>& room_ = storage_.manage_room();
     AppendWatcher<typename Env::Disk::DirectWriter> append_watcher_;
     const std::vector<Member> initial_members_ =
@@ -539,8 +550,12 @@ class Driver {
     SnapshotSchedule snapshot_schedule_{options_.raft, RoomNeeds(Env::Disk::tuning()).floor};
     StallWatch stalls_;
     RoomLog room_log_;
-    Vitals<Transport, typename Env::Disk> vitals_{
-        options_.id, transport_, options_.raft.election_timeout_range.max, options_.uses_time};
+    KeptSender<Transition, typename Env::Disk> kept_sender_{
+        kept_log_, options_.raft.append_bytes_max, [this] { wake(); }, log_};
+    LaggingMembers<typename Env::Disk> lagging_{status(), kept_log_, log_};
+    Vitals<Transport, typename Env::Disk> vitals_{options_.id, transport_, lagging_,
+                                                  options_.raft.election_timeout_range.max,
+                                                  options_.uses_time};
     Time gives_way_at_ = {};
     LeaderPlacement placement_{status(), options_.priority, options_.raft.election_timeout_range,
                                log_};

@@ -59,6 +59,7 @@ void force_new_cluster(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, 
     const auto draft = storage.snapshots().begin_own({at, {{{id, storage.start().address}}, {}}});
     write(identity, *draft);
     storage.install(*draft);
+    remove_kept_files<Disk>(storage.directory());
     try {
         storage.compact(at);
         storage.sync_and_wait();

@@ -9,6 +9,7 @@
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
 #include "../util/room.hpp"
+#include "catch_ups.hpp"
 #include "timings.hpp"
 
 namespace little_raft::node::detail {
@@ -84,6 +85,8 @@ struct Report {
     Duration usual_sync = {};
     bool uses_direct_appends = false;
     RoomReport room = {};
+    std::uint64_t kept_log_bytes = 0;
+    std::vector<CatchUp> catch_ups = {};
     Timings timings = {};
     std::uint64_t snapshot_failures = 0;                               ///< In a row.
     std::vector<std::pair<const char*, std::uint64_t>> refusals = {};  ///< Of peers, by reason.

@@ -9,6 +9,7 @@
 #include "../codec/codec.hpp"
 #include "../util/room.hpp"
 #include "clock_check.hpp"
+#include "lagging_members.hpp"
 
 namespace little_raft::node::detail {
 
@@ -18,6 +19,7 @@ struct VitalsNote {
     std::uint64_t room = unlimited_room;       ///< See DiskRoom::usable.
     /// The sender's steady time, if it wants an answer. The answer repeats that time.
     std::optional<Duration> question = {}, answer = {};
+    LogNote log = {};
 };
 
 template <class Transport, class Host>
@@ -25,11 +27,13 @@ class Vitals {
  public:
     using WallTime = std::chrono::system_clock::time_point;
 
-    /// The transport outlives this. See ClockCheck for `patience`. Without `uses_time`, a wrong
-    /// clock only causes a warning.
-    Vitals(ReplicaId id, Transport& transport, Duration patience, bool uses_time)
+    /// The transport and `lagging` outlive this. See ClockCheck for `patience`. Without
+    /// `uses_time`, a wrong clock only causes a warning.
+    Vitals(ReplicaId id, Transport& transport, LaggingMembers<Host>& lagging, Duration patience,
+           bool uses_time)
         : id_(id),
           transport_(transport),
+          lagging_(lagging),
           uses_time_(uses_time),
           clocks_(
               id, [&transport](const auto& counts) { return transport.is_majority(counts); },
@@ -46,6 +50,11 @@ class Vitals {
         if (!is_new && now < check_at_) return;
         read_clock();
         check(is_new);
+    }
+
+    void tell_all() {
+        for (const auto& [id, address] : transport_.members())
+            if (id != id_ && takes_notes(id)) send(id, std::nullopt, std::nullopt);
     }
 
     /// The time for an entry that the leader appends now. Nothing: the entry must wait, because the
@@ -99,12 +108,14 @@ class Vitals {
     void send(ReplicaId to, std::optional<Duration> question, std::optional<Duration> answer) {
         const auto wall =
             std::chrono::floor<std::chrono::microseconds>(Host::wall_time().time_since_epoch());
-        transport_.send_vitals(to, to_bytes(VitalsNote{wall, own_room_, question, answer}));
+        transport_.send_vitals(
+            to, to_bytes(VitalsNote{wall, own_room_, question, answer, lagging_.note()}));
     }
 
     void on_note(ReplicaId from, const VitalsNote& note) {
         if (read_clock()) check(/*is_room_new=*/false);
         rooms_[from] = note.room;
+        lagging_.on_note(from, note.log, now_);
         if (note.answer) clocks_.on_answer(from, note.wall_time, Time(*note.answer), now_);
         if (note.question) {
             clocks_.on_question(from, note.wall_time, now_);
@@ -153,6 +164,7 @@ class Vitals {
 
     ReplicaId id_;
     Transport& transport_;
+    LaggingMembers<Host>& lagging_;
     bool uses_time_;
     const RoomNeeds needs_{Host::tuning()};
     ClockCheck clocks_;

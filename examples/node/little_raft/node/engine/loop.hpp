@@ -83,6 +83,7 @@ class BasicLoop {
                                     [this, &monitor] { read_for_readiness(monitor); }});
     }
     const Logger& logger() const { return log_; }
+    const KeptLog<Disk>& kept_log() const { return driver_.kept_log(); }
     /// For the simulation, like the next.
     const ReplicatedState& replicated_state() const { return keeper_.state(); }
     /// What this leader has appended in its term, and not yet applied.
@@ -394,6 +395,7 @@ class BasicLoop {
         published_.uses_direct_appends = storage_.uses_direct_appends();
         published_.comparison_gaps = checks_.gaps();
         published_.free_disk_bytes = driver_.room_report().free;
+        published_.kept_log_bytes = kept_log().bytes_on_disk();
         published_.lacks_room = driver_.vitals().command_room().usual == 0;
         published_.clock_difference = driver_.vitals().clocks().largest_difference();
     }

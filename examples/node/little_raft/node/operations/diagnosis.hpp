@@ -60,6 +60,10 @@ inline std::string why_not_ready(const Report& report) {
     if (report.machine_wait > wait_max)
         return fmt::format("the machine's thread has been blocked for {} s",
                            whole_seconds(report.machine_wait));
+    for (const CatchUp& own : report.catch_ups)
+        if (own.id == report.raft.id && !own.is_transfer &&
+            report.raft.commit_index.value < own.total)
+            return describe(own);
     // A rollout would stop the next replica while the cluster has a voter too few.
     if (report.is_joining) return "this replica is joining, and does not vote yet";
     return report.has_caught_up ? "" : "this replica has not caught up since its start";
@@ -70,6 +74,8 @@ inline std::string progress_of(const MemberReport& member, const Report& report)
     if (member.lost_disk) return name + " has lost its disk";
     if (member.is_contradicted) return name + " has commits that the cluster has lost";
     if (!member.is_connected) return name + " is not connected at " + member.address;
+    for (const CatchUp& catch_up : report.catch_ups)
+        if (catch_up.id == member.id) return describe(catch_up);
     for (const SnapshotReport& snapshot : report.snapshots)
         if (snapshot.to == member.id) return describe(snapshot);
     if (const auto lag = report.lag_of(member))

@@ -125,6 +125,8 @@ inline void write_snapshot_metrics(MetricsText& out, const Report& report) {
               report.snapshot_failures);
     out.counter("snapshots_sent_total", "Snapshots that this replica began to send.",
                 report.raft.counters.snapshots_sent);
+    out.gauge("kept_log_bytes", "Earlier entries that are kept on disk for members that lag.",
+              report.kept_log_bytes);
     MetricsText::Labels under_way;
     for (const SnapshotReport& snapshot : report.snapshots) {
         std::string labels = fmt::format("activity=\"{}\"", snapshot.activity);

@@ -111,6 +111,10 @@ inline std::vector<std::string> status_table(const Report& report) {
     if (has_versions(report)) add_version_lines(report, lines);
     if (report.changes_members) lines.push_back("a change of the members is under way");
     for (const SnapshotReport& snapshot : report.snapshots) lines.push_back(describe(snapshot));
+    for (const CatchUp& catch_up : report.catch_ups) lines.push_back(describe(catch_up));
+    if (report.kept_log_bytes > 0)
+        lines.push_back(fmt::format("{:.1f} MB of the log are kept for members that lag",
+                                    static_cast<double>(report.kept_log_bytes) / 1e6));
     add_member_rows(report, lines);
     return lines;
 }
@@ -195,6 +199,7 @@ inline Json status_json(const Report& report) {
                          {"not_compared", gaps_json(report.comparison_gaps)},
                          {"overload", overload_json(report.overload)},
                          {"disk", room_json(report.room)},
+                         {"kept_log_bytes", report.kept_log_bytes},
                          {"members_change", report.changes_members},
                          {"members", Json::array(report.members, member_of_report)},
                          {"snapshots", Json::array(report.snapshots, snapshot_json)},

@@ -1,19 +1,21 @@
 // The room on a replica's disk: how much is free, and who may use it.
 //
-// As the room shrinks, the spare files go first. Then a snapshot replaces the log, then commands
-// are refused, and at last the log waits. All thresholds follow from what the replica has to write.
+// As the room shrinks, the kept log and the spare files go first. Then a snapshot replaces the log,
+// then commands are refused, and at last the log waits. All thresholds follow from what the replica
+// has to write.
 #ifndef LITTLE_RAFT_NODE_DISK_ROOM_HPP
 #define LITTLE_RAFT_NODE_DISK_ROOM_HPP
 
 #include <atomic>
 
 #include "../util/room.hpp"
+#include "kept_files.hpp"
 #include "spare_segments.hpp"
 
 namespace little_raft::node::detail {
 
-/// Call it before a file grows. It may remove the spare files in the replica's directory. Throws
-/// DiskError.
+/// Call it before a file grows. It may remove the spare and kept files in the replica's directory.
+/// Throws DiskError.
 template <class Disk>
 void require_room(const std::string& path, std::uint64_t needed,
                   const std::string& replica_directory) {
@@ -22,6 +24,7 @@ void require_room(const std::string& path, std::uint64_t needed,
     };
     if (fits()) return;
     remove_spare_files<Disk>(replica_directory);
+    remove_kept_files<Disk>(replica_directory, needed);
     if (!fits()) throw DiskError::of_code("cannot write " + path, ENOSPC);
 }
 
@@ -79,6 +82,9 @@ class DiskRoom {
         level_ = level_of(free + draft_);
         measured_at_ = Disk::now();
     }
+
+    /// By the last measurement.
+    std::uint64_t beyond_wanted() const { return free_ - std::min(free_.load(), wanted()); }
 
     /// By the last measurement. After false, the log counts as waiting until the next call.
     bool admits(std::uint64_t bytes, bool has_commands) {

@@ -69,6 +69,12 @@ class BasicSegments {
     const std::string& marker() const { return index_.marker; }
     /// The segment that was written to last.
     std::uint64_t last() const { return index_.segments.back().number; }
+    std::uint64_t first() const { return index_.segments.front().number; }
+    const std::vector<SegmentRecord>& records() const { return index_.segments; }
+    std::string path_of(const SegmentRecord& segment) const {
+        return fmt::format("{}/raft.{}{}", directory_, segment.number,
+                           segment.is_packed ? packed_suffix : "");
+    }
 
     /// The next batch begins a segment in the second format. Version 0.2.0 cannot open the log
     /// afterwards.
@@ -131,7 +137,9 @@ class BasicSegments {
 
     // ----- The log as a whole --------------------------------------------------------------------
 
-    void remove_before(std::uint64_t segment) {
+    /// `take` returns true if it has moved the file of a removed segment away.
+    void remove_before(std::uint64_t segment,
+                       const std::function<bool(const SegmentRecord&)>& take = nullptr) {
         LITTLE_RAFT_ASSERT(segment <= last(), "the last segment stays");
         if (index_.segments.front().number >= segment) return;
         const auto kept =
@@ -140,7 +148,14 @@ class BasicSegments {
         const std::vector<SegmentRecord> removed(index_.segments.begin(), kept);
         SegmentIndex shorter{marker(), {kept, index_.segments.end()}};
         if (!unless_short_of_descriptors([&] { replace_index(std::move(shorter)); })) return;
-        for (const SegmentRecord& old : removed) retire(old);
+        for (const SegmentRecord& old : removed)
+            if (!take || !take(old)) retire(old, path_of(old));
+    }
+
+    /// For a segment that the index no longer names.
+    void retire(const SegmentRecord& segment, const std::string& path) {
+        if (!segment.has_padding()) return Disk::remove(path);
+        spares_.keep(path, segment.number);
     }
 
     /// Records that all batches are whole, so that damage to the last one is noticed, too. On a
@@ -184,10 +199,6 @@ class BasicSegments {
     static constexpr std::string_view packed_suffix = ".packed";
 
     std::string index_path() const { return SegmentIndex::file_in<Disk>(directory_).path; }
-    std::string path_of(const SegmentRecord& segment) const {
-        return fmt::format("{}/raft.{}{}", directory_, segment.number,
-                           segment.is_packed ? packed_suffix : "");
-    }
     static bool is_segment(std::string_view name) {
         if (name.ends_with(packed_suffix)) name.remove_suffix(packed_suffix.size());
         return name.starts_with("raft.") && to_positive(name.substr(5));
@@ -238,7 +249,7 @@ class BasicSegments {
             if (!error.is_shortage()) throw;
             return Disk::discard(path);
         }
-        retire(padded);
+        retire(padded, path_of(padded));
     }
 
     void write_new_file(const std::string& path, std::string_view bytes) const {
@@ -248,12 +259,6 @@ class BasicSegments {
         file.sync();
         file.drop_from_cache(0, bytes.size());
         sync_renamed(directory);
-    }
-
-    /// For a segment that the index no longer names.
-    void retire(const SegmentRecord& segment) {
-        if (!segment.has_padding()) return Disk::remove(path_of(segment));
-        spares_.keep(path_of(segment), segment.number);
     }
 
     void remove_unlisted() const {

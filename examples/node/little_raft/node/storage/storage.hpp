@@ -2,6 +2,7 @@
 // for the disk, or the loop submits a direct append and later hears of its end.
 //
 //     raft.index, raft.N   term, vote and log; see Segments
+//     kept/                earlier entries, for members that lag; see KeptLog
 //     snapshot             the last one; see SnapshotStore
 //     replica              whose directory this is, and how it began; see ReplicaFile
 //     lock                 held by the process that has the directory
@@ -227,6 +228,14 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
 
     // ----- The disk's room -----------------------------------------------------------------------
 
+    /// Called before manage_room(). From now on, the log keeps entries for members that lag.
+    detail::KeptLog<Disk>& begin_keeping() {
+        return log_->begin_keeping(directory_, [this] {
+            const OpenSnapshot latest = snapshots_.latest();
+            return latest ? latest->size() : 0;
+        });
+    }
+
     /// Called before the first sync. From now on a sync waits for room instead of failing, and
     /// frees segments before the replica compacts its log.
     detail::DiskRoom<Disk>& manage_room() {
@@ -236,7 +245,8 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     }
     /// Called in each turn of the loop. The thread also measures the room before each batch.
     void maybe_measure_room(Time now) {
-        if (works_ || measures_ || closes_ || !room_.is_outdated(now)) return;
+        if (works_ || measures_ || closes_) return;
+        if (!room_.is_outdated(now) && !log_->needs_trimming()) return;
         measures_ = true;
         worker_.post([this] {
             const std::pair before(room_.level(), room_.usable());
@@ -414,10 +424,12 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void make_room(bool may_free_segments) {
         room_.measure([&](detail::RoomLevel level, bool may_write) {
             if (log_->segments().adapt_to(level)) return true;
+            if (level >= detail::RoomLevel::little && log_->trim_kept(0)) return true;
             if (!may_free_segments || !may_write || level < detail::RoomLevel::little) return false;
             const OpenSnapshot saved = snapshots_.latest();
             return saved && log_->drop_covered(saved->head().last_included);
         });
+        log_->trim_kept(room_.beyond_wanted());
     }
 
     /// A write that fails stops the replica, so it must not begin without room.

@@ -9,7 +9,8 @@
 #include <deque>
 #include <map>
 
-#include "../codec/messages.hpp"
+#include "kept_log.hpp"
+#include "log_batch.hpp"
 #include "segments.hpp"
 
 namespace little_raft::node {
@@ -63,9 +64,26 @@ class Wal {
                 {std::make_move_iterator(all.begin()), std::make_move_iterator(all.end())}};
     }
 
+    /// From now on, segments that leave the log go to the result. Called once, before anything is
+    /// written.
+    KeptLog<Disk>& begin_keeping(const std::string& directory,
+                                 std::function<std::uint64_t()> snapshot_bytes) {
+        kept_ = std::make_unique<KeptLog<Disk>>(directory, marker(), base_.index,
+                                                std::move(snapshot_bytes));
+        show_live_segments();
+        return *kept_;
+    }
+    bool needs_trimming() const { return kept_ && kept_->needs_trimming(); }
+    /// See KeptLog::trim.
+    bool trim_kept(std::uint64_t room) {
+        auto reuse = [this](const KeptSegment& file) { segments_.retire(file.record, file.path); };
+        return kept_ && kept_->trim(room, reuse);
+    }
+
     /// All of it is durable when this returns. A crash leaves all of it or nothing.
     void write(const LogChanges<T, Config>& changes) {
         segments_.begin_segment_if_due();
+        show_live_segments();  // A segment may have been packed.
         stage(changes);
         write_staged();
     }
@@ -92,7 +110,8 @@ class Wal {
         segments_.write_staged();
         const Index base = std::max(base_.index, dropped_.index);
         while (ends_.size() > 1 && ends_.begin()->second <= base) ends_.erase(ends_.begin());
-        segments_.remove_before(ends_.begin()->first);
+        remove_segments_before(ends_.begin()->first);
+        show_live_segments();
     }
 
     /// Frees the segments that this durable snapshot covers. Further changes need not know of that:
@@ -121,6 +140,7 @@ class Wal {
             wire::put(out, base);
             put_entries(out.number(first.value), entries);
         });
+        ranges_.on_batch(segments_.last(), base, first, entries);
         ends_[segments_.last()] = first + entries.size() - 1;
     }
 
@@ -132,16 +152,35 @@ class Wal {
         return entry.index <= last_ && term == entry.term;
     }
 
-    bool replay(std::uint64_t segment, std::string_view batch) {
-        Reader in(batch);
-        term_ = {in.number()};
-        voted_for_.reset();
-        if (wire::take_flag(in)) voted_for_ = ReplicaId{in.number()};
-        base_ = wire::take_position(in);
-        const Index first{in.number()};
-        auto entries = take_entries<T, Config>(in);
-        in.skip_rest();
-        if (in.failed() || first <= base_.index) return false;
+    void remove_segments_before(std::uint64_t first) {
+        if (segments_.first() >= first) return;
+        const auto covered = ranges_.covered();
+        segments_.remove_before(first, [&](const SegmentRecord& old) {
+            const auto range = covered.find(old.number);
+            return kept_ && range != covered.end() &&
+                   kept_->take({range->second, old, segments_.path_of(old)});
+        });
+        ranges_.forget_before(segments_.first());
+    }
+
+    /// Called while all batches are durable.
+    void show_live_segments() {
+        const std::tuple present(ranges_.base(), segments_.first(), segments_.last());
+        if (!kept_ || std::exchange(shown_, present) == present) return;
+        const auto covered = ranges_.covered();
+        std::deque<KeptSegment> live;
+        for (const SegmentRecord& segment : segments_.records())
+            if (const auto range = covered.find(segment.number); range != covered.end())
+                live.push_back({range->second, segment, segments_.path_of(segment)});
+        kept_->set_live(std::move(live), ranges_.base());
+    }
+
+    bool replay(std::uint64_t segment, std::string_view content) {
+        auto batch = LogBatch<T, Config>::decode(content);
+        if (!batch) return false;
+        auto& [term, voted_for, base, first, entries] = *batch;
+        std::tie(term_, voted_for_, base_) = std::tie(term, voted_for, base);
+        ranges_.on_batch(segment, base, first, entries);
         if (first > last_ + 1) loaded_.clear();
         for (; last_ >= first && !loaded_.empty(); last_ = last_ - 1) loaded_.pop_back();
         for (auto& entry : entries) loaded_.push_back(std::move(entry));
@@ -177,7 +216,10 @@ class Wal {
     std::deque<LogPosition> terms_;        // The first entry of each term.
     std::map<std::uint64_t, Index> ends_;  // Where the log ended with each segment's last batch.
     std::deque<Entry<T, Config>> loaded_;  // They end at last_, until load() takes them.
-    BasicSegments<Disk> segments_;         // Last, because its constructor fills the others.
+    SegmentRanges ranges_;
+    std::unique_ptr<KeptLog<Disk>> kept_;
+    std::tuple<LogPosition, std::uint64_t, std::uint64_t> shown_;  // See show_live_segments().
+    BasicSegments<Disk> segments_;  // Last, because its constructor fills the others.
 };
 
 }  // namespace detail

@@ -197,8 +197,22 @@ class Finale {
         for (const std::string& name : volume.list(Computer::directory))
             if (name.starts_with("snapshot.") || name.ends_with(".incomplete"))
                 return "keeps a draft";
-        const std::size_t state_and_checkpoints = volume.list(Computer::directory, true).size();
+        const std::size_t state_and_checkpoints =
+            volume.list(Computer::directory, true).size() - (volume.find(kept_directory()) ? 1 : 0);
         return state_and_checkpoints > 3 ? "keeps old checkpoints" : nullptr;
+    }
+
+    static std::string kept_directory() { return kept_directory_in(Computer::directory); }
+
+    void require_no_kept_files(const std::vector<Computer*>& all) {
+        const bool has_absent_member = all.size() < all.front()->status().membership.members.size();
+        if (has_absent_member && world_.setup.tuning.claim_time_min > recovery_time) return;
+        for (const Computer* member : all)
+            world_.verdict.require(
+                cluster_.run_until([&] { return member->volume.list(kept_directory()).empty(); },
+                                   recovery_time),
+                "the kept log goes when all members are level",
+                [&] { return fmt::format("not on replica {}", member->id.value); });
     }
 
     /// A log that was kept for a follower is cut at the next snapshot, so commands go on.
@@ -221,7 +235,10 @@ class Finale {
                                        return fmt::format("replicas {} and {} differ",
                                                           all.front()->id.value, member->id.value);
                                    });
-        if (world_.setup.combines_features) Checkup(cluster_, all).run();
+        if (world_.setup.combines_features) {
+            require_no_kept_files(all);
+            Checkup(cluster_, all).run();
+        }
         if (std::all_of(all.begin(), all.end(), [](const Computer* member) {
                 return member->status().cluster_version == latest_cluster_version;
             }))

@@ -55,6 +55,7 @@ class Rollbacks {
             other->volume.restore_image(Computer::directory, *images.at(other->id).directory);
         }
         cluster_.rollback_laws.forget_acknowledgements();
+        cluster_.kept_log_laws.lost_entries.insert(lost);
         await_contradiction(witness, lost);
     }
 

@@ -80,6 +80,8 @@ struct Step {
         accept_changed_types,
         hang_machine,
         fall_behind,
+        stall_kept_log,
+        damage_kept_log,
         // Only in schedules with loads.
         long_save,
         burst,
@@ -174,6 +176,8 @@ inline constexpr StepKind step_kinds[] = {
     {"start once with --accept-changed-types", 0},
     {"hang the machine's thread", 0},
     {"isolate while the others take commands", 0},
+    {"stall the reads of the kept log", 0},
+    {"damage the reads of the kept log", 0},
     {"long saves everywhere, also", 0},
     {"burst of commands", 0},
     {"burst of commands with large answers", 0},

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_CLUSTER_HPP
 
+#include "kept_log_laws.hpp"
 #include "lasting_features.hpp"
 #include "leader_laws.hpp"
 #include "member_version_laws.hpp"
@@ -32,6 +33,7 @@ class SimulatedCluster {
     Computers computers;
     Clients clients{world, computers};
     RollbackLaws rollback_laws{world.verdict};
+    KeptLogLaws kept_log_laws{world, computers};
 
     ReplicaId next_id() const { return {computers.size() + 1}; }
     Computer& add_computer(std::vector<Member> members = {}) {
@@ -180,6 +182,7 @@ class SimulatedCluster {
             check_services(*computer, status);
             if (world.upgrade_laws && !computer->is_wiped && !status.identity.empty())
                 record_version(*computer, status);
+            if (world.setup.tuning.kept_snapshots > 1) kept_log_laws.check(*computer, status);
             if (!world.setup.combines_features) continue;
             check_probes(world, clients, *computer);
             note_lasting_features(world, computers, *computer, status);

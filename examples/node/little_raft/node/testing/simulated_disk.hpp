@@ -8,6 +8,7 @@
 #include <span>
 
 #include "../storage/direct_writer.hpp"
+#include "../storage/segment_format.hpp"
 #include "simulated_machine_thread.hpp"
 #include "volume.hpp"
 
@@ -49,7 +50,9 @@ class SimulatedWorker {
                 Action job = std::move(jobs.front());
                 jobs.pop_front();
                 const Volume& volume = Process::current->volume;
-                if (!may_wait || (volume.bytes_per_second == 0 && !volume.is_limited()))
+                const bool stalls =
+                    volume.faults.reads_stall_until > Process::current->scheduler.now();
+                if (!may_wait || (volume.bytes_per_second == 0 && !volume.is_limited() && !stalls))
                     return job();
                 fiber = std::make_unique<Fiber>(std::move(job));
             }
@@ -159,7 +162,10 @@ class SimulatedFile {
     const std::string& path() const { return path_; }
     std::uint64_t size() const { return inode_->visible.size(); }
     std::size_t read(std::uint64_t offset, std::span<char> into) const {
-        return inode_->visible.copy(into.data(), into.size(), std::min(offset, size()));
+        const bool is_segment =
+            path_.starts_with("/data/raft.") || path_.starts_with("/data/kept/");
+        if (is_segment && into.size() > log_marker_size) return read_kept_log(offset, into);
+        return copy(offset, into);
     }
     std::string read_all() const { return inode_->visible; }
     std::string read_past_cache(std::uint64_t offset, std::size_t size) const {
@@ -213,6 +219,23 @@ class SimulatedFile {
 
  private:
     friend class SimulatedPage;
+
+    std::size_t copy(std::uint64_t offset, std::span<char> into) const {
+        return inode_->visible.copy(into.data(), into.size(), std::min(offset, size()));
+    }
+
+    /// A start reads the log with read_all().
+    std::size_t read_kept_log(std::uint64_t offset, std::span<char> into) const {
+        Process& process = *Process::current;
+        const Volume::Faults& faults = volume_.faults;
+        if (const Duration stall = faults.reads_stall_until - process.scheduler.now(); stall > 0s)
+            Fiber::is_current() ? Fiber::wait(stall) : process.scheduler.work(stall);
+        const std::size_t count = copy(offset, into);
+        if (process.scheduler.now() >= faults.reads_damaged_until || count == 0) return count;
+        if (faults.reports_damage) throw DiskError::of_code("cannot read " + path_, EIO);
+        into[process.random.index(count)] ^= 1;
+        return count;
+    }
 
     Volume& volume_ = Process::current->volume;
     std::string path_;

@@ -12,8 +12,12 @@ namespace little_raft::node::detail {
 
 class Monitor;
 class ReplicatedState;
+template <class Disk>
+class KeptLog;
 
 namespace simulation {
+
+struct SimulatedDisk;
 
 /// The members are those of BasicLoop. They are called in the replica's simulated process.
 class SimulatedLoop {
@@ -27,6 +31,7 @@ class SimulatedLoop {
     LITTLE_RAFT_NODE_TESTING_INLINE void report_to(Monitor& monitor);
     LITTLE_RAFT_NODE_TESTING_INLINE const ReplicatedState& replicated_state() const;
     LITTLE_RAFT_NODE_TESTING_INLINE const std::vector<Proposal::Id>& proposals_in_log() const;
+    LITTLE_RAFT_NODE_TESTING_INLINE const KeptLog<SimulatedDisk>& kept_log() const;
     LITTLE_RAFT_NODE_TESTING_INLINE void end(const std::string& fault);
     LITTLE_RAFT_NODE_TESTING_INLINE void hand_over_and_end();
 

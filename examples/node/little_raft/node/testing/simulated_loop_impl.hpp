@@ -38,6 +38,9 @@ LITTLE_RAFT_NODE_TESTING_INLINE const std::vector<Proposal::Id>& SimulatedLoop::
     const {
     return parts_->loop.proposals_in_log();
 }
+LITTLE_RAFT_NODE_TESTING_INLINE const KeptLog<SimulatedDisk>& SimulatedLoop::kept_log() const {
+    return parts_->loop.kept_log();
+}
 LITTLE_RAFT_NODE_TESTING_INLINE void SimulatedLoop::end(const std::string& fault) {
     parts_->loop.end(fault);
 }

@@ -35,6 +35,8 @@ class Steps {
         if (step.kind == Step::accept_changed_types) return accept_changed_types(at);
         if (step.kind == Step::hang_machine) return hang_machine(step, at);
         if (step.kind == Step::fall_behind) return fall_behind(step, at);
+        if (step.kind == Step::stall_kept_log || step.kind == Step::damage_kept_log)
+            return disturb_kept_log(step, at.volume.faults);
         const bool is_full = cluster_.computers.size() >= computers_max;
         if (step.kind == Step::auto_join)
             return is_full ? void() : cluster_.add_auto_joining_computer();
@@ -193,6 +195,13 @@ class Steps {
         for (Duration wait = {}; wait < step.lasts; wait += 20ms + step.lasts / 30)
             world_.scheduler.after(
                 wait, [this] { clients_.submit(cluster_.find(0), world_.draw_command(), 1s); });
+    }
+
+    void disturb_kept_log(const Step& step, Volume::Faults& faults) {
+        const Time end = world_.scheduler.now() + step.lasts;
+        (step.kind == Step::stall_kept_log ? faults.reads_stall_until
+                                           : faults.reads_damaged_until) = end;
+        faults.reports_damage = step.seed % 2 == 0;
     }
 
     /// There is nothing to lose yet. All later data must be guarded as without that start.

@@ -95,7 +95,8 @@ struct Inode {
     std::vector<Names> unsynced_names = {};
 };
 
-/// Paths are absolute, and the root's is empty. A rename stays within its directory.
+/// Paths are absolute, and the root's is empty. A loss of power may leave either half of a rename
+/// between two directories.
 class Volume {
  public:
     struct Faults {
@@ -109,6 +110,9 @@ class Volume {
         std::uint64_t opens_without_descriptor = 0;
         Time hangs_until = {};
         Duration latency = 1ms;  ///< Of a job, at most, besides least_latency.
+        /// Of reads of the kept log. A damaged read fails, or returns a wrong byte.
+        Time reads_stall_until = {}, reads_damaged_until = {};
+        bool reports_damage = false;
     };
 
     Faults faults;
@@ -201,6 +205,10 @@ class Volume {
     }
     void rename(const std::string& from, const std::string& to) {
         before_rename(from, to);
+        if (parent_of(from) != parent_of(to)) {
+            link(from, to);
+            return directory_of(from).change_names({{name_of(from), nullptr}});
+        }
         directory_of(to).change_names({{name_of(to), find(from)}, {name_of(from), nullptr}});
     }
     void link(const std::string& from, const std::string& to) {

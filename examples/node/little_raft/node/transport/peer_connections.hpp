@@ -459,8 +459,9 @@ class PeerConnections {
     std::vector<Message> received_;
     Urgency<Append> urgency_;
     Term term_;  // Of what was sent last: this replica's, or one before.
-    SnapshotLog snapshots_sent_{endpoint_.log, "sent to"},
-        snapshots_received_{endpoint_.log, "received from"};
+    SnapshotLog snapshots_sent_{endpoint_.log, "sent to",
+                                /*tells_progress=*/false};  // See CatchUps.
+    SnapshotLog snapshots_received_{endpoint_.log, "received from"};
     RaftEventLog events_{endpoint_.log};
     // Handlers share it, because the loop may call them when this is gone.
     std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);

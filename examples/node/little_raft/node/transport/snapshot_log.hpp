@@ -15,7 +15,8 @@ namespace detail {
 /// Chunks that are lost on the way are sent again, which counts as the same snapshot.
 class SnapshotLog {
  public:
-    SnapshotLog(Logger log, std::string_view what) : log_(std::move(log)), what_(what) {}
+    SnapshotLog(Logger log, std::string_view what, bool tells_progress = true)
+        : log_(std::move(log)), what_(what), tells_progress_(tells_progress) {}
 
     /// The name of earlier versions.
     void note(ReplicaId other, const auto& chunk, Time now = Clock::now()) {
@@ -28,7 +29,8 @@ class SnapshotLog {
         if (begins || last.up_to != chunk.last_included.index)
             last = {chunk.last_included.index, now, false,
                     ProgressLog(fmt::format("snapshot {} replica {}", what_, other.value), 0, now)};
-        if (last.progress && !last.complete) last.progress->on_progress(chunk.offset, now, log_);
+        if (tells_progress_ && last.progress && !last.complete)
+            last.progress->on_progress(chunk.offset, now, log_);
         if (!chunk.done || std::exchange(last.complete, true)) return;
         std::chrono::duration<double> took = now - last.began;
         const std::uint64_t bytes = chunk.offset + little_raft::detail::size_in_chunks(chunk.data);
@@ -46,6 +48,7 @@ class SnapshotLog {
 
     Logger log_;
     std::string_view what_;
+    bool tells_progress_;
     std::map<ReplicaId, Transfer> last_;
 };
 

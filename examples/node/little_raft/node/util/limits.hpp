@@ -54,6 +54,10 @@ struct Tuning {
     std::uint64_t spare_segments_max = 16;
     /// False: only the fixed limits hold commands back. The simulation compares both settings.
     bool controls_overload = true;
+    /// The kept log takes at most the room of so many snapshots.
+    std::uint64_t kept_snapshots = 1;
+    /// A silent member claims the kept log for at least so long; see LogClaims.
+    std::chrono::milliseconds claim_time_min = std::chrono::minutes(10);
 };
 
 }  // namespace detail

@@ -1,0 +1,151 @@
+// What a leader tells operators about followers that catch up: their progress, their expected end,
+// and why a transfer was dropped.
+#ifndef LITTLE_RAFT_NODE_CATCH_UPS_HPP
+#define LITTLE_RAFT_NODE_CATCH_UPS_HPP
+
+#include <algorithm>
+#include <map>
+
+#include "../util/logger.hpp"
+#include "little_raft.hpp"
+
+namespace little_raft::node::detail {
+
+/// This is a format on the wire.
+struct CatchUp {
+    ReplicaId id;
+    bool is_transfer = false;  ///< It counts the bytes of a snapshot, and otherwise entries.
+    std::uint64_t done = 0, total = 0;
+    std::optional<std::uint64_t> seconds_left = {};  ///< Nothing: the rest does not shrink.
+
+    std::uint64_t rest() const { return total - std::min(total, done); }
+};
+
+inline std::string describe(const CatchUp& one) {
+    const std::string amount =
+        one.is_transfer
+            ? fmt::format("{:.1f} of {:.1f} MB of the snapshot",
+                          static_cast<double>(one.done) / 1e6, static_cast<double>(one.total) / 1e6)
+            : fmt::format("{} of {} entries", one.done, one.total);
+    const std::uint64_t seconds = one.seconds_left.value_or(0);
+    const std::string end = one.rest() == 0     ? "checks it"
+                            : !one.seconds_left ? "gets no closer so far"
+                            : seconds < 120     ? fmt::format("needs about {} s more", seconds)
+                                            : fmt::format("needs about {} min more", seconds / 60);
+    return fmt::format("replica {} has {}, and {}", one.id.value, amount, end);
+}
+
+class CatchUps {
+ public:
+    /// The status outlives this.
+    CatchUps(const Status& status, Logger log) : status_(status), log_(std::move(log)) {}
+
+    /// Called when a transfer has begun, and then after each poll. `kept` is the KeptLog.
+    void watch_transfers(const auto& kept) {
+        std::erase_if(transfers_, [&](const auto& entry) {
+            const auto& [id, transfer] = entry;
+            const Progress* peer = little_raft::detail::find_peer(status_.progress, id);
+            if (!peer || peer->match_index >= transfer.snapshot) return true;
+            const char* why = why_dropped(transfer, *peer, kept);
+            if (!why) return false;
+            log_.warn("the transfer of a snapshot to replica {} was dropped, because {}", id.value,
+                      why);
+            courses_.erase(id);
+            return true;
+        });
+        for (const Progress& peer : status_.progress) {
+            const Index snapshot = peer.next_index - 1;
+            if (peer.state != Progress::snapshot || !has_log_after(snapshot, kept)) continue;
+            // All followers are sent the same snapshot, which is the latest when it is chosen.
+            if (std::exchange(sent_, snapshot) != snapshot) sent_bytes_ = kept.snapshot_bytes();
+            transfers_[peer.id] = {status_.term, snapshot, peer.offset};
+        }
+    }
+    bool has_transfers() const { return !transfers_.empty(); }
+
+    /// Called once a second. Returns the followers that have been more than a second behind since
+    /// the last call.
+    std::vector<CatchUp> measure(Time now) {
+        const Index committed = std::exchange(committed_, status_.commit_index);
+        std::map<ReplicaId, Course> earlier = std::exchange(courses_, {});
+        std::vector<CatchUp> all;
+        for (const Progress& peer : status_.progress) {
+            if (status_.role != Role::leader || peer.id == status_.id) continue;
+            const bool is_known =
+                peer.state != Progress::probe && now < peer.responded + line_interval;
+            if (!is_known || peer.match_index >= committed) continue;
+            const CatchUp present =
+                peer.state == Progress::snapshot
+                    ? CatchUp{peer.id, true, peer.offset, sent_bytes_}
+                    : CatchUp{peer.id, false, peer.match_index.value, status_.commit_index.value};
+            const auto course = earlier.find(peer.id);
+            if (course == earlier.end() || course->second.first.is_transfer != present.is_transfer)
+                courses_[peer.id] = {present, now, now};
+            else
+                all.push_back(follow(courses_[peer.id] = course->second, present, now));
+        }
+        return all;
+    }
+
+ private:
+    static constexpr std::chrono::seconds line_interval{5};
+
+    struct Transfer {
+        Term term;
+        Index snapshot;
+        std::uint64_t offset = 0;
+    };
+    /// The rest has been shrinking since `first` was measured.
+    struct Course {
+        CatchUp first;
+        Time began, logged_at;
+        std::uint64_t logged_done = 0;
+    };
+
+    bool has_log_after(Index index, const auto& kept) const {
+        return index >= kept.base() || index + 1 >= status_.first_log_index;
+    }
+
+    /// Null: it goes on.
+    const char* why_dropped(const Transfer& transfer, const Progress& peer,
+                            const auto& kept) const {
+        if (status_.role != Role::leader || status_.term != transfer.term)
+            return "the leader has changed";
+        if (peer.lost) return "that replica has lost its disk";
+        if (!has_log_after(transfer.snapshot, kept)) return kept.why_cut();
+        if (peer.state != Progress::snapshot) return nullptr;
+        if (peer.next_index != transfer.snapshot + 1) return "the snapshot cannot be read";
+        const bool has_lost_bytes = peer.offset < transfer.offset && peer.offset_max < sent_bytes_;
+        return has_lost_bytes ? "that replica has restarted, or cannot store it" : nullptr;
+    }
+
+    CatchUp follow(Course& course, CatchUp present, Time now) const {
+        if (present.rest() < course.first.rest()) {
+            const auto gained = static_cast<double>(course.first.rest() - present.rest());
+            const std::chrono::duration<double> took = now - course.began;
+            const double seconds = took.count() * static_cast<double>(present.rest()) / gained;
+            present.seconds_left = static_cast<std::uint64_t>(seconds) + 1;
+        } else {
+            course.first = present;
+            course.began = now;
+        }
+        if (now >= course.logged_at + line_interval && present.done != course.logged_done) {
+            log_.info("{}", describe(present));
+            course.logged_at = now;
+            course.logged_done = present.done;
+        }
+        return present;
+    }
+
+    const Status& status_;
+    Logger log_;
+    std::map<ReplicaId, Transfer> transfers_;
+    std::map<ReplicaId, Course> courses_;
+    Index sent_;  // The snapshot that is being sent.
+    std::uint64_t sent_bytes_ = 0;
+    Index committed_;  // At the last measurement.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_CATCH_UPS_HPP

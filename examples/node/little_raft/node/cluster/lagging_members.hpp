@@ -1,0 +1,70 @@
+// What replicas tell each other about members that lag. That decides what the KeptLog keeps, and
+// lets each replica show the progress that only the leader can measure.
+#ifndef LITTLE_RAFT_NODE_LAGGING_MEMBERS_HPP
+#define LITTLE_RAFT_NODE_LAGGING_MEMBERS_HPP
+
+#include "../storage/kept_log.hpp"
+#include "catch_ups.hpp"
+#include "log_claims.hpp"
+
+namespace little_raft::node::detail {
+
+/// A part of the VitalsNote. Version 0.4.0 skips it, and does not send it.
+struct LogNote {
+    Index stored;                         ///< The sender has the committed entries up to here.
+    std::vector<CatchUp> catch_ups = {};  ///< From a leader.
+};
+
+template <class Disk>
+class LaggingMembers {
+ public:
+    /// The status and the kept log outlive this.
+    LaggingMembers(const Status& status, KeptLog<Disk>& kept, Logger log)
+        : status_(status), kept_(kept), watch_(status, std::move(log)) {}
+
+    /// Called after each poll. True: the other members should get note() now.
+    bool advance(Time now) {
+        const bool has_saved = std::exchange(saved_, status_.snapshot) != status_.snapshot;
+        const std::uint64_t transfers = status_.counters.snapshots_sent;
+        if (std::exchange(transfers_, transfers) != transfers || watch_.has_transfers())
+            watch_.watch_transfers(kept_);
+        if (!has_saved && now < measure_at_) return false;
+        const std::uint64_t snapshot_bytes = kept_.snapshot_bytes();
+        kept_.release(claims_.update(kept_.base(), snapshot_bytes, now));
+        // Under a high load, the usual interval of notes would keep many segments from reuse.
+        const bool frees_segments = has_saved && snapshot_bytes > Disk::tuning().segment_bytes;
+        if (now < measure_at_) return frees_segments;
+        measure_at_ = now + std::chrono::seconds(1);
+        const bool had_catch_ups = !std::exchange(measured_, watch_.measure(now)).empty();
+        return frees_segments || had_catch_ups || !measured_.empty();
+    }
+
+    LogNote note() const {
+        return {std::min(status_.commit_index, status_.progress.front().match_index), measured_};
+    }
+    void on_note(ReplicaId from, const LogNote& note, Time now) {
+        claims_.on_report(from, note.stored, now);
+        if (from != status_.leader) return;
+        heard_ = note.catch_ups;
+        heard_in_ = status_.term;
+    }
+
+    std::vector<CatchUp> catch_ups() const {
+        return status_.leader && heard_in_ == status_.term ? heard_ : measured_;
+    }
+
+ private:
+    const Status& status_;
+    KeptLog<Disk>& kept_;
+    LogClaims claims_{status_, Disk::tuning().claim_time_min};
+    CatchUps watch_;
+    LogPosition saved_;
+    std::uint64_t transfers_ = 0;
+    Time measure_at_ = {};
+    std::vector<CatchUp> measured_, heard_;
+    Term heard_in_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_LAGGING_MEMBERS_HPP

@@ -1,0 +1,214 @@
+// The entries that a snapshot covers, as far as they are still on disk for members that lag.
+//
+// The newest of them are in live segments of the log. A segment that leaves the log moves to kept/
+// if a member may lack its entries. Nothing here is synced, and no failure stops the replica:
+// without a file, a follower gets the snapshot.
+#ifndef LITTLE_RAFT_NODE_KEPT_LOG_HPP
+#define LITTLE_RAFT_NODE_KEPT_LOG_HPP
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+
+#include "kept_files.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Disk>
+class KeptLog {
+ public:
+    /// `base` is that of the stored log. `snapshot_bytes` returns what a transfer would send.
+    KeptLog(const std::string& directory, std::string marker, Index base,
+            std::function<std::uint64_t()> snapshot_bytes)
+        : directory_(kept_directory_in(directory)),
+          marker_(std::move(marker)),
+          snapshot_bytes_(std::move(snapshot_bytes)) {
+        for (KeptSegment& file : list_kept_files<Disk>(directory)) {
+            bytes_on_disk_ += file.record.size;
+            if (file.range.last.index > base) {
+                surplus_.push_back(std::move(file));  // It is left from another log.
+                continue;
+            }
+            join(file.range.before);
+            add(std::move(file));
+        }
+    }
+
+    // ----- In any thread. None of this waits for the disk ----------------------------------------
+
+    const std::string& marker() const { return marker_; }
+    std::uint64_t snapshot_bytes() const { return snapshot_bytes_(); }
+    /// The entries after this entry are kept. It never falls.
+    Index base() const { return base_; }
+    /// Why base() has last risen.
+    const char* why_cut() const { return why_cut_; }
+    /// Of the files in kept/.
+    std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
+    /// Whether trim() should be called soon.
+    bool needs_trimming() const { return needs_trimming_; }
+
+    /// An entry that the replica has just dropped is found only after the next sync.
+    std::optional<KeptSegment> find(Index index) const {
+        const std::lock_guard lock(mutex_);
+        auto ends_before = [index](const KeptSegment& one) { return one.range.last.index < index; };
+        for (const auto* segments : {&files_, &live_}) {
+            const auto found =
+                std::partition_point(segments->begin(), segments->end(), ends_before);
+            if (found != segments->end() && found->range.before.index < index) return *found;
+        }
+        return std::nullopt;
+    }
+
+    /// No member claims the entries up to this entry.
+    void release(Index last) {
+        const std::lock_guard lock(mutex_);
+        released_ = last;
+        while (!files_.empty() && files_.front().range.last.index <= last) cut_oldest(unclaimed);
+    }
+
+    void give_up(Index last) {
+        const std::lock_guard lock(mutex_);
+        cut(last, unreadable);
+    }
+
+    // ----- In the storage's thread ---------------------------------------------------------------
+
+    /// For a segment that the log's index no longer names. False: its file is not needed here.
+    bool take(KeptSegment segment) {
+        std::unique_lock lock(mutex_);
+        join(segment.range.before);
+        const char* why_not = why_not_keep(segment);
+        lock.unlock();
+        if (!why_not && !move_file(segment)) why_not = "the directory kept/ cannot be written";
+        lock.lock();
+        end_ = segment.range.last;
+        why_not ? cut(end_.index, why_not) : add(std::move(segment));
+        return !why_not;
+    }
+
+    /// These segments are still in the log, whose stored base is `log_base`.
+    void set_live(std::deque<KeptSegment> live, LogPosition log_base) {
+        const std::lock_guard lock(mutex_);
+        live_ = std::move(live);
+        join(live_.empty() ? log_base : live_.front().range.before);
+        std::uint64_t bytes = 0;
+        const std::uint64_t limit = bytes_max();
+        for (const auto* segments : {&live_, &files_})
+            for (auto newest = segments->rbegin(); newest != segments->rend(); ++newest) {
+                bytes += newest->record.size;
+                if (bytes > limit) return cut(newest->range.last.index, too_large);
+            }
+    }
+
+    /// Removes one file at most, because the next sync waits meanwhile. `room` is what is free
+    /// beyond the wanted room. `reuse(file)` may make it a spare file. True: a file has gone.
+    bool trim(std::uint64_t room, const auto& reuse) {
+        room_ = room;
+        if (bytes_on_disk_ == 0 && !needs_trimming_) return false;
+        const std::optional<KeptSegment> file = take_surplus();
+        if (!file) return false;
+        if (file->may_be_reused && !lacks_room()) attempt([&] { reuse(*file); });
+        Disk::discard(file->path);
+        bytes_on_disk_ -= file->record.size;
+        return true;
+    }
+
+ private:
+    static constexpr const char* unclaimed = "that replica has been silent for too long";
+    static constexpr const char* too_large = "the kept log has outgrown the snapshot";
+    static constexpr const char* no_room = "the disk has no room for the kept log";
+    static constexpr const char* unreadable = "the kept log cannot be read";
+    static constexpr const char* has_gap = "the kept log has a gap";
+
+    static bool attempt(const auto& work) {
+        try {
+            work();
+            return true;
+        } catch (const std::runtime_error&) {
+            return false;
+        }
+    }
+
+    std::uint64_t bytes_max() const { return snapshot_bytes() * Disk::tuning().kept_snapshots; }
+    /// A database's compaction may need that much, and never asks for room.
+    bool lacks_room() const { return room_ < snapshot_bytes(); }
+
+    bool move_file(KeptSegment& segment) {
+        const std::string path = directory_ + "/" + kept_name_of(segment);
+        return attempt([&] {
+            segment.record.size = Disk::size_of(segment.path);
+            Disk::make_directories(directory_);
+            Disk::rename(segment.path, path);
+            segment.path = path;
+            segment.may_be_reused = true;
+            bytes_on_disk_ += segment.record.size;
+        });
+    }
+
+    /// An operator or remove_kept_files() may have removed the oldest file.
+    std::optional<KeptSegment> take_surplus() {
+        std::unique_lock lock(mutex_);
+        if (surplus_.empty() && !files_.empty()) {
+            const KeptSegment oldest = files_.front();
+            lock.unlock();
+            const bool exists = attempt([&] { Disk::size_of(oldest.path); });
+            lock.lock();
+            if (lacks_room() || !exists) cut(oldest.range.last.index, exists ? no_room : has_gap);
+        }
+        needs_trimming_ = !surplus_.empty();
+        if (surplus_.empty()) return std::nullopt;
+        KeptSegment file = std::move(surplus_.front());
+        surplus_.pop_front();
+        return file;
+    }
+
+    // ----- With the mutex ------------------------------------------------------------------------
+
+    const char* why_not_keep(const KeptSegment& segment) const {
+        if (segment.record.size > bytes_max()) return too_large;
+        if (segment.range.last.index <= std::max(released_, base())) return unclaimed;
+        return lacks_room() && files_.empty() ? no_room : nullptr;
+    }
+
+    /// The next entries follow `before`. After a start, only the last file knows that entry's term.
+    void join(LogPosition& before) {
+        if (before == LogPosition{{}, end_.index}) before = end_;
+        if (before != end_) cut(std::max(before.index, end_.index), has_gap);
+        if (before.term == Term{}) cut(before.index + 1, has_gap);
+    }
+
+    void add(KeptSegment file) {
+        end_ = file.range.last;
+        files_.push_back(std::move(file));
+    }
+
+    void cut_oldest(const char* why) { cut(files_.front().range.last.index, why); }
+
+    void cut(Index last, const char* why) {
+        if (last > base()) {
+            why_cut_ = why;
+            base_ = last;
+        }
+        for (; !files_.empty() && files_.front().range.last.index <= last; files_.pop_front()) {
+            surplus_.push_back(std::move(files_.front()));
+            needs_trimming_ = true;
+        }
+    }
+
+    const std::string directory_, marker_;
+    const std::function<std::uint64_t()> snapshot_bytes_;
+    std::uint64_t room_ = UINT64_MAX;  // The thread's own.
+    std::atomic<Index> base_ = Index{};
+    std::atomic<const char*> why_cut_ = has_gap;
+    std::atomic<std::uint64_t> bytes_on_disk_ = 0;
+    std::atomic<bool> needs_trimming_ = false;
+
+    mutable std::mutex mutex_;  // Of the rest. It is never held while the disk works.
+    std::deque<KeptSegment> surplus_, files_, live_;  // In the order of the log.
+    LogPosition end_;                                 // Of the last segment that has left the log.
+    Index released_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_KEPT_LOG_HPP

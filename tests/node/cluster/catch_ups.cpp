@@ -1,0 +1,73 @@
+// What a leader says of a follower that catches up.
+#include "little_raft/node/cluster/catch_ups.hpp"
+
+#include "tests/node/fixtures/parts.hpp"
+
+namespace {
+
+using namespace part_tests;
+
+/// Replica 3 is sent a snapshot of 1 GB that ends at entry 100. This also stands for the KeptLog.
+struct Sending {
+    Sending() {
+        status.commit_index = status.first_log_index = {1000};
+        peer.become(Progress::snapshot, {101});
+    }
+
+    Index base() const { return kept_base; }
+    const char* why_cut() const { return "the log is cut"; }
+    std::uint64_t snapshot_bytes() const { return 1'000'000'000; }
+
+    std::string after_seconds(int seconds, const std::function<void()>& each_second) {
+        std::vector<CatchUp> all;
+        for (; seconds > 0; --seconds) {
+            each_second();
+            watch.watch_transfers(*this);
+            all = watch.measure(peer.responded += 1s);
+        }
+        return all.empty() ? "" : describe(all.front());
+    }
+
+    Status status = status_with_leader(1);
+    Progress& peer = status.progress[2];
+    Index kept_base{100};
+    RecordedLog log;
+    CatchUps watch{status, log.logger()};
+};
+
+}  // namespace
+
+TEST_CASE("a_catch_up_shows_its_progress_and_its_end") {
+    Sending leader;
+    CHECK(leader.after_seconds(10, [&] { leader.peer.offset += 1'000'000; }) ==
+          "replica 3 has 10.0 of 1000.0 MB of the snapshot, and needs about 16 min more");
+    CHECK(leader.log.count("MB of the snapshot") == 1);
+    leader.peer.on_success({100}, {1000});
+    auto receives = [&](std::uint64_t entries) {
+        return [&, entries] {
+            leader.status.commit_index.value += 10;
+            leader.peer.match_index.value += entries;
+        };
+    };
+    CHECK(leader.after_seconds(10, receives(5)) ==
+          "replica 3 has 150 of 1100 entries, and gets no closer so far");
+    CHECK(leader.after_seconds(10, receives(30)) ==
+          "replica 3 has 450 of 1200 entries, and needs about 38 s more");
+    CHECK(leader.after_seconds(1, receives(750)).empty());
+    CHECK(leader.log.count("dropped") == 0);
+}
+
+TEST_CASE("a_dropped_transfer_causes_one_warning_with_its_cause") {
+    const std::map<std::string, void (*)(Sending&)> causes{
+        {"the log is cut", [](Sending& leader) { ++leader.kept_base; }},
+        {"the leader has changed", [](Sending& leader) { ++leader.status.term.value; }},
+        {"the snapshot cannot be read", [](Sending& leader) { ++leader.peer.next_index; }},
+        {"that replica has restarted", [](Sending& leader) { leader.peer.offset = 0; }}};
+    for (const auto& [cause, drop] : causes) {
+        Sending leader;
+        leader.after_seconds(1, [&] { leader.peer.offset = 1'000'000; });
+        drop(leader);
+        leader.after_seconds(3, [] {});
+        CHECK(leader.log.count("to replica 3 was dropped, because " + cause) == 1);
+    }
+}

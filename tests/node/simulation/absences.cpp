@@ -1,0 +1,129 @@
+// A member returns from an absence, and catches up from the kept log while commands go on.
+#include <doctest/doctest.h>
+
+#include "little_raft/node/testing/scripted_cluster.hpp"
+
+namespace {
+
+using namespace little_raft;
+using namespace node::detail::simulation;
+
+Setup with_kept_log(std::uint64_t seed) {
+    Setup setup = default_setup();
+    setup.keeping = seed % 2 == 0 ? Keeping::database : Keeping::streams_off_loop;
+    setup.uses_time = setup.uses_init = true;
+    setup.snapshot_every = 10;
+    setup.tuning.segment_bytes = 2'000;
+    setup.tuning.kept_snapshots = 100'000;
+    setup.tuning.claim_time_min = 60s;
+    return setup;
+}
+
+struct Absence : ScriptedCluster {
+    /// A deposed leader has a conflicting tail across several segments.
+    Absence(std::uint64_t seed, bool is_leader, Duration lasts = 15s)
+        : ScriptedCluster(with_kept_log(seed), seed) {
+        run_for(5s);
+        away = {is_leader ? leader().value : leader().value % 3 + 1};
+        if (is_leader) {
+            disturb(Step::isolate, away, lasts);
+            write_on(away, 500ms, 40);
+            run_for(500ms);
+        }
+        disturb(Step::kill, away, lasts);
+        run_for(4s);
+        write_on(leader(), 5s, 200);
+        run_for(lasts - 4100ms);
+    }
+
+    ReplicaId follower() const { return {6 - away.value - leader().value}; }
+    void disturb(Step::Kind kind, ReplicaId id, Duration lasts, std::uint64_t seed = 0) {
+        take({kind, {}, static_cast<std::size_t>(id.value), lasts, 1, seed});
+    }
+    void write_on(ReplicaId id, Duration lasts, std::uint64_t calls) {
+        begin_load({.calls = calls,
+                    .lasts = lasts,
+                    .replicas = {static_cast<std::size_t>(id.value)},
+                    .command_bytes = 200});
+    }
+    bool says(std::string_view words) const { return story().find(words) != std::string::npos; }
+
+    /// Returns whether the member has needed a snapshot.
+    bool catch_up() {
+        auto is_level = [this] {
+            return leader().value != 0 &&
+                   status(away).raft.last_applied == status(leader()).raft.last_log_index;
+        };
+        REQUIRE_MESSAGE(run_until(is_level, 90s), story());
+        return says(fmt::format("replica {}: snapshot received", away.value));
+    }
+
+    ReplicaId away;
+};
+
+}  // namespace
+
+TEST_CASE("no_snapshot_is_sent_while_the_kept_log_suffices") {
+    const std::vector<std::function<void(Absence&)>> events{
+        [](Absence&) {},
+        [](Absence& cluster) { cluster.transfer(cluster.follower()); },
+        [](Absence& cluster) { cluster.disturb(Step::kill, cluster.leader(), 3s); },
+        [](Absence& cluster) { cluster.disturb(Step::power_loss, cluster.away, 1s); },
+        [](Absence& cluster) { cluster.add({4}, /*as_learner=*/false); },
+        [](Absence& cluster) {
+            for (const std::uint64_t id : {1U, 2U, 3U}) cluster.disturb(Step::kill, {id}, 1s);
+        }};
+    for (std::uint64_t seed = 0; seed < 4 * events.size(); ++seed) {
+        INFO("seed ", seed);
+        Absence cluster(seed, /*is_leader=*/seed % 4 >= 2);
+        REQUIRE(cluster.status(cluster.follower()).kept_log_bytes > 0);
+        cluster.disturb(Step::slow_disk, cluster.leader(), 5s);
+        const Index had = cluster.status(cluster.away).raft.last_applied;
+        REQUIRE(cluster.run_until(
+            [&] { return cluster.status(cluster.away).raft.last_applied > had; }, 20s));
+        events[seed / 4](cluster);
+        CHECK_MESSAGE(!cluster.catch_up(), cluster.story());
+        cluster.run_for(25s);
+        for (const std::uint64_t id : {1U, 2U, 3U}) CHECK(cluster.status({id}).kept_log_bytes == 0);
+    }
+}
+
+TEST_CASE("stalled_reads_of_the_kept_log_harm_no_command") {
+    Absence cluster(2, /*is_leader=*/false);
+    const Status before = cluster.status(cluster.leader()).raft;
+    cluster.write_on(before.id, 6s, 100);
+    cluster.disturb(Step::stall_kept_log, before.id, 6s);
+    cluster.run_for(5500ms);
+    REQUIRE(cluster.status(cluster.away).raft.last_log_index < before.first_log_index);
+    cluster.run_for(3s);
+    CHECK(!cluster.catch_up());
+    CHECK(cluster.endings().answered == 100);
+    CHECK(cluster.status(before.id).raft.term == before.term);
+}
+
+TEST_CASE("a_member_gets_the_snapshot_if_the_kept_log_cannot_be_read") {
+    for (std::uint64_t seed = 0; seed < 3; ++seed) {
+        Absence cluster(seed, /*is_leader=*/false);
+        cluster.disturb(seed < 2 ? Step::damage_kept_log : Step::stall_kept_log, cluster.leader(),
+                        1h, seed);
+        CHECK(cluster.catch_up());
+        CHECK(cluster.says("the kept log cannot be read"));
+    }
+}
+
+TEST_CASE("a_dead_member_costs_no_disk_space_for_ever") {
+    Absence cluster(1, /*is_leader=*/false, 80s);
+    for (const ReplicaId id : {cluster.leader(), cluster.follower()})
+        CHECK(cluster.status(id).kept_log_bytes == 0);
+    CHECK(cluster.catch_up());
+}
+
+TEST_CASE("the_kept_log_goes_before_a_command_is_refused") {
+    Absence cluster(2, /*is_leader=*/false);
+    cluster.disturb(Step::kill, cluster.away, 10s);
+    cluster.leave_room(cluster.leader(), 10'000);
+    cluster.write_on(cluster.leader(), 5s, 50);
+    cluster.run_for(8s);
+    CHECK(cluster.endings().answered == 50);
+    CHECK(cluster.catch_up());
+}

@@ -1,0 +1,181 @@
+// The kept log has exactly the committed entries, whatever else its segments hold, and keeps them
+// within its limits.
+#include "tests/node/fixtures/stored_files.hpp"
+
+namespace {
+
+using namespace storage_tests;
+
+/// A Wal with a KeptLog. The text of each entry is its position.
+struct Keeper {
+    explicit Keeper(std::uint64_t seed = 1) : process(seed), has_second_format(seed % 4 != 0) {
+        process.make_directory("/data");
+        open();
+    }
+
+    void open() {
+        wal.reset();
+        process.restart();
+        wal.emplace("/data", Logger{}, 4 * log_block);
+        if (has_second_format) wal->segments().use_second_format();
+        kept = &wal->begin_keeping("/data", [this] { return snapshot_bytes; });
+    }
+
+    Index last() const { return {terms.size() - 1}; }
+    LogPosition at(Index index) const { return {terms[index.value], index}; }
+    std::string text_at(Index index) const {
+        return fmt::format("<{}/{}>", at(index).term.value, index.value) + padding;
+    }
+
+    void append(std::uint64_t count) {
+        LogChanges<Proposal, Membership> changes{.first = last() + 1};
+        for (; count > 0; --count) {
+            terms.push_back(term);
+            changes.entries.push_back(entry_with(term.value, text_at(last())));
+        }
+        wal->write(changes);
+    }
+    /// A later leader has other entries after this entry.
+    void overrule_after(Index index) {
+        terms.resize(index.value + 1);
+        ++term.value;
+    }
+    void compact(Index index) { wal->write({.compacted = at(base = index)}); }
+    void append_and_compact(int batches) {
+        for (; batches > 0; --batches) append(1);
+        compact(last());
+    }
+    void trim(std::uint64_t room = unlimited_room) {
+        while (wal->trim_kept(room)) continue;
+    }
+
+    Stored::Entries read(const KeptSegment& segment) const {
+        return read_kept_entries<Proposal, Membership, SimulatedDisk>(segment, kept->marker());
+    }
+    void require_committed_entries() const {
+        for (Index index = kept->base(); index < base;) {
+            const KeptSegment segment = kept->find(index + 1).value();
+            if (segment.range.before.index == index) REQUIRE(segment.range.before == at(index));
+            index = segment.range.before.index;
+            for (const auto& [its_term, command] : read(segment)) {
+                REQUIRE(its_term == at(++index).term);
+                REQUIRE(contains(to_bytes(std::get<Proposal>(command)), text_at(index)));
+            }
+        }
+    }
+    std::size_t count_files() const { return process.volume.list("/data/kept").size(); }
+
+    SimulatedProcess process;
+    bool has_second_format;
+    std::string padding;
+    std::uint64_t snapshot_bytes = 1 << 30;
+    std::optional<Wal<Proposal, Membership, SimulatedDisk>> wal;
+    KeptLog<SimulatedDisk>* kept = nullptr;
+    std::vector<Term> terms{Term{}};  ///< By index. Up to the base, they are committed.
+    Term term{1};
+    Index base;
+};
+
+}  // namespace
+
+TEST_CASE("kept_entries_are_the_committed_entries") {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+        INFO("seed ", seed);
+        Keeper log(seed);
+        log.padding.resize(seed % 2 * log_block);  // Without padding, segments are packed.
+        Random& random = log.process.random;
+        auto draw_index = [&] { return log.base + random.below(log.last() - log.base + 1); };
+        Index may_lack{1};
+        for (int step = 0; step < 120; ++step) {
+            if (random.one_in(8)) log.overrule_after(draw_index());
+            log.append(1 + random.below(3));
+            if (random.one_in(6)) log.compact(draw_index());
+            if (random.one_in(
+                    25)) {  // A leader's snapshot ends within a conflicting tail, or later.
+                log.overrule_after(draw_index());
+                log.terms.insert(log.terms.end(), 1 + random.index(6), log.term);
+                log.compact(may_lack = log.last());
+            }
+            if (random.one_in(15)) {
+                const bool loses_power = random.one_in(3);
+                // Without a file, the term before the first segment is unknown.
+                if (loses_power || log.count_files() == 0 || log.kept->needs_trimming())
+                    may_lack = log.base + 1;
+                log.process.crash(loses_power);
+                log.open();
+            }
+            log.trim();
+            REQUIRE(log.kept->base() <= may_lack);
+            if (step % 4 == 0) log.require_committed_entries();
+        }
+    }
+}
+
+TEST_CASE("kept_log_notices_damage_that_hides_an_overruling_batch") {
+    Keeper log;
+    log.append(3);
+    log.overrule_after({1});
+    log.append(2);
+    log.compact({3});
+    const KeptSegment segment = log.kept->find({2}).value();
+    std::string& bytes = bytes_at(log.process.volume, segment.path);
+    bytes[bytes.find(log.text_at({2}))] = '?';
+    CHECK(contains(disk_error_of([&] { log.read(segment); }), "is damaged"));
+}
+
+TEST_CASE("kept_log_gives_up_its_oldest_files_first") {
+    Keeper log;
+    log.append_and_compact(100);
+    const std::uint64_t bytes = log.kept->bytes_on_disk();
+    std::string cause;
+    SUBCASE("no member claims them") {
+        log.kept->release({50});
+        CHECK(log.kept->base() <= Index{50});
+        cause = "silent";
+    }
+    SUBCASE("the snapshot is smaller") {
+        log.snapshot_bytes = bytes / 2;
+        log.append_and_compact(1);
+        cause = "outgrown";
+    }
+    SUBCASE("there is no room for another snapshot") {
+        while (log.kept->bytes_on_disk() > bytes / 2)
+            REQUIRE(log.wal->trim_kept(log.snapshot_bytes - 1));
+        cause = "no room";
+    }
+    SUBCASE("another file needs their room") {
+        remove_spare_files<SimulatedDisk>("/data");
+        log.process.volume.faults.capacity = log.process.volume.bytes_used();
+        require_room<SimulatedDisk>("/data/snapshot.new", bytes / 2, "/data");
+        cause = "gap";
+    }
+    log.trim();
+    CHECK(contains(log.kept->why_cut(), cause));
+    CHECK(log.kept->bytes_on_disk() > bytes / 3);
+    CHECK(log.kept->bytes_on_disk() < bytes * 6 / 10);
+    log.require_committed_entries();
+}
+
+TEST_CASE("kept_log_reuses_only_the_files_of_its_own_process") {
+    for (const bool restarts : {false, true}) {
+        Keeper log;
+        log.padding.resize(log_block * 3 / 2);
+        log.append_and_compact(20);
+        put_file(log.process.volume, "/data/kept/notes", "of an operator");
+        if (restarts) log.open();
+        log.kept->release(log.last());
+        log.trim();
+        CHECK(names_in_data(log.process.volume, "spare.").empty() == restarts);
+        CHECK(log.process.volume.list("/data/kept") == Texts{"notes"});
+    }
+}
+
+TEST_CASE("kept_log_offers_nothing_of_an_earlier_log") {
+    Keeper log;
+    log.append_and_compact(20);
+    SimulatedSegments::destroy("/data");
+    log.open();
+    log.trim();
+    CHECK(!log.kept->find({5}));
+    CHECK(log.count_files() == 0);
+}
