@@ -156,6 +156,7 @@ class Clients {
              [this, backup, on_end, run = at.run(), claims = BackupClaims(world_, at)](
                  const NodeError* error, auto) {
                  if (on_end) on_end(!error);
+                 run->had_late_backup |= error && error->kind == NodeError::unknown;
                  if (error) return;
                  last_backup = backup;
                  if (world_.setup.combines_features && !backup.computer->is_wiped)
@@ -263,6 +264,7 @@ class Clients {
         Time began, deadline;
         Duration stalled_before;
         std::size_t bytes;
+        Call::Kind kind;
     };
     /// The loop looks at deadlines every 20 ms, unless it is busy.
     static constexpr Duration grace = 400ms;
@@ -299,6 +301,18 @@ class Clients {
         return false;
     }
 
+    /// A refusal that blames another call needs such a call. A backup can outlast its deadline.
+    bool blames_absent_call(std::string_view text, const Run& run) const {
+        auto is_absent = [&](Call::Kind kind) {
+            return std::none_of(open_.begin(), open_.end(), [&](const auto& entry) {
+                return entry.second.run == &run && entry.second.kind == kind;
+            });
+        };
+        if (text.find("another verify") != text.npos) return is_absent(Call::verify);
+        return text.find("another backup") != text.npos && is_absent(Call::backup) &&
+               !run.had_late_backup;
+    }
+
     bool has_limited_disk() const {
         return std::any_of(computers_.begin(), computers_.end(), [](const Computer& computer) {
             return computer.volume.was_limited && !computer.is_retired();
@@ -317,7 +331,7 @@ class Clients {
         if (!world_.setup.combines_features) return true;
         switch (error.reason()) {
             case Reason::other:
-                return !names_a_reason(error.what());
+                return !names_a_reason(error.what()) && !blames_absent_call(error.what(), run);
             case Reason::no_room:
                 return has_limited_disk();
             case Reason::stopping:
@@ -382,7 +396,7 @@ class Clients {
         const InProcess in_process(run.process.get());
         const Time now = world_.scheduler.now();
         open_.emplace(++calls_, OpenCall{run.process, &run, now, now + timeout, run.stalled,
-                                         call.bytes.size()});
+                                         call.bytes.size(), call.kind});
         largest_call_ = std::max(largest_call_, call.bytes.size());
         call.deadline = SimulatedClock::now() + timeout;
         call.ended = [this, &at, &run, number = calls_, feature = feature_of(call),

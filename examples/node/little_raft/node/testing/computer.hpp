@@ -34,6 +34,7 @@ struct Run {
     std::optional<Monitor> monitor;
     std::optional<SimulatedLoop> loop;
     Duration stalled = {};  ///< By pauses and jumps of its clock, in all.
+    bool had_late_backup = false;
     bool was_asked_to_stop = false, has_ended = false;
     bool has_lost_directory = false;
     std::uint64_t sent_until_told = 0;  ///< See Computer::on_told.

@@ -11,8 +11,11 @@ namespace little_raft::node::detail::simulation {
 inline bool may_be_unready(const World& world, const Computer& computer, const Report& report) {
     if (!world.is_calm || !computer.is_initial_member()) return true;
     if (!report.raft.leader) return !world.setup.priorities.empty();
-    // The simulation makes threads stall now and then.
-    return !report.snapshots.empty() || report.apply_wait > 1s || report.machine_wait > 1s;
+    for (const SnapshotReport& snapshot : report.snapshots)
+        if (snapshot.activity == "receiving" || snapshot.activity == "loading") return true;
+    // The simulation makes threads stall now and then. The report alone does not prove a stall.
+    const Duration wait = std::max(report.apply_wait, report.machine_wait);
+    return wait > 1s && wait < computer.run()->process->time_off_loop + 1s;
 }
 
 /// What the report says without a cause. Null: nothing.

@@ -80,6 +80,7 @@ struct Process : std::enable_shared_from_this<Process> {
     bool is_in_job = false;              ///< The code that runs is one of that worker.
     std::size_t events = 0;              ///< That wait.
     std::uint64_t turns = 0;             ///< Of its loop.
+    Duration time_off_loop = {};         ///< That its jobs and its machine's thread have taken.
 };
 
 /// While this lives, code runs in that process.

@@ -123,6 +123,8 @@ class SimulatedCluster {
         };
         world.is_calm = run_until(
             [&] { return std::all_of(computers.begin(), computers.end(), is_ready); }, 20s);
+        world.verdict.require(world.is_calm, "a new cluster without faults becomes ready",
+                              [] { return "not within 20 s"; });
     }
     /// A later fault must not excuse the open calls.
     void end_calm() {

@@ -118,6 +118,7 @@ struct SimulatedHost : SimulatedClock {
     /// For the loop, the machine's thread, or a place where such a job holds no lock.
     static void take_time(Duration time) {
         Process& process = *Process::current;
+        if (process.is_in_job || MachineThread::is_current()) process.time_off_loop += time;
         if (MachineThread::is_current()) return Fiber::wait(time);
         if (!process.is_in_job) return process.scheduler.work(time);
         process.is_in_job = false;
