@@ -197,6 +197,17 @@ TEST_CASE("a_leader_with_a_wrong_clock_fires_no_timer") {
     }
 }
 
+TEST_CASE("the_clock_of_a_removed_replica_counts_no_more") {
+    Trial cluster(default_setup());
+    const ReplicaId leader = cluster.leader(), removed = cluster.follower();
+    cluster.step_wall_clock(removed, 1h);
+    cluster.run_for(1s);
+    REQUIRE(cluster.status(leader).clock_difference > 1s);
+    cluster.administer(leader, node::Call::remove, removed, 1s);
+    cluster.run_for(1s);  // It is still connected.
+    CHECK(cluster.status(leader).clock_difference < 1s);
+}
+
 // A Checkup draws clusters with two different times.
 TEST_CASE("a_leader_stays_if_no_two_clocks_agree") {
     Trial cluster(with_time());

@@ -103,7 +103,9 @@ class Vitals {
         return id == id_ || (transport_.is_connected(id) && !transport_.has_lost_disk(id) &&
                              !transport_.is_contradicted(id));
     }
-    bool takes_notes(ReplicaId id) const { return takes_part(id) && transport_.takes_vitals(id); }
+    bool takes_notes(ReplicaId id) const {
+        return transport_.members().contains(id) && takes_part(id) && transport_.takes_vitals(id);
+    }
 
     void send(ReplicaId to, std::optional<Duration> question, std::optional<Duration> answer) {
         const auto wall =
