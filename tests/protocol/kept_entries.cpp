@@ -13,10 +13,12 @@ using namespace support::watched;
 /// All its replicas keep the committed entries from `first_kept` on.
 template <class M>
 struct KeepingCluster : WatchedCluster<M> {
-    KeepingCluster()
-        : WatchedCluster<M>(
-              {1, 2, 3}, {},
-              {.snapshot_delta = 5, .snapshot_trailing = 0, .inflight_messages_max = 3}) {
+    explicit KeepingCluster(std::uint64_t window_bytes = 1 << 20)
+        : WatchedCluster<M>({1, 2, 3}, {},
+                            {.snapshot_delta = 5,
+                             .snapshot_trailing = 0,
+                             .inflight_messages_max = 3,
+                             .inflight_bytes_max = window_bytes}) {
         this->after_poll = [this](WatchedReplica<M>& polled) {
             keep(polled);
             send(polled);
@@ -141,6 +143,17 @@ TEST_CASE("kept entries are refused unless the follower awaits them") {
     CHECK(!sends(1, 3, has, 0));
     CHECK(!sends(1, 3, has, 51));
     CHECK(sends(1, 3, has, 1));
+}
+
+TEST_CASE("kept entries fill the window by their bytes and by their messages") {
+    for (const std::size_t entries : {2U, 9U}) {
+        KeepingCluster<PlainMachine> cluster(entries * sizeof(watched::Entry));
+        cluster.let_miss(3, 50);
+        const lr::Progress& peer = *lr::detail::find_peer(cluster[1].status().progress, {3});
+        cluster.entries_sent.clear();
+        REQUIRE(cluster.run_until(cluster.timeout, [&] { return cluster.entries_sent[3] > 20; }));
+        CHECK(peer.inflight.size() == std::min<std::size_t>(entries, 3));
+    }
 }
 
 TEST_CASE_TEMPLATE("kept entries replace all snapshots under random faults", M, PlainMachine,

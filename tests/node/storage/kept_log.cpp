@@ -1,5 +1,6 @@
 // The kept log has exactly the committed entries, whatever else its segments hold, and keeps them
 // within its limits.
+#include "little_raft/node/cluster/kept_sender.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
@@ -75,6 +76,44 @@ struct Keeper {
     Term term{1};
     Index base;
 };
+
+/// Stands for the Replica of a leader. Its follower 3 has only entry 1, and takes all messages.
+struct SendingLeader {
+    explicit SendingLeader(Index base) {
+        present.first_log_index = base + 1;
+        for (Progress& peer : present.progress) peer.next_index = base + 1;
+        present.progress.back().next_index = {2};
+    }
+
+    const Status& status() const { return present; }
+    bool awaits_kept_entries(const Progress& peer) const {
+        return peer.next_index < present.first_log_index;
+    }
+    bool send_kept_entries(ReplicaId, LogPosition prev, Stored::Entries entries) {
+        present.progress.back().next_index = prev.index + entries.size() + 1;
+        messages.push_back(std::move(entries));
+        return true;
+    }
+
+    Status present = status_with_leader(1);
+    std::vector<Stored::Entries> messages;
+};
+
+/// The messages of a KeptSender that gets a turn only when it asks for a turn.
+std::vector<Stored::Entries> send_all(Keeper& log, std::uint64_t message_bytes) {
+    ScriptedView view;
+    view.establish({three_voters});
+    SendingLeader leader(log.base);
+    bool is_woken = true;
+    auto wake = [&] { is_woken = true; };
+    KeptSender<Proposal, SimulatedDisk> sender(*log.kept, message_bytes, wake, {});
+    for (; std::exchange(is_woken, false); log.process.run_for(1s))
+        sender.advance(leader, view, log.process.now());
+    REQUIRE(!leader.awaits_kept_entries(leader.present.progress.back()));
+    sender.advance(leader, view, log.process.now());
+    CHECK(sender.is_idle());
+    return leader.messages;
+}
 
 }  // namespace
 
@@ -178,4 +217,54 @@ TEST_CASE("kept_log_offers_nothing_of_an_earlier_log") {
     log.trim();
     CHECK(!log.kept->find({5}));
     CHECK(log.count_files() == 0);
+}
+
+TEST_CASE("kept_log_leaves_room_for_a_whole_snapshot_beyond_the_wanted_room") {
+    constexpr std::uint64_t snapshot_bytes = 100 * log_block;
+    Directory directory;
+    directory.options.segment_bytes = log_block;
+    Stored& storage = directory.open();
+    const auto& kept = storage.begin_keeping();
+    const auto& room = storage.manage_room();
+    for (Index index{1}; index <= Index{20}; ++index) {
+        storage.append(index, {entry_with(1, std::string(log_block, 'e'))});
+        storage.sync_and_wait();
+    }
+    storage.save_snapshot(snapshot_at(20, std::string(snapshot_bytes, 's')));
+    storage.compact({{1}, {20}});
+    storage.sync_and_wait();
+
+    Volume& volume = directory.process.volume;
+    const std::uint64_t bytes = kept.bytes_on_disk();
+    volume.faults.capacity =
+        volume.bytes_used() + room.report().wanted + snapshot_bytes - bytes / 2;
+    for (int turn = 0; turn < 30; ++turn) {
+        storage.maybe_measure_room(directory.process.now());
+        directory.process.run_for(1s);
+    }
+    CHECK(kept.bytes_on_disk() > bytes / 3);
+    CHECK(kept.bytes_on_disk() < bytes * 2 / 3);
+}
+
+TEST_CASE("kept_entries_travel_in_messages_of_limited_size") {
+    Keeper log;
+    log.padding.resize(1'000);
+    for (int batch = 0; batch < 4; ++batch) log.append(10);
+    log.compact(log.last());
+    for (const auto& message : send_all(log, 3'000)) CHECK(message.size() <= 2);
+    CHECK(send_all(log, 1).size() == 39);
+}
+
+TEST_CASE("kept_memberships_travel_with_the_present_addresses") {
+    Keeper log;
+    log.append(1);
+    const std::vector<Member> old{{{2}, "before-the-move:1"}, {{9}, "removed:1"}};
+    log.wal->write({.first = Index{2}, .entries = {{log.term, Membership{old, old}}}});
+    log.terms.push_back(log.term);
+    log.compact({2});
+    const auto sent = std::get<Membership>(send_all(log, 1).at(0).at(0).command);
+    for (const auto& half : {sent.members, sent.outgoing}) {
+        CHECK(half.at(0).address == voter(2).address);
+        CHECK(half.at(1).address == "removed:1");
+    }
 }
