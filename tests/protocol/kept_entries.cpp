@@ -92,6 +92,20 @@ TEST_CASE("a newcomer gets the snapshot although all entries are kept") {
     CHECK(cluster[4].machine.snapshots_set == 1);
 }
 
+TEST_CASE("a newcomer does not get the old snapshot of a follower that has died") {
+    KeepingCluster<PlainMachine> cluster;
+    cluster.first_kept = {20};
+    cluster.let_miss(3, 50);
+    REQUIRE(cluster.run_until(cluster.timeout,
+                              [&] { return cluster[1].status().counters.snapshots_sent > 0; }));
+    cluster.isolated = {3};
+    cluster.write(50);
+    cluster.run(2min);
+    cluster.start(4);
+    cluster.change({1, 2, 3}, {4});
+    CHECK(cluster.entries_sent[4] < 20);
+}
+
 TEST_CASE("a follower that waits gets the snapshot when the entries are no longer kept") {
     KeepingCluster<PlainMachine> cluster;
     cluster.reads_stall_until = lr::never;

@@ -22,6 +22,7 @@ struct Sending {
         std::vector<CatchUp> all;
         for (; seconds > 0; --seconds) {
             each_second();
+            peer.last_contact = peer.responded;
             watch.watch_transfers(*this);
             all = watch.measure(peer.responded += 1s);
         }
@@ -65,9 +66,12 @@ TEST_CASE("a_dropped_transfer_causes_one_warning_with_its_cause") {
         {"that replica has restarted", [](Sending& leader) { leader.peer.offset = 0; }}};
     for (const auto& [cause, drop] : causes) {
         Sending leader;
+        leader.after_seconds(1,
+                             [&] { leader.peer.offset = 9'000'000; });  // Of an earlier snapshot.
         leader.after_seconds(1, [&] { leader.peer.offset = 1'000'000; });
         drop(leader);
         leader.after_seconds(3, [] {});
         CHECK(leader.log.count("to replica 3 was dropped, because " + cause) == 1);
+        CHECK(leader.log.count("dropped") == 1);
     }
 }

@@ -58,7 +58,10 @@ class CatchUps {
             if (peer.state != Progress::snapshot || !has_log_after(snapshot, kept)) continue;
             // All followers are sent the same snapshot, which is the latest when it is chosen.
             if (std::exchange(sent_, snapshot) != snapshot) sent_bytes_ = kept.snapshot_bytes();
-            transfers_[peer.id] = {status_.term, snapshot, peer.offset};
+            const Transfer begun{status_.term, snapshot, peer.chunk_sent};
+            Transfer& transfer = transfers_.try_emplace(peer.id, begun).first->second;
+            // A response to an earlier message may count the bytes of another snapshot.
+            if (peer.last_contact > transfer.began) transfer.offset = peer.offset;
         }
     }
     bool has_transfers() const { return !transfers_.empty(); }
@@ -93,6 +96,7 @@ class CatchUps {
     struct Transfer {
         Term term;
         Index snapshot;
+        Time began;
         std::uint64_t offset = 0;
     };
     /// The rest has been shrinking since `first` was measured.
@@ -114,7 +118,8 @@ class CatchUps {
         if (peer.lost) return "that replica has lost its disk";
         if (!has_log_after(transfer.snapshot, kept)) return kept.why_cut();
         if (peer.state != Progress::snapshot) return nullptr;
-        if (peer.next_index != transfer.snapshot + 1) return "the snapshot cannot be read";
+        if (peer.next_index != transfer.snapshot + 1)
+            return "the snapshot cannot be read, or is too old";
         const bool has_lost_bytes = peer.offset < transfer.offset && peer.offset_max < sent_bytes_;
         return has_lost_bytes ? "that replica has restarted, or cannot store it" : nullptr;
     }

@@ -80,7 +80,7 @@ class KeptSender {
 
     /// Null until the follower's next entry has been read.
     const Read* fetch(Feed& feed, const Progress& peer, const Status& status, Time now) {
-        if (feed.read && !feed.read->has(peer.next_index)) feed.read.reset();
+        if (feed.read && !feed.read->has(peer.next_index)) feed = {};
         if (feed.read && feed.read->is_ready) {
             feed.waits_since.reset();
             feed.failures = 0;
@@ -95,7 +95,9 @@ class KeptSender {
             if (++feed.failures == attempts_max) {
                 log_.warn("the kept log cannot be read, so replica {} gets the snapshot: {}",
                           peer.id.value, failure.what());
-                kept_.give_up(status.first_log_index - 1);
+                const bool is_one_file = feed.read && feed.read->has_failed();
+                kept_.give_up(is_one_file ? feed.read->range.last.index
+                                          : status.first_log_index - 1);
                 feed = {};
             }
             feed.read.reset();

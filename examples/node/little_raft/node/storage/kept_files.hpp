@@ -49,7 +49,8 @@ inline std::optional<KeptSegment> parse_kept_name(const std::string& name) {
     return segment;
 }
 
-/// The oldest comes first. Never throws, because a replica works without these files.
+/// The oldest comes first. They lack their sizes. Never throws, because a replica works without
+/// these files.
 template <class Disk>
 std::vector<KeptSegment> list_kept_files(const std::string& replica_directory) {
     const std::string directory = kept_directory_in(replica_directory);
@@ -61,7 +62,6 @@ std::vector<KeptSegment> list_kept_files(const std::string& replica_directory) {
         for (const std::string& name : names)
             if (std::optional<KeptSegment> file = parse_kept_name(name)) {
                 file->path = directory + "/" + name;
-                file->record.size = Disk::size_of(file->path);
                 files.push_back(std::move(*file));
             }
     } catch (const std::runtime_error&) {

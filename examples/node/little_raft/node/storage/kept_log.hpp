@@ -24,6 +24,7 @@ class KeptLog {
           marker_(std::move(marker)),
           snapshot_bytes_(std::move(snapshot_bytes)) {
         for (KeptSegment& file : list_kept_files<Disk>(directory)) {
+            if (!attempt([&] { file.record.size = Disk::size_of(file.path); })) continue;
             bytes_on_disk_ += file.record.size;
             if (file.range.last.index > base) {
                 surplus_.push_back(std::move(file));  // It is left from another log.
