@@ -105,8 +105,15 @@ TEST_CASE("streaming_memory") {
     std::filesystem::remove(cluster.log(1));
     cluster.process(0).kill_now();  // It would keep the log for the replica that it has served.
     cluster.start(0);
+    // More than a segment, so that the learner needs a file of kept/.
+    for (int i = 0; i < 100; ++i)
+        pipeline(cluster, 1, [](int) {
+            return std::vector<std::string>{"DEL", std::string(value_bytes, 'k')};
+        });
     pipeline(cluster, 1'200, [](int) { return std::vector<std::string>{"DEL", "nothing"}; });
     await_snapshot(cluster, 0);
+    fill(cluster, 1, "a");  // Its sync cuts the log on disk.
+    REQUIRE(std::filesystem::remove_all(cluster.directory(0) / "kept") > 1);
     cluster.start(1);
     REQUIRE(log_says(cluster, 1, "snapshot loaded"));
     CHECK(holds(cluster, 1, keys, "a"));
