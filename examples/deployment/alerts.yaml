@@ -31,9 +31,11 @@ groups:
         expr: little_raft_snapshot_failures{job="locks"} > 0
         annotations: {summary: "The log grows until commands are refused"}
       - alert: DiskNearlyFull
-        expr: little_raft_disk_free_bytes{job="locks"} < little_raft_disk_wanted_bytes{job="locks"}
+        expr: >-
+          little_raft_disk_free_bytes{job="locks"} - little_raft_disk_wanted_bytes{job="locks"}
+          < 0.2 * little_raft_disk_size_bytes{job="locks"}
         for: 5m
-        annotations: {summary: "The next snapshot may not fit"}
+        annotations: {summary: "Less than a fifth of the disk is left beside the next snapshot"}
       - alert: DiskFull
         expr: little_raft_disk_full{job="locks"} == 1
         annotations: {summary: "This replica refuses commands until there is room"}

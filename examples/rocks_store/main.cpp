@@ -19,7 +19,8 @@ std::string carry_out(little_raft::Node<Store>& node, const std::string& line) {
     std::istringstream words(line);
     std::getline(words >> verb >> key >> std::ws, text);
     const auto submit = [&](Store::Command::Kind kind) {
-        return std::to_string(node.submit({kind, key, text}).get());
+        const bool frees_room = kind == Store::Command::erase;
+        return std::to_string(node.submit({kind, key, text}, {.frees_room = frees_room}).get());
     };
     if (verb == "put" && !text.empty()) return submit(Store::Command::put);
     if (verb == "append" && !text.empty()) return submit(Store::Command::append);

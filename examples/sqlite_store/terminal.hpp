@@ -24,7 +24,8 @@ std::string carry_out(little_raft::Node<Machine>& node, const Request& request) 
     using Command = typename Machine::Command;
     const std::string &verb = request.verb, &key = request.key, &text = request.text;
     const auto submit = [&](typename Command::Kind kind) {
-        return std::to_string(node.submit({kind, key, text}).get());
+        const bool frees_room = kind == Command::erase;
+        return std::to_string(node.submit({kind, key, text}, {.frees_room = frees_room}).get());
     };
     if (verb == "put" && !text.empty()) return submit(Command::put);
     if (verb == "append" && !text.empty()) return submit(Command::append);

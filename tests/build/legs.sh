@@ -78,7 +78,7 @@ leg_consumers() { tests/build/consumers/run; }
 leg_node-consumers() { build_and_test tests/node/consumers; }
 leg_packages() { run_each tests/build/packages 'build_and_test kv.packages'; }
 leg_clients() { build_and_test clients; }
-leg_stores() { build_and_test rocks_store sqlite_store; }
+leg_stores() { build_and_test rocks_store sqlite_store full_volumes; }
 leg_targets() { tests/build/targets/run; }
 leg_lint() { tests/build/lint; }
 leg_workflows() { tests/build/workflows; }

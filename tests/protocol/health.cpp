@@ -96,6 +96,18 @@ TEST_CASE("a leader whose disk hangs gives way, and can lead again when the disk
     CHECK(group.leader() == 1);
 }
 
+TEST_CASE("a leader stays for as long as its sync waits for room") {
+    Three group;
+    group[1].disk.takes = 1000h;
+    group[1].replica->set_sync_waits_for_room(true);
+    group.run(10ms, 1);
+    group.run(20s, 0);
+    CHECK(group.leader() == 1);
+    group[1].replica->set_sync_waits_for_room(false);
+    group.run(7s, 0);
+    CHECK(group.leader() > 1);
+}
+
 TEST_CASE("a leader that gave way asks for no votes until its sync returns") {
     Three group;
     group.down = {3};

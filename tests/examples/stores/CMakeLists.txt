@@ -28,3 +28,10 @@ if(TARGET little_raft_sqlite_store)
                          Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/sqlite_upgrade.py"
                          $<TARGET_FILE:little_raft_sqlite_store> $<TARGET_FILE:little_raft_sqlite_store_v2>)
 endif()
+foreach(program IN ITEMS sqlite_store kv_server)
+    if(TARGET little_raft_${program})
+        little_raft_add_test(full_volumes.${program} full_volumes little_raft_${program} full_volumes.py
+                             Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/full_volumes.py" $<TARGET_FILE:little_raft_${program}>)
+        set_tests_properties(full_volumes.${program} PROPERTIES SKIP_RETURN_CODE 77)
+    endif()
+endforeach()

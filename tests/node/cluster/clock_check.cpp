@@ -78,3 +78,20 @@ TEST_CASE("clock_is_in_doubt_after_a_step_until_a_later_question_is_answered") {
         CHECK(clocks.check.is_wrong({1}));
     }
 }
+
+TEST_CASE("verdict_about_a_clock_outlasts_the_connections_to_its_witnesses") {
+    Clocks clocks(3);
+    bool are_members = true;
+    auto is_wrong = [&] {
+        return clocks.check.judge_own_clock([&](ReplicaId) { return are_members; }, clocks.now);
+    };
+    for (const std::uint64_t id : {2U, 3U}) clocks.read(id, 1h);
+    REQUIRE(is_wrong());
+    clocks.check.keep_only([](ReplicaId) { return false; });
+    clocks.read(2, 1h, /*delay=*/2h);
+    CHECK(is_wrong());
+    SUBCASE("the clock steps") { clocks.set_own(1h); }
+    SUBCASE("a witness agrees") { clocks.read(3, 0s); }
+    SUBCASE("the witnesses are removed") { are_members = false; }
+    CHECK(!is_wrong());
+}

@@ -188,6 +188,18 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
     CHECK(cluster.notice(1, 3).condition == PlacementNotice::unfit);
 }
 
+TEST_CASE("driver_of_a_sick_leader_stays_if_the_others_are_as_sick") {
+    Prioritized cluster({0, 0, 0});
+    for (int round = 0; round < 100; ++round) {
+        if (const std::uint64_t leader = cluster.leader())
+            cluster[leader].mark_unreadable_snapshot();
+        cluster.run_for(100ms);
+    }
+    int handovers = 0;
+    for (const std::uint64_t id : {1U, 2U, 3U}) handovers += cluster[id].log.count("handing over");
+    CHECK(handovers == 2);
+}
+
 TEST_CASE("driver_of_a_sick_follower_does_not_give_way") {
     Prioritized cluster({2, 1, 0});
     cluster[2].mark_unreadable_snapshot();

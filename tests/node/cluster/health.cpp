@@ -1,4 +1,4 @@
-// When a replica warns of its disk and its snapshots, and when a leader hands over because of them.
+// When a replica warns of its disk and its snapshots, and when it counts as sick because of them.
 // Also how a machine without a Driver reaches its storage.
 #include "little_raft/node/cluster/health.hpp"
 
@@ -12,7 +12,10 @@ struct Watched {
     void fail(const std::exception& failure = std::runtime_error("it cannot save")) {
         failures.add(failure, loop, log);
     }
-    bool hands_over(Time at = {}) { return health.watch_snapshots(failures, at, log); }
+    bool is_sick(Time at = {}) {
+        health.watch_snapshots(failures, at, log);
+        return failures.is_sick(at);
+    }
 
     SnapshotFailures failures;
     StallWatch health;
@@ -28,8 +31,7 @@ TEST_CASE("health_failed_snapshots") {
     Watched replica;
     for (int failure = 1; failure <= 5; ++failure) {
         replica.fail(DiskError::of_code("snapshot", ENOSPC));
-        CHECK(replica.hands_over() == (failure >= 3));
-        CHECK_FALSE(replica.hands_over());
+        CHECK(replica.is_sick() == (failure >= 3));
     }
     CHECK(replica.warnings == 5);
     CHECK(replica.fault.empty());
@@ -41,9 +43,9 @@ TEST_CASE("health_hung_snapshot") {
     Watched replica;
     replica.failures.on_begin({});
     for (int seconds = 1; seconds <= 150; ++seconds)
-        CHECK(replica.hands_over(Time(seconds * 1s)) == (seconds % 60 == 0));
+        CHECK(replica.is_sick(Time(seconds * 1s)) == (seconds >= 60));
     replica.failures.on_success();
-    CHECK_FALSE(replica.hands_over(Time(1h)));
+    CHECK_FALSE(replica.is_sick(Time(1h)));
     CHECK(replica.warnings == 2);
 }
 
@@ -58,16 +60,6 @@ TEST_CASE("health_warns_anew_of_each_hung_sync") {
     }
 }
 
-TEST_CASE("health_hands_over_seldom_for_an_unreadable_snapshot") {
-    Watched replica;
-    CHECK_FALSE(replica.health.watch_sending(/*is_unreadable=*/false, Time{}));
-    for (const Time began : {Time{}, Time(1min), Time(2min)}) {
-        CHECK(replica.health.watch_sending(true, began));
-        for (int seconds = 0; seconds <= 3; ++seconds)
-            CHECK_FALSE(replica.health.watch_sending(true, began + seconds * 1s));
-    }
-}
-
 TEST_CASE("health_counts_only_failures_in_a_row") {
     Watched replica;
     for (int round = 0; round < 2; ++round) {
@@ -76,21 +68,21 @@ TEST_CASE("health_counts_only_failures_in_a_row") {
             replica.fail();
             CHECK(replica.failures.take());
             CHECK(replica.failures.in_a_row() == failure);
-            CHECK(replica.hands_over() == (failure == 3));
+            CHECK(replica.is_sick() == (failure == 3));
         }
         replica.failures.on_success();
-        CHECK(!replica.hands_over());
+        CHECK(!replica.is_sick());
     }
 }
 
 TEST_CASE("health_times_each_snapshot_from_its_own_begin") {
     Watched replica;
     for (const Time began : {Time(1h), Time(2h)}) {
-        CHECK(!replica.hands_over(began));
+        CHECK(!replica.is_sick(began));
         replica.failures.on_begin(began);
         CHECK(!replica.failures.hangs(began + 1min - 1ns));
         CHECK(replica.failures.hangs(began + 1min));
-        CHECK(replica.hands_over(began + 1min));
+        CHECK(replica.is_sick(began + 1min));
         replica.fail();
         CHECK(!replica.failures.hangs(began + 2min));
     }

@@ -18,7 +18,7 @@ def volumes(ids, size):
     with contextlib.ExitStack() as stack:
         for i in ids:
             os.mkdir(f"data{i}")
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", f"data{i}"], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},nr_inodes=500", "tmpfs", f"data{i}"], check=True)
             stack.callback(subprocess.run, ["umount", "--lazy", f"data{i}"], check=True)
         yield
 
@@ -64,6 +64,20 @@ def test_volumes_fill_up(c):
             os.remove(f"data{i}/filler")
         assert c[3].insist("append third") == "3"
         assert c[1].insist("list") == "first second third"
+        c.stop_all()
+
+
+def test_inodes_run_out(c):
+    with volumes([1], 400 * MIB):
+        start(c, 1, [1]).insist("append first")
+        os.mkdir("data1/other")
+        for number in range(os.statvfs("data1").f_favail):
+            os.mkdir(f"data1/other/{number}")
+        c[1].says("the disk is full")
+        assert c[1].ask("append never") == "error no: not done: the disk has no room for the command"
+        assert c[1].insist("length") == "1"
+        shutil.rmtree("data1/other")
+        assert c[1].insist("append second") == "2"
         c.stop_all()
 
 

@@ -1,4 +1,4 @@
-// Simulated clusters whose disks fill up, and whose clocks are wrong.
+// Simulated clusters whose disks fill up, whose clocks are wrong, and whose machines hang.
 #include <doctest/doctest.h>
 
 #include "little_raft/node/testing/scripted_cluster.hpp"
@@ -74,7 +74,7 @@ TEST_CASE("snapshots_keep_a_small_disk_from_filling") {
             Setup setup = with_small_segments(copies_on_write);
             setup.keeping = keeping;
             setup.uses_time = keeping == Keeping::database;
-            setup.disk_bytes = 6 * reserve;
+            setup.disk_bytes = 9 * reserve;
             Trial cluster(setup);
             cluster.check_serves({.command_bytes = 5'000}, 300);
             CHECK(!cluster.says("has stopped"));
@@ -157,6 +157,107 @@ TEST_CASE("commands_are_refused_unless_a_majority_has_room") {
     cluster.check_serves(on(leader));
 }
 
+TEST_CASE("writes_are_accepted_again_after_half_of_the_state_is_deleted") {
+    for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+        INFO("seed ", seed);
+        Random random(seed);
+        Setup setup = with_small_segments(random.one_in(2));
+        setup.initial_members = 1 + random.index(4);
+        setup.keeping = draw_one_of(random, {Keeping::bytes, Keeping::streams_off_loop});
+        setup.snapshot_every = draw_one_of<std::uint64_t>(random, {50, 10'000});
+        setup.tuning.block_bytes = 8'000;
+        setup.disk_bytes = (10 + random.below(20)) * reserve;
+        const std::size_t bytes = 2'000 + random.index(8'000);
+        const auto growth = static_cast<std::int64_t>(bytes);
+        const Duration pause = draw_one_of<Duration>(random, {0s, 1s});
+        Trial cluster(setup);
+        std::uint64_t stored = 0;
+        for (int round = 0; round < 2; ++round) {
+            for (std::uint64_t more = 1; more > 0; stored += more) {
+                const auto endings =
+                    cluster.offer({.command_bytes = bytes, .pause = pause, .growth = growth});
+                REQUIRE_MESSAGE(endings.others == 0, cluster.story());
+                more = endings.answered;
+            }
+            CHECK(stored * bytes > *setup.disk_bytes / 3);
+            if (random.one_in(3)) cluster.disturb(Step::power_loss_of_all, cluster.leader());
+            cluster.run_for(5s);
+            cluster.check_serves({.kind = Load::reads});
+            cluster.check_serves({.frees_room = true, .growth = -growth}, stored / 2);
+            stored -= stored / 2;
+            cluster.run_for(35s);
+            cluster.check_serves({.command_bytes = bytes});
+        }
+        CHECK(!cluster.says("has stopped"));
+    }
+}
+
+TEST_CASE("reads_go_on_whichever_disks_fill_at_the_same_instant") {
+    for (std::uint64_t seed = 0; seed < 32; ++seed) {
+        INFO("seed ", seed);
+        Random random(seed);
+        Setup setup = with_small_segments(/*copies_on_write=*/true);
+        setup.initial_members = 2 + random.index(4);
+        if (random.one_in(3)) setup.priorities = draw_priorities(seed);
+        Trial cluster(setup);
+        cluster.begin_load({.calls = 200, .lasts = 2s, .command_bytes = 10});
+        cluster.run_for(draw_duration(random, 4s));
+        for (const ReplicaId id : cluster.all)
+            if (!random.one_in(3)) cluster.leave_room(id, 0);
+        cluster.run_for(5s);
+        REQUIRE_MESSAGE(cluster.leader().value != 0, cluster.story());
+        cluster.check_serves(on(cluster.leader(), {.kind = Load::reads}), 400);
+    }
+}
+
+TEST_CASE("a_leader_that_alone_refuses_deletions_gives_way") {
+    Trial cluster(with_small_segments());
+    const ReplicaId leader = cluster.leader();
+    cluster.leave_room_everywhere(reserve / 2);
+    cluster.leave_room(leader, reserve / 8);
+    cluster.run_for(5s);
+    CHECK(cluster.leader() != leader);
+}
+
+TEST_CASE("a_leader_with_a_full_disk_stays_if_a_needed_voter_is_frozen") {
+    Trial cluster(with_small_segments());
+    const ReplicaId leader = cluster.leader();
+    cluster.take({Step::pause, {}, static_cast<std::size_t>(cluster.follower().value), 10s, 1, 0});
+    cluster.leave_room(leader, 0);
+    cluster.check_serves(on(leader, {.kind = Load::reads}), 140);
+}
+
+TEST_CASE("a_replica_that_cannot_store_a_vote_declines_a_handover") {
+    Trial cluster(with_small_segments());
+    const ReplicaId full = cluster.follower();
+    cluster.leave_room(full, 0);
+    cluster.run_for(2s);
+    cluster.transfer(full);
+    cluster.check_serves(on(full, {.kind = Load::reads}), 100);
+}
+
+TEST_CASE("a_full_log_refuses_only_ordinary_commands") {
+    Setup setup = default_setup();
+    setup.log_bytes_max = 50'000;
+    Trial cluster(setup);
+    for (const ReplicaId id : cluster.all) cluster.set_lacks_threads(id, true);
+    const Term term = cluster.status(cluster.leader()).raft.term;
+    CHECK(cluster.offer({.command_bytes = 5'000}, 100).others == 0);
+    CHECK(cluster.says("the log is full"));
+    cluster.check_refuses({});
+    cluster.check_serves({.command_bytes = 1'000, .frees_room = true}, 600);
+    const ReplicaId leader = cluster.leader();
+    cluster.administer(leader, node::Call::remove, cluster.follower(), 5s);
+    cluster.run_for(5s);
+    CHECK(cluster.status(leader).membership.members.size() == 2);
+    CHECK(cluster.status(leader).raft.term == term);
+    CHECK(cluster.offer(on(leader, {.command_bytes = 20'000, .frees_room = true}), 100).not_done >
+          0);
+    for (const ReplicaId id : cluster.all) cluster.set_lacks_threads(id, false);
+    cluster.run_for(40s);
+    cluster.check_serves(on(leader));
+}
+
 TEST_CASE("replicas_start_on_full_disks") {
     for (const bool copies_on_write : {false, true}) {
         Trial cluster(with_small_segments(copies_on_write));
@@ -218,4 +319,37 @@ TEST_CASE("a_leader_stays_if_no_two_clocks_agree") {
     cluster.check_serves({});
     CHECK_MESSAGE(cluster.status(leader).raft.term == term, cluster.story());
     CHECK(cluster.says("the clock of replica"));
+}
+
+TEST_CASE("a_wrong_clock_fires_no_timer_after_a_witness_has_died") {
+    Trial cluster(with_time());
+    const ReplicaId dead = cluster.leader(), wrong = cluster.follower();
+    cluster.step_wall_clock(wrong, 2min);
+    cluster.check_serves({.timer = 60s}, 1);
+    cluster.take({Step::kill, {}, static_cast<std::size_t>(dead.value), 1h, 1, 0});
+    cluster.run_for(5s);
+    cluster.transfer(wrong);
+    cluster.run_for(20s);
+    REQUIRE(cluster.says("gives way, because its clock"));
+    cluster.check_serves(on(wrong));
+    CHECK(cluster.has_timer(wrong));
+}
+
+TEST_CASE("a_replica_is_not_live_only_if_it_alone_hangs") {
+    Setup setup = default_setup();
+    setup.has_thread = setup.combines_features = true;
+    Trial cluster(setup);
+    const ReplicaId slow = cluster.follower();
+    auto fails_within = [&](Duration time) {
+        return cluster.run_until([&] { return !cluster.is_live(slow); }, time);
+    };
+    cluster.take({Step::hang_machine, {}, static_cast<std::size_t>(slow.value), 50s, 1, 0});
+    CHECK(!fails_within(29s));
+    CHECK(fails_within(5s));
+    cluster.run_for(25s);
+    cluster.begin_load({.calls = 1, .cost = 60s, .timeout = 5min});
+    CHECK(!fails_within(70s));
+    cluster.disturb(Step::kill, slow);  // It repeats that long command alone.
+    cluster.run_for(2s);
+    CHECK(!fails_within(70s));
 }

@@ -17,11 +17,13 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(admits(200 * mib));
     CHECK(!admits(155 * mib));
     CHECK(!admits(105 * mib));
-    CHECK(room.level() == RoomLevel::tight);
+    CHECK(room.usable() > 0);
     CHECK(admits(105 * mib, /*has_commands=*/false));
     CHECK(admits(99 * mib));
-    put_file(process.volume, "/data/snapshot.new", std::string(2 * mib, 'x'));
+    CHECK(!admits(101 * mib));
+    room.next_snapshot().set_saving(true);
     CHECK(!admits(99 * mib));
+    room.next_snapshot().set_saving(false);
     CHECK(!admits(10 * mib));
     CHECK(room.level() == RoomLevel::full);
     CHECK(room.usable() == 0);
@@ -34,6 +36,54 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(admits(50 * mib));
     room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 2});
     CHECK(admits(80 * mib));
+}
+
+TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") {
+    DataProcess process;
+    DiskRoom<SimulatedDisk> room("/data");
+    constexpr std::uint64_t mib = 1 << 20;
+    auto refuses_with = [&](std::uint64_t free_mib) {
+        process.run_for(1s);
+        process.volume.faults.steady_room = free_mib * mib;
+        room.measure([](RoomLevel, bool) { return false; });
+        return room.level() == RoomLevel::full;
+    };
+    auto refuses_from = [&](std::uint64_t free_mib) {
+        return refuses_with(free_mib) && !refuses_with(free_mib + 1);
+    };
+    room.expect({.last = 500 * mib, .growth = 2 * mib, .has_news = true});
+    REQUIRE(refuses_from(510));
+    SUBCASE("the database grows faster than the log") {
+        process.make_directory("/data/state");
+        put_file(process.volume, "/data/state/rows", std::string(6 * mib, 'x'));
+        room.next_snapshot().on_found(1 * mib);
+        CHECK(refuses_from(513));
+        room.expect({.is_on = false});
+        CHECK(refuses_from(8));
+    }
+    SUBCASE("no entry follows a leader's snapshot") {
+        room.next_snapshot().on_found(500 * mib);
+        room.expect({.last = 500 * mib});
+        CHECK(refuses_from(8));
+    }
+    SUBCASE("other files go during a save that has ample room") {
+        REQUIRE(!refuses_with(600));
+        room.next_snapshot().on_saved(500 * mib, 400 * mib);
+        CHECK(refuses_from(510));
+    }
+    SUBCASE("a running save is no full disk") {
+        room.next_snapshot().set_saving(true);
+        CHECK(!refuses_with(11));
+        room.next_snapshot().on_saved(500 * mib, 11 * mib);
+        room.next_snapshot().set_saving(false);
+        CHECK(refuses_from(510));
+    }
+    SUBCASE("a save that takes less than its size suspends the rule until a save fails") {
+        room.next_snapshot().on_saved(500 * mib, 400 * mib);
+        CHECK(refuses_from(8));
+        room.expect({.last = 500 * mib, .failures = 1});
+        CHECK(refuses_from(508));
+    }
 }
 
 TEST_CASE("log_is_not_written_beside_a_direct_append") {

@@ -2,6 +2,7 @@
 // made, and where a backup may go.
 //
 // Group: node
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -167,6 +168,20 @@ TEST_CASE("real_disk_lists_and_removes_files_and_directories") {
         PosixDisk::remove_tree(tree);
         CHECK(fs::is_empty(scratch.path));
     }
+}
+
+TEST_CASE("real_disk_removes_a_tree_that_is_read_only") {
+    Scratch scratch;
+    constexpr uid_t nobody = 65534;
+    fs::permissions(scratch.path, fs::perms::all);
+    const auto user = static_cast<uid_t>(::setfsuid(nobody));  // Modes do not restrict root.
+    const std::string tree = scratch.path + "/tree";
+    if (std::error_code unreachable; fs::create_directories(tree + "/branch/leaf", unreachable)) {
+        fs::permissions(tree + "/branch", fs::perms::owner_read | fs::perms::owner_exec);
+        CHECK_NOTHROW(PosixDisk::remove_tree(tree));
+    }
+    ::setfsuid(user);
+    CHECK(fs::is_empty(scratch.path));
 }
 
 TEST_CASE("real_disk_makes_files_and_directories_private") {

@@ -263,6 +263,49 @@ TEST_CASE("stored_database_is_given_back_as_soon_as_its_checkpoint_is_made") {
     CHECK(wakes == "made durable");
 }
 
+TEST_CASE("stored_database_is_given_back_only_when_a_checkpoint_that_fills_the_disk_is_gone") {
+    constexpr std::uint64_t size = 4 << 20;
+    for (const std::uint64_t room : {size - 1000, size + 1000}) {
+        Databases two;
+        OnDisk& replica = two.leader;
+        replica.start_cluster("a");
+        replica->apply_command(std::string(size, 'x'));
+        two.process.volume.faults.capacity = two.process.volume.bytes_used() + room;
+        replica->on_wake = [&] { CHECK(replica.checkpoints() == 0); };
+        CHECK_THROWS_AS(replica->save(), DiskError);
+    }
+}
+
+TEST_CASE("stored_database_warns_of_a_checkpoint_that_cannot_be_removed") {
+    Databases two;
+    two.leader.start_cluster("a");
+    two.process.make_directory("/leader/checkpoint-0123456789abcdef");
+    two.process.volume.faults.operations_until_error = 1;
+    two.leader->files.remove_unused_checkpoints();
+    for (int turn = 0; turn < 2; ++turn) two.leader->jobs.maybe_remove_checkpoints();
+    CHECK(two.leader->log.count("cannot remove /leader/checkpoint-0123456789abcdef") == 1);
+}
+
+TEST_CASE("stored_database_gets_the_advice_to_skip_a_command_only_if_there_is_room") {
+    auto advises_skip = [](std::uint64_t room, const char* failure) {
+        Databases two;
+        two.leader.service.apply_in_context = [=](auto, auto&) -> Answer {
+            throw ReplicaFault(failure);
+        };
+        two.leader.start_cluster("");
+        two.process.volume.faults.steady_room = room;
+        try {
+            two.leader.apply("a");
+        } catch (const std::runtime_error& fault) {
+            return contains(fault.what(), "--skip");
+        }
+        throw std::logic_error("the command has not failed");
+    };
+    CHECK(advises_skip(1 << 30, "disk I/O error"));
+    CHECK(!advises_skip(1000, "disk I/O error"));
+    CHECK(!advises_skip(1 << 30, "Disk quota exceeded"));
+}
+
 TEST_CASE("stored_database_is_whole_in_a_backup") {
     Databases two;
     two.leader.start_cluster("ab");

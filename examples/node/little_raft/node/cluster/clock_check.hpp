@@ -8,6 +8,7 @@
 #define LITTLE_RAFT_NODE_CLOCK_CHECK_HPP
 
 #include <map>
+#include <set>
 
 #include "../util/logger.hpp"
 #include "timings.hpp"
@@ -35,6 +36,7 @@ class ClockCheck {
         own_clock_ = {distance, distance};
         if (abs(distance - before_step_) <= step_min) return false;
         before_step_ = distance;
+        witnesses_.clear();
         for (auto& [id, peer] : peers_) peer.outdate(now);
         return true;
     }
@@ -100,6 +102,19 @@ class ClockCheck {
                           }));
     }
 
+    /// Whether this replica's clock has been proved wrong. The verdict outlasts the connections to
+    /// its witnesses. It ends when the clock steps or agrees with a witness, or when all witnesses
+    /// are removed.
+    bool judge_own_clock(const auto& is_member, Time now) {
+        std::erase_if(witnesses_, std::not_fn(is_member));
+        auto agrees = [this](ReplicaId id) { return clock_of(id) && is_near_own(*clock_of(id)); };
+        if (std::any_of(witnesses_.begin(), witnesses_.end(), agrees)) witnesses_.clear();
+        if (!is_in_doubt(now) && is_wrong(own_))
+            for (const auto& [id, peer] : peers_)
+                if (differ(own_, id)) witnesses_.insert(id);
+        return !witnesses_.empty();
+    }
+
     /// False if one of the two is unknown.
     bool differ(ReplicaId one, ReplicaId other) const {
         const std::optional<Clock> first = clock_of(one), second = clock_of(other);
@@ -162,13 +177,16 @@ class ClockCheck {
         return found == peers_.end() ? std::nullopt : found->second.clock;
     }
 
+    /// For certain. A slow answer neither differs nor is near.
+    bool is_near_own(const Clock& clock) const {
+        return std::max(clock.high - own_clock_.low, own_clock_.high - clock.low) < tolerance;
+    }
+
     void log_difference(ReplicaId id, Peer& peer) const {
         const Seconds ahead = lead(*peer.clock, own_clock_);
         if (abs(ahead) > tolerance && !std::exchange(peer.has_warned, true))
             log_.warn("{}", describe(id, ahead));
-        const Seconds at_most =
-            std::max(peer.clock->high - own_clock_.low, own_clock_.high - peer.clock->low);
-        if (at_most < tolerance && std::exchange(peer.has_warned, false))
+        if (is_near_own(*peer.clock) && std::exchange(peer.has_warned, false))
             log_.info("the clock of replica {} agrees with this replica's clock again", id.value);
     }
 
@@ -179,6 +197,7 @@ class ClockCheck {
     Clock own_clock_ = {};
     Seconds before_step_ = {};
     std::map<ReplicaId, Peer> peers_;
+    std::set<ReplicaId> witnesses_;  // Against this replica's clock.
 };
 
 }  // namespace little_raft::node::detail

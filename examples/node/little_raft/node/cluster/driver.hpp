@@ -14,14 +14,13 @@
 #include "bootstrap.hpp"
 #include "cluster_id.hpp"
 #include "environment.hpp"
-#include "health.hpp"
+#include "full_log.hpp"
 #include "kept_sender.hpp"
-#include "leader_placement.hpp"
 #include "monitor.hpp"
 #include "rollback_guard.hpp"
 #include "snapshot_schedule.hpp"
+#include "succession.hpp"
 #include "version_gate.hpp"
-#include "vitals.hpp"
 
 namespace little_raft::node::detail {
 
@@ -98,7 +97,6 @@ class Driver {
             return join_responder_.on_request(id, address, now());
         });
         administration_.members.may_add = [this] { return !would_send_first_entry(); };
-        connect_placement();
         if (storage_.has_log()) log_recovery();
     }
     Driver(const Driver&) = delete;
@@ -115,7 +113,7 @@ class Driver {
     const Status& status() const { return replica_.status(); }
     RoomReport room_report() const {
         RoomReport report = room_.report();
-        report.is_full |= vitals_.is_own_disk_full();
+        report.is_full |= lacks_room_to_receive_;
         return report;
     }
     const KeptLog<typename Env::Disk>& kept_log() const { return kept_log_; }
@@ -155,11 +153,9 @@ class Driver {
         const Time began = now();
         rollback_.advance();
         const bool polls = !rollback_.keeps_replica_out() && bootstrap_.advance(began);
+        watch_room(began);
         watch_vitals(began);
         program_.before_poll(began);
-        stalls_.watch_sync(storage_.waited(), log_, room_.holds_up_log());
-        if (stalls_.watch_snapshots(machine_.snapshot_failures(), began, log_)) give_way();
-        if (stalls_.watch_sending(storage_.snapshots().take_unreadable(), began)) give_way();
         if (monitor_) monitor_->before_poll(status());
         Time due = began + recheck_after;
         if (!polls)
@@ -172,7 +168,7 @@ class Driver {
         if (lagging_.advance(began)) vitals_.tell_all();
         if (administration_.advance(now())) due = began;
         if (maybe_prepare_addition()) due = began;
-        if (placement_.is_due(began) && place_leader()) due = began;
+        if (succession_.are_priorities_due(began) && follow_priorities()) due = began;
         rollback_.keeps_replica_out() ? connections().ask_to_join({}) : join_requester_.advance();
         maybe_propose_identity();
         advance_cluster_version();
@@ -186,7 +182,7 @@ class Driver {
     void begin_to_stop() {
         if (is_stopping()) return;
         stop_asked_ = now();
-        placement_.check_soon();
+        succession_.check_soon();
         wake();
     }
 
@@ -206,7 +202,7 @@ class Driver {
     /// For whoever cannot wait for the loop. A leader tells a follower to take over, if that has
     /// the whole log already. The replica takes in no further message.
     void hand_over_and_end() {
-        if (!has_ended() && takes_part() && hand_over({}, /*can_wait=*/false)) {
+        if (!has_ended() && takes_part() && succession_.hand_over({}, /*can_wait=*/false)) {
             connections().receive_messages();
             replica_.poll(now());
             connections().flush();
@@ -251,11 +247,14 @@ class Driver {
         const Time began = now();
         if (std::exchange(options_.test_hooks.campaigns_at_once, false)) replica_.campaign();
         replica_.set_first_kept_entry(kept_log_.base() + 1);
+        replica_.set_sync_waits_for_room(room_.holds_up_log());
+        replica_.yield_first_campaign(succession_.yields_first_campaign());
         for (Time at = began;; at = now()) {
             const bool campaigns = may_lead_at_once();
             if (campaigns) replica_.campaign();
             const Time due = replica_.poll(at);
             rollback_.after_poll();
+            if (snapshot_schedule_.follow_save(saves_.is_saving(), at)) watch_room(at);
             if (rollback_.keeps_replica_out()) return at;
             // The snapshot begins before further messages arrive, and so at the entry that is due.
             if (maybe_request_snapshot(at)) continue;
@@ -264,24 +263,38 @@ class Driver {
         }
     }
 
-    void watch_vitals(Time at) {
-        const std::uint64_t size = machine_.snapshot_facts().size;
+    void watch_room(Time at) {
+        const SnapshotFacts& facts = machine_.snapshot_facts();
         SnapshotRoom needed = snapshot_schedule_.room_needed(
-            status(), size - std::min(size, storage_.snapshots().linked_bytes()));
-        needed.failures = machine_.snapshot_failures().without_hope();
+            status(), room_beyond(facts.size, storage_.snapshots().linked_bytes()));
+        needed.failures = saves_.without_hope();
         room_.expect(needed);
+        room_.next_snapshot().set_saving(saves_.is_saving());
         storage_.maybe_measure_room(at);
-        const RoomLevel level = room_.level();
-        snapshot_schedule_.set_room(level);
-        const bool is_stuck = machine_.lacks_room_to_receive(status().commit_index, at);
-        vitals_.advance(at, is_stuck ? 0 : room_.usable());
-        room_log_.watch([this] { return room_report(); }, level >= RoomLevel::little,
-                        vitals_.command_room().usual == 0, at, log_);
-        const char* why = vitals_.reason_to_hand_over();
-        if (!why || !leads() || at < gives_way_at_) return;
-        gives_way_at_ = at + options_.raft.election_timeout_range.max;
-        if (handed_over_in_ != status().term) log_.warn("this leader gives way, because {}", why);
-        give_way();
+        snapshot_schedule_.set_room(room_.level());
+        full_log_.advance(status().snapshot.index, snapshot_schedule_.log_growth(status(), facts),
+                          saves_, at);
+    }
+
+    void watch_vitals(Time at) {
+        const Duration sync_wait = storage_.waited();
+        stalls_.watch_sync(sync_wait, log_, room_.holds_up_log());
+        stalls_.watch_snapshots(saves_, at, log_);
+        // Liveness: a follower that needs this leader's snapshot would wait for the next snapshot.
+        if (storage_.snapshots().take_unreadable() && leads())
+            unreadable_until_ = at + std::chrono::seconds(30);
+        const bool is_sick = saves_.is_sick(at) || at < unreadable_until_;
+        lacks_room_to_receive_ = machine_.lacks_room_to_receive(status().commit_index, at);
+        const bool hangs = sync_wait > options_.raft.election_timeout_range.max;
+        ReplicaCondition own{room_.usable(), room_.beyond_snapshot(),
+                             room_.can_store_vote() && !hangs, !is_sick && saves_.in_a_row() == 0};
+        if (lacks_room_to_receive_ || full_log_.refuses_deletions()) own.room = 0;
+        if (lacks_room_to_receive_ || full_log_.refuses_commands()) own.beyond_snapshot = 0;
+        vitals_.advance(at, own);
+        connections().decline_handovers(!room_.can_store_vote());
+        room_log_.watch([this] { return room_report(); }, room_.level() >= RoomLevel::little,
+                        full_log_.refuses_commands(), vitals_.command_room().usual == 0, at, log_);
+        succession_.maybe_give_way(is_sick, at);
     }
 
     /// Snapshots fail until this cluster version is in force. 0: they need none.
@@ -309,11 +322,13 @@ class Driver {
 
     bool maybe_request_snapshot(Time at) {
         // Liveness: during a request, a full log would refuse the entry that raises the version.
-        if (saves_after_next_cluster_version()) {
+        if (saves_after_next_cluster_version() ||
+            full_log_.withdraws_request(vitals_.room_of_majority().usual == 0, saves_, at)) {
             replica_.cancel_snapshot_request();
             snapshot_schedule_.on_cancelled();
             return false;
         }
+        if (room_.next_snapshot().is_outdated()) return false;
         const char* why = snapshot_schedule_.maybe_request(status(), machine_.snapshot_facts(), at);
         if (why) replica_.request_snapshot(why);
         return why != nullptr;
@@ -387,7 +402,7 @@ class Driver {
             log_.info("term {}: replica {} leads", status().term.value, status().leader->value);
         else
             log_.info("term {}: no leader is known", status().term.value);
-        placement_.check_soon();
+        succession_.check_soon();
         program_.on_leader();
         maybe_propose_identity();  // Before any request.
     }
@@ -407,83 +422,27 @@ class Driver {
         }
     }
 
-    void connect_placement() {
-        if (options_.priority > 0) peer_info().announce(placement_.notice());
-        peer_info().on_placement_notice = [this](ReplicaId from, const auto& notice) {
-            placement_.hear(from, notice, now());
-        };
-        administration_.transfer.on_transfer = [this](ReplicaId to, Time at) {
-            placement_.on_manual_transfer(to, at);
-            if (to != options_.id) peer_info().announce(placement_.notice());
-        };
-    }
-
-    /// True: a transfer begins, so the replica needs another poll.
-    bool place_leader() {
-        const SnapshotFailures& saves = machine_.snapshot_failures();
-        const bool saves_work = saves.in_a_row() == 0 && !saves.hangs(now());
-        const std::optional<ReplicaId> target = placement_.check(
-            {.can_lead = takes_part() && !is_stopping() && saves_work && view().has_majority() &&
-                         vitals_.is_fit_to_lead(options_.id),
-             .is_state_busy = machine_.is_raft_state_busy(),
-             .sync_wait = storage_.waited(),
-             .has_requests = !administration_.is_idle(),
-             .forbids_transfer = is_stopping() || !view().membership().outgoing.empty(),
-             .connected_voters = count_connected_voters()},
-            now());
-        peer_info().announce(placement_.notice());
-        replica_.yield_first_campaign(placement_.yields_first_campaign(
-            [this](ReplicaId id) { return view().is_connected(id); }));
-        if (target) view().transfer_to(*target);
-        return target.has_value();
-    }
-
-    std::uint64_t count_connected_voters() const {
-        std::uint64_t count = 0;
-        for (const Progress& peer : status().progress)
-            if (peer.votes && (peer.id == options_.id || view().is_connected(peer.id))) ++count;
-        return count;
-    }
-
-    /// For a leader whose snapshots fail, whose disk is full, or whose clock is wrong.
-    void give_way() {
-        if (hand_over()) placement_.on_giving_way(now());
-    }
-
-    /// True: this replica leads, and there is a successor. That is asked to take over if it has
-    /// heard a message that was sent after `since`. If the leader cannot wait, a priority counts
-    /// only with the whole log.
-    bool hand_over(Time since = {}, bool can_wait = true) {
-        if (!leads()) return false;
-        const Time at = now();
-        const auto successor = administration_.transfer.best_target(at, [&](const Progress& peer) {
-            const bool counts = can_wait || peer.match_index >= status().last_log_index;
-            const std::uint64_t fitness = vitals_.is_fit_to_lead(peer.id) ? priority_max + 1 : 0;
-            return counts ? fitness + placement_.rank_as_successor(peer.id, at) : 0;
-        });
-        if (!successor) return false;
-        if (little_raft::detail::find_peer(status().progress, *successor)->last_contact < since)
-            return true;
-        view().transfer_to(*successor);
-        if (std::exchange(handed_over_in_, status().term) != status().term) {
-            log_.info("handing over to replica {}", successor->value);
-            wake();
-        }
-        return true;
+    bool follow_priorities() {
+        return succession_.follow_priorities({.can_lead = takes_part() && !is_stopping(),
+                                              .is_state_busy = machine_.is_raft_state_busy(),
+                                              .sync_wait = storage_.waited(),
+                                              .has_requests = !administration_.is_idle(),
+                                              .forbids_transfer = is_stopping()},
+                                             now());
     }
 
     /// True: it is time to end.
     bool go_on_stopping() {
         const bool is_late = now() >= *stop_asked_ + 2 * options_.raft.election_timeout_range.max;
         if (is_late || !view().has_majority() || rollback_.keeps_replica_out()) return true;
-        if (leads()) hands_over_ = hand_over(*stop_asked_);
+        if (leads()) hands_over_ = succession_.hand_over(*stop_asked_, /*can_wait=*/true);
         // The successor may still need this replica's vote.
         return program_.is_idle() && (!hands_over_ || (status().leader && !leads()));
     }
 
     void publish_report(bool has_fault = false) {
         Report report = make_report(status(), transport_, storage_);
-        report.snapshot_failures = machine_.snapshot_failures().in_a_row();
+        report.snapshot_failures = saves_.in_a_row();
         report.room = room_report();
         report.kept_log_bytes = kept_log_.bytes_on_disk();
         report.catch_ups = lagging_.catch_ups();
@@ -521,6 +480,7 @@ class Driver {
     Transport transport_;
     Logger log_ = connections().logger();
     Machine machine_;
+    const SnapshotFailures& saves_ = machine_.snapshot_failures();
     Replica<Transport, Machine, Storage> replica_{
         options_.id, initial_members_, transport_,
         machine_,    storage_,         SnapshotSchedule::only_on_request(options_.raft)};
@@ -548,6 +508,9 @@ class Driver {
 
     bool holds_back_ = false;  // The last turn has not flushed.
     SnapshotSchedule snapshot_schedule_{options_.raft, RoomNeeds(Env::Disk::tuning()).floor};
+    FullLog full_log_;
+    bool lacks_room_to_receive_ = false;
+    Time unreadable_until_ = {};
     StallWatch stalls_;
     RoomLog room_log_;
     KeptSender<Transition, typename Env::Disk> kept_sender_{
@@ -556,11 +519,12 @@ class Driver {
     Vitals<Transport, typename Env::Disk> vitals_{options_.id, transport_, lagging_,
                                                   options_.raft.election_timeout_range.max,
                                                   options_.uses_time};
-    Time gives_way_at_ = {};
-    LeaderPlacement placement_{status(), options_.priority, options_.raft.election_timeout_range,
-                               log_};
+    Succession<Transport, typename Env::Disk> succession_{
+        status(),          transport_,
+        vitals_,           administration_.transfer,
+        options_.priority, options_.raft.election_timeout_range,
+        [this] { wake(); }};
     Monitor* monitor_ = nullptr;
-    Term handed_over_in_;
     std::optional<Time> stop_asked_;
     bool hands_over_ = false;  // In order to stop.
 };

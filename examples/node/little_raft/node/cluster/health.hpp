@@ -41,6 +41,9 @@ class SnapshotFailures {
     /// Of the one under way.
     Duration age(Time now) const { return now - began_.value_or(now); }
     bool hangs(Time now) const { return age(now) >= std::chrono::minutes(1); }
+    bool is_saving() const { return began_.has_value(); }
+    /// The log will grow until commands are refused.
+    bool is_sick(Time now) const { return in_a_row_ > tolerated || hangs(now); }
 
  private:
     std::optional<Time> began_;
@@ -49,7 +52,7 @@ class SnapshotFailures {
     std::uint64_t in_a_row_ = 0;
 };
 
-/// Warns of syncs and snapshots that do not end, and says when a leader should hand over.
+/// Warns of syncs and snapshots that do not end.
 class StallWatch {
  public:
     /// The Replica gives up its leadership by itself, but an operator has to know why.
@@ -62,33 +65,17 @@ class StallWatch {
         warn_after_ = waited + std::chrono::minutes(1);
     }
 
-    /// A leader whose snapshots fail or hang will have to refuse commands. True: it should hand
-    /// over now. That comes with each further failure or minute, because the others may be no
-    /// better.
-    bool watch_snapshots(const SnapshotFailures& failures, Time now, const Logger& log) {
+    void watch_snapshots(const SnapshotFailures& failures, Time now, const Logger& log) {
         const std::int64_t minutes = failures.age(now) / std::chrono::minutes(1);
-        const bool hangs = std::exchange(minutes_, minutes) < minutes;
-        if (hangs) log.warn("a snapshot has not ended after {} min, and the log grows", minutes);
-        const bool failed = std::exchange(failures_, failures.in_a_row()) < failures.in_a_row();
-        return hangs || (failed && failures_ > SnapshotFailures::tolerated);
-    }
-
-    /// Liveness: a follower that needs this leader's snapshot would wait until the next one is due,
-    /// which may be never. True: it should hand over now. The others may be no better, so that does
-    /// not come often.
-    bool watch_sending(bool is_unreadable, Time now) {
-        if (!is_unreadable || now < hands_over_from_) return false;
-        hands_over_from_ = now + std::chrono::seconds(10);
-        return true;
+        if (std::exchange(minutes_, minutes) < minutes)
+            log.warn("a snapshot has not ended after {} min, and the log grows", minutes);
     }
 
  private:
     static constexpr Duration first_warning = std::chrono::seconds(5);
 
     Duration warn_after_ = first_warning;
-    std::uint64_t failures_ = 0;
     std::int64_t minutes_ = 0;
-    Time hands_over_from_ = {};
 };
 
 /// Warns of a disk that fills up. Snapshots may free room again and again, so not each change is
@@ -96,7 +83,8 @@ class StallWatch {
 class RoomLog {
  public:
     /// `refuses`: this replica refuses commands, maybe because of other replicas' disks.
-    void watch(const auto& report, bool is_little, bool refuses, Time now, const Logger& log) {
+    void watch(const auto& report, bool is_little, bool is_log_full, bool refuses, Time now,
+               const Logger& log) {
         if (is_little && now >= next_warning_) {
             next_warning_ = now + std::chrono::minutes(1);
             const RoomReport room = report();
@@ -105,10 +93,15 @@ class RoomLog {
         }
         if (refuses && !std::exchange(refused_at_, now)) {
             if (const RoomReport room = report(); room.is_full)
-                log.warn("the disk is full, so commands are refused: {:.1f} MB are free",
-                         megabytes(room.free));
+                log.warn(
+                    "the disk is full, so commands are refused: {:.1f} MB are free, and {:.1f} MB "
+                    "are wanted (a lack of inodes counts, too)",
+                    megabytes(room.free), megabytes(room.wanted));
+            else if (is_log_full)
+                log.warn("the log is full, so commands are refused until a snapshot succeeds");
             else
-                log.warn("the disks of other replicas are full, so commands are refused");
+                log.warn(
+                    "the disks of other replicas are full, or their logs, so commands are refused");
         }
         if (refused_at_ && now > *refused_at_ + std::chrono::seconds(5)) {
             refused_at_.reset();

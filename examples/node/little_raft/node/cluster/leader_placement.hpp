@@ -1,5 +1,5 @@
 // Moves the leadership to the healthy voter with the highest --priority. Operators read about it
-// in node_operations.md. This file reads no clock and does no I/O: the Driver tells it what
+// in node_operations.md. This file reads no clock and does no I/O: Succession tells it what
 // happens, sends its notice to the other replicas, and carries out its answers.
 //
 // Safety does not depend on anything here, and no vote is ever refused because of a priority.

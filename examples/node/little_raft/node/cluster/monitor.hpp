@@ -33,6 +33,8 @@ class Monitor {
         /// Begins a linearizable read of nothing, and calls on_read() if that succeeds. A follower
         /// has no other way to know that it has caught up.
         std::function<void()> begin_read;
+        /// See ApplyTimes. It may be null.
+        std::shared_ptr<const std::atomic<Time>> migrated_at = {};
     };
 
     /// `wake` asks for a turn, from any thread.
@@ -87,6 +89,7 @@ class Monitor {
         }
         Report report = latest_;
         if (is_wanted_ && !report.has_stopped) report.blocked_for = now_() - report.taken;
+        if (program_.migrated_at) report.migrated_at = *program_.migrated_at;
         report.history = history_;
         report.events = events_;
         return report;

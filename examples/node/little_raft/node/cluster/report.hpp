@@ -82,6 +82,7 @@ struct Report {
     Duration sync_wait = {};     ///< The age of the sync that is under way,
     Duration apply_wait = {};    ///< ... and of the oldest committed entry that is not applied.
     Duration machine_wait = {};  ///< For how long the machine's thread has been in one function.
+    bool hangs_alone = false;    ///< See HangCheck.
     Duration usual_sync = {};
     bool uses_direct_appends = false;
     RoomReport room = {};
@@ -104,6 +105,7 @@ struct Report {
     // From the Monitor.
     bool has_caught_up = false;  ///< At some time since the start.
     Duration blocked_for = {};   ///< If the loop does not respond: the age of all the above.
+    Time migrated_at = {};       ///< See ApplyTimes.
     std::deque<Sample> history = {};
     std::deque<RecentEvent> events = {};
 

@@ -66,15 +66,30 @@ class SnapshotSchedule {
 
     /// `last` is the room that the last snapshot has taken.
     SnapshotRoom room_needed(const Status& status, std::uint64_t last) const {
-        if (!is_on()) return {};
-        const std::uint64_t percent = little_raft::detail::staggered_percent(status);
-        return {last, status.log_bytes_since_snapshot * 100 / percent,
-                status.last_applied > status.snapshot.index};
+        if (!is_on()) return {.is_on = false};
+        return {.last = last,
+                .growth = status.log_bytes_since_snapshot,
+                .has_news = status.last_applied > status.snapshot.index,
+                .percent = little_raft::detail::staggered_percent(status)};
+    }
+
+    /// How many times the log has outgrown its limit.
+    std::uint64_t log_growth(const Status& status, const SnapshotFacts& facts) const {
+        return is_on() ? status.log_bytes_since_snapshot / log_limit(facts) : 0;
     }
 
     /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due
     /// in any case, because a few commands may have made the state much smaller.
     void set_room(RoomLevel level) { room_ = level; }
+
+    /// Called after each poll. True: a save has begun or ended.
+    bool follow_save(bool is_saving, Time now) {
+        if (is_saving == saves_since_.has_value()) return false;
+        // A save may hold the state. On a full disk, deletions get as much time as the saves.
+        if (!is_saving) rests_until_ = now + (now - *saves_since_);
+        saves_since_ = is_saving ? std::optional(now) : std::nullopt;
+        return true;
+    }
 
     /// Null: no snapshot is to be requested now. Otherwise the Driver requests a snapshot of all
     /// that is applied. The Replica repeats a snapshot that fails, so a request lasts until it is
@@ -83,7 +98,9 @@ class SnapshotSchedule {
         if (!is_on() || status.snapshot.index < requested_) return nullptr;
         while (!demands_.empty() && demands_.begin()->first <= status.snapshot.index)
             demands_.erase(demands_.begin());
-        if (room_ >= RoomLevel::tight && now >= requested_at_ + pause_without_room &&
+        if (room_ >= RoomLevel::full && now >= rests_until_ &&
+            (now >= requested_at_ + pause_without_room ||
+             status.log_bytes_since_snapshot >= worthwhile_) &&
             status.last_applied > status.snapshot.index)
             demand(status.last_applied, lacks_room);
         const bool is_demanded =
@@ -115,7 +132,7 @@ class SnapshotSchedule {
             if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
                 return "snapshot_delta is reached";
         if (bytes > log_limit(facts)) return "log_bytes_max is reached";
-        if (room_ >= RoomLevel::little && bytes >= worthwhile_) return lacks_room;
+        if (room_ == RoomLevel::little && bytes >= worthwhile_) return lacks_room;
         const std::uint64_t steps = facts.replay_steps * 100 / percent;
         if (steps > std::max(replay_steps_max, cost_of_saving(facts) / saved_bytes_per_step))
             return "a restart would repeat too much work";
@@ -164,7 +181,8 @@ class SnapshotSchedule {
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
-    Time requested_at_ = {};
+    Time requested_at_ = {}, rests_until_ = {};
+    std::optional<Time> saves_since_;
     RoomLevel room_ = RoomLevel::plenty;
     std::map<Index, const char*> demands_;
 };

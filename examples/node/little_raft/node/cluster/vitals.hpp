@@ -1,5 +1,5 @@
-// Replicas tell each other their wall time and the room on their disks. That decides which commands
-// are refused for lack of room, whether a leader may stamp entries, and who is fit to lead.
+// Replicas tell each other their wall time and their condition. That decides which commands are
+// refused for lack of room, and whether a leader may stamp entries. Succession ranks voters by it.
 //
 // Safety does not depend on anything here. A replica of an earlier version tells nothing. Its room
 // counts as unlimited, and its clock abstains.
@@ -13,13 +13,23 @@
 
 namespace little_raft::node::detail {
 
-/// This is a format on the wire.
+/// This is a format on the wire, like the next.
+struct ReplicaCondition {
+    std::uint64_t room = unlimited_room, beyond_snapshot = unlimited_room;  ///< See DiskRoom.
+    bool can_store_vote = true;
+    bool has_snapshots = true;     ///< The last save has succeeded, and the snapshot can be sent.
+    bool has_wrong_clock = false;  ///< See ClockCheck::judge_own_clock.
+
+    bool operator==(const ReplicaCondition&) const = default;
+};
+
 struct VitalsNote {
     std::chrono::microseconds wall_time = {};  ///< Since 1970.
-    std::uint64_t room = unlimited_room;       ///< See DiskRoom::usable.
+    std::uint64_t room = unlimited_room;       ///< For version 0.4.0, which knows no condition.
     /// The sender's steady time, if it wants an answer. The answer repeats that time.
     std::optional<Duration> question = {}, answer = {};
     LogNote log = {};
+    std::optional<ReplicaCondition> condition = {};
 };
 
 template <class Transport, class Host>
@@ -44,9 +54,10 @@ class Vitals {
     }
     Vitals(const Vitals&) = delete;
 
-    /// Called before each poll. See DiskRoom::usable.
-    void advance(Time now, std::uint64_t own_room) {
-        const bool is_new = std::exchange(own_room_, own_room) != own_room;
+    /// Called before each poll. This judges the clock itself.
+    void advance(Time now, ReplicaCondition own) {
+        own.has_wrong_clock = own_.has_wrong_clock;
+        const bool is_new = std::exchange(own_, own) != own;
         if (!is_new && now < check_at_) return;
         read_clock();
         check(is_new);
@@ -61,36 +72,45 @@ class Vitals {
     /// clock is wrong or in doubt.
     std::optional<WallTime> time_to_stamp() {
         if (!uses_time_) return Host::wall_time();
-        if (read_clock()) check(/*is_room_new=*/false);
+        if (read_clock()) check(/*has_news=*/false);
         return holds_stamps_ ? std::nullopt : std::optional(wall_time_);
     }
 
-    /// On this replica, and on the majority that has most.
+    /// The smaller of this replica's room and that of the majority.
     const CommandRoom& command_room() const { return command_room_; }
-    bool is_own_disk_full() const { return is_full(own_room_); }
+    /// Of the majority that has most. If no majority is connected, it is this replica's room.
+    const CommandRoom& room_of_majority() const { return room_of_majority_; }
+    CommandRoom room_of(ReplicaId id) const {
+        const ReplicaCondition condition = condition_of(id);
+        return needs_.for_commands(condition.room, condition.beyond_snapshot);
+    }
+    ReplicaCondition condition_of(ReplicaId id) const {
+        if (id == id_) return own_;
+        const auto found = conditions_.find(id);
+        return found == conditions_.end() ? ReplicaCondition{} : found->second;
+    }
     const ClockCheck& clocks() const { return clocks_; }
 
-    /// Why another replica would be a better leader. Null: none would.
-    const char* reason_to_hand_over() const { return reason_to_hand_over_; }
-    /// It is not enough that a clock cannot be proved wrong, because a witness may be down.
-    bool is_fit_to_lead(ReplicaId id) const {
-        auto agrees = [&](ReplicaId voter) {
-            return takes_part(voter) && !clocks_.differ(id, voter);
-        };
-        return !is_full(room_of(id)) && (!uses_time_ || transport_.is_majority(agrees));
+    /// Only connected voters count.
+    bool is_majority(const auto& counts) const {
+        return transport_.is_majority([&](ReplicaId id) { return takes_part(id) && counts(id); });
+    }
+    bool has_wrong_clock(ReplicaId id) const {
+        if (!uses_time_ || id == id_) return own_.has_wrong_clock;
+        const bool is_like_own = clocks_.lead_of(id) && !clocks_.differ(id, id_);
+        return condition_of(id).has_wrong_clock || clocks_.is_wrong(id) ||
+               (own_.has_wrong_clock && is_like_own);
+    }
+    /// This is more than not being proved wrong, because a witness may be down.
+    bool has_trusted_clock(ReplicaId id) const {
+        return !uses_time_ ||
+               is_majority([&](ReplicaId voter) { return !clocks_.differ(id, voter); });
     }
 
  private:
     static constexpr std::chrono::milliseconds check_interval{100};
-    /// A step of a clock and a change of the room are told at once. These make up for lost notes.
-    static constexpr std::chrono::seconds usual_interval{10}, interval_with_little_room{1};
-
-    bool is_full(std::uint64_t room) const { return needs_.for_commands(room).usual == 0; }
-
-    std::uint64_t room_of(ReplicaId id) const {
-        const auto found = rooms_.find(id);
-        return id == id_ ? own_room_ : found == rooms_.end() ? unlimited_room : found->second;
-    }
+    /// A step of a clock and a new condition are told at once. These make up for lost notes.
+    static constexpr std::chrono::seconds usual_interval{10}, interval_in_trouble{1};
 
     /// True: it has stepped.
     bool read_clock() {
@@ -111,12 +131,13 @@ class Vitals {
         const auto wall =
             std::chrono::floor<std::chrono::microseconds>(Host::wall_time().time_since_epoch());
         transport_.send_vitals(
-            to, to_bytes(VitalsNote{wall, own_room_, question, answer, lagging_.note()}));
+            to, to_bytes(VitalsNote{wall, own_.room, question, answer, lagging_.note(), own_}));
     }
 
     void on_note(ReplicaId from, const VitalsNote& note) {
-        if (read_clock()) check(/*is_room_new=*/false);
-        rooms_[from] = note.room;
+        if (read_clock()) check(/*has_news=*/false);
+        conditions_[from] =
+            note.condition.value_or(ReplicaCondition{note.room, note.room, note.room > 0});
         lagging_.on_note(from, note.log, now_);
         if (note.answer) clocks_.on_answer(from, note.wall_time, Time(*note.answer), now_);
         if (note.question) {
@@ -126,42 +147,48 @@ class Vitals {
         check_at_ = {};
     }
 
-    void check(bool is_room_new) {
+    void check(bool has_news) {
         check_at_ = now_ + check_interval;
         clocks_.keep_only([this](ReplicaId id) { return takes_notes(id); });
-        std::erase_if(rooms_, [this](const auto& entry) { return !takes_notes(entry.first); });
+        std::erase_if(conditions_, [this](const auto& entry) { return !takes_notes(entry.first); });
+        auto is_member = [this](ReplicaId id) { return transport_.members().contains(id); };
+        const bool is_wrong = uses_time_ && clocks_.judge_own_clock(is_member, now_);
+        has_news |= std::exchange(own_.has_wrong_clock, is_wrong) != is_wrong;
         for (const auto& [id, address] : transport_.members()) {
             if (id == id_ || !takes_notes(id)) continue;
-            const bool is_usual = room_of(id) == unlimited_room;
-            if (clocks_.maybe_ask(id, now_, is_usual ? usual_interval : interval_with_little_room))
+            const bool is_usual =
+                own_ == ReplicaCondition{} && condition_of(id) == ReplicaCondition{};
+            if (clocks_.maybe_ask(id, now_, is_usual ? usual_interval : interval_in_trouble))
                 send(id, now_.time_since_epoch(), std::nullopt);
-            else if (is_room_new)
+            else if (has_news)
                 send(id, std::nullopt, std::nullopt);
         }
         judge();
     }
 
     void judge() {
-        const std::optional<std::uint64_t> of_majority = room_of_majority();
-        command_room_ = needs_.for_commands(std::min(own_room_, of_majority.value_or(own_room_)));
-        const bool is_in_doubt = uses_time_ && clocks_.is_in_doubt(now_);
-        const bool is_wrong = uses_time_ && !is_in_doubt && clocks_.is_wrong(id_);
-        holds_stamps_ = is_in_doubt || is_wrong;
-        reason_to_hand_over_ = nullptr;
-        if (is_full(own_room_) && of_majority && !is_full(*of_majority))
-            reason_to_hand_over_ = "its disk is full";
-        if (is_wrong) reason_to_hand_over_ = "its clock differs from those of a majority";
+        const CommandRoom own = room_of(id_);
+        room_of_majority_ = {most_of_majority(&CommandRoom::usual),
+                             most_of_majority(&CommandRoom::freeing)};
+        command_room_ = {std::min(own.usual, room_of_majority_.usual),
+                         std::min(own.freeing, room_of_majority_.freeing)};
+        holds_stamps_ = uses_time_ && (clocks_.is_in_doubt(now_) ||
+                                       (own_.has_wrong_clock && knows_better_clock()));
     }
 
-    /// Nothing if no majority is connected.
-    std::optional<std::uint64_t> room_of_majority() const {
+    /// Liveness: verdicts of different times can condemn all voters that are left.
+    bool knows_better_clock() const {
+        return !is_majority([this](ReplicaId id) { return has_wrong_clock(id); });
+    }
+
+    std::uint64_t most_of_majority(std::uint64_t CommandRoom::*kind) const {
         std::optional<std::uint64_t> most;
         for (const auto& [member, address] : transport_.members()) {
-            const std::uint64_t room = room_of(member);
-            auto has_room = [&](ReplicaId id) { return takes_part(id) && room_of(id) >= room; };
-            if (room > most && transport_.is_majority(has_room)) most = room;
+            const std::uint64_t room = room_of(member).*kind;
+            auto has_room = [&](ReplicaId id) { return room_of(id).*kind >= room; };
+            if (room > most && is_majority(has_room)) most = room;
         }
-        return most;
+        return most.value_or(room_of(id_).*kind);
     }
 
     ReplicaId id_;
@@ -173,12 +200,11 @@ class Vitals {
     WallTime wall_time_ = {};  // Of the last reading, like the next.
     Time now_ = {};
     Time check_at_ = {};
-    std::uint64_t own_room_ = unlimited_room;
-    std::map<ReplicaId, std::uint64_t> rooms_;
+    ReplicaCondition own_;
+    std::map<ReplicaId, ReplicaCondition> conditions_;
 
-    CommandRoom command_room_;
+    CommandRoom command_room_, room_of_majority_;
     bool holds_stamps_ = false;
-    const char* reason_to_hand_over_ = nullptr;
 };
 
 }  // namespace little_raft::node::detail

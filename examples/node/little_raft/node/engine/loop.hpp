@@ -9,6 +9,7 @@
 #include "calls/call_router.hpp"
 #include "calls/inbox.hpp"
 #include "checks/checks.hpp"
+#include "hang_check.hpp"
 #include "leadership.hpp"
 #include "option_names.hpp"
 #include "overload_log.hpp"
@@ -80,7 +81,8 @@ class BasicLoop {
     /// Called before the first turn. The monitor outlives this.
     void report_to(Monitor& monitor) {
         driver_.report_to(monitor, {[this](Report& report) { complete(report); },
-                                    [this, &monitor] { read_for_readiness(monitor); }});
+                                    [this, &monitor] { read_for_readiness(monitor); },
+                                    keeper_.state().runner().times.migrated_at});
     }
     const Logger& logger() const { return log_; }
     const KeptLog<Disk>& kept_log() const { return driver_.kept_log(); }
@@ -171,6 +173,7 @@ class BasicLoop {
         if (now >= expire_at_) {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
+            hang_check_.advance(now);
             keeper_.jobs().maybe_remove_checkpoints();
             refuse_gated(now);
             expire(now, why_late());
@@ -307,6 +310,7 @@ class BasicLoop {
         if (const auto* notice = std::get_if<SaveNotice>(&*message))
             turns_.on(from, *notice, status_, Env::now());
         checks_.on_member_message(from, *message);
+        hang_check_.on_member_message(from, *message);
         router_.on_member_message(from, *message);
         if (upgrades_.on_member_message(from, *message)) expire_at_ = {};
     }
@@ -405,6 +409,7 @@ class BasicLoop {
         report.commands = calls_.commands_taken();
         report.overload = overload();
         report.machine_wait = keeper_.state().executor().waited();
+        report.hangs_alone = hang_check_.hangs_alone(Env::now());
         report.comparison_gaps = checks_.gaps();
         report.node_version = published_.node_version;
         for (const auto& [id, version, hold, holds_back] : published_.member_versions)
@@ -477,6 +482,7 @@ class BasicLoop {
     Upgrades<Env, PeerInfo> upgrades_{context_, calls_.proposals(), peer_info_, storage_,
                                       std::bind_front(&BasicLoop::publish_versions, this)};
     Advertisements<Env, PeerInfo> advertisements_{context_, peer_info_};
+    HangCheck<Env> hang_check_{context_};
     OverloadLog overload_log_{log_};
 
     Time expire_at_ = {}, leader_known_at_ = {};

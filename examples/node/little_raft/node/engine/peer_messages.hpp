@@ -6,6 +6,7 @@
 #include "../api/service.hpp"
 #include "../cluster/outcome.hpp"
 #include "../cluster/snapshot_turns.hpp"
+#include "state/apply_times.hpp"
 #include "state/key_table.hpp"
 #include "state/proposal.hpp"
 
@@ -84,11 +85,16 @@ struct Advertisement {
     std::uint64_t process = 0;  ///< See Introduction.
 };
 
+/// The sender's machine has long been inside this entry, and it wants an ApplyReport.
+struct SlowEntry {
+    Index entry = {};
+};
+
 /// A replica ignores the kinds of later versions.
 using PeerMessage =
     std::variant<Proposal, AdminRequest, AdminReply, AnswerReport, StateReport, SaveNotice,
                  MissedEntries, AnswerRequest, AnswerReply, MemberProgram, VersionRelease,
-                 ShapeNotice, LagReport, Advertisement>;
+                 ShapeNotice, LagReport, Advertisement, SlowEntry, ApplyReport>;
 using SendToPeer = std::function<void(ReplicaId, const PeerMessage&)>;
 
 }  // namespace little_raft::node::detail

@@ -13,12 +13,16 @@ inline std::string blocked_loop(const Report& report) {
     return fmt::format("the loop has been blocked for {} s", whole_seconds(report.blocked_for));
 }
 
-/// Why a restart is due. Empty: it is not. The state of other replicas is never a reason.
+/// Why a restart is due. Empty: it is not. A failure of other replicas is never a reason.
 inline std::string why_not_live(const Report& report) {
     constexpr std::chrono::seconds blocked_max{30};
     if (report.has_fault) return "this replica has stopped after a fault; the log says why";
     if (report.has_stopped) return "this replica has stopped";
-    return report.blocked_for > blocked_max ? blocked_loop(report) : "";
+    if (report.hangs_alone)
+        return "the machine's thread hangs in an entry that another replica has applied";
+    // A restart would only repeat a long migration.
+    const Duration migration = std::max(report.migrated_at, report.taken) - report.taken;
+    return report.blocked_for - migration > blocked_max ? blocked_loop(report) : "";
 }
 
 inline std::string describe(const SnapshotReport& snapshot) {

@@ -1,15 +1,15 @@
 // The room on a replica's disk: how much is free, and who may use it.
 //
-// As the room shrinks, the kept log and the spare files go first. Then a snapshot replaces the log,
-// then commands are refused, and at last the log waits. All thresholds follow from what the replica
-// has to write.
+// As the room shrinks, the kept log and the spare files go first. Then a snapshot replaces the log.
+// Ordinary commands are refused when less is free than the next snapshot and a reserve. At last the
+// log waits. All thresholds follow from what the replica has to write.
 #ifndef LITTLE_RAFT_NODE_DISK_ROOM_HPP
 #define LITTLE_RAFT_NODE_DISK_ROOM_HPP
 
 #include <atomic>
 
-#include "../util/room.hpp"
 #include "kept_files.hpp"
+#include "next_snapshot.hpp"
 #include "spare_segments.hpp"
 
 namespace little_raft::node::detail {
@@ -33,13 +33,18 @@ class DiskRoom {
  public:
     explicit DiskRoom(std::string directory) : directory_(std::move(directory)) {}
 
+    NextSnapshot<Disk>& next_snapshot() { return next_; }
+    std::uint64_t read_free() const {
+        return Disk::free_bytes(directory_).value_or(unlimited_room);
+    }
+
     // ----- On the loop ---------------------------------------------------------------------------
 
-    void expect(SnapshotRoom snapshot) {
-        last_snapshot_.store(snapshot.last, std::memory_order_relaxed);
-        growth_.store(snapshot.growth, std::memory_order_relaxed);
+    void expect(const SnapshotRoom& snapshot) {
+        next_.expect(snapshot);
+        percent_.store(snapshot.percent, std::memory_order_relaxed);
         if (std::exchange(failures_, snapshot.failures) != snapshot.failures)
-            too_little_ = free_with_draft_;
+            too_little_ = available_;
         // After a failure, only more room than at that time gives reason to hope.
         const std::uint64_t to_hope =
             snapshot.failures == 0 ? 0 : std::min(too_little_, unlimited_room / 2) + needs_.floor;
@@ -47,23 +52,24 @@ class DiskRoom {
         claim_needs_.store(snapshot.has_news ? least : unlimited_room, std::memory_order_relaxed);
     }
 
-    RoomLevel level() const {
-        const RoomLevel measured = level_;
-        return std::max(measured, level_of_wait_.load());
-    }
-    /// What the log can still take. See RoomNeeds::rounded.
+    RoomLevel level() const { return holds_up_log() ? RoomLevel::full : level_.load(); }
+    /// What the log can still take. This and the next are rounded; see RoomNeeds.
     std::uint64_t usable() const {
-        return level_of_wait_ == RoomLevel::full ? 0 : needs_.rounded(free_with_draft_);
+        return wait_ == Wait::for_room ? 0 : needs_.rounded(available_);
     }
-    bool holds_up_log() const { return level_of_wait_ != RoomLevel::plenty; }
+    std::uint64_t beyond_snapshot() const { return holds_up_log() ? 0 : beyond_snapshot_.load(); }
+    bool holds_up_log() const { return wait_ != Wait::none; }
+    bool can_store_vote() const { return !holds_up_log() && free_ >= needs_.for_records; }
     RoomReport report() const {
-        const std::uint64_t free = free_;
-        return {free == unlimited_room ? std::nullopt : std::optional(free), wanted(),
-                level() == RoomLevel::full, holds_up_log()};
+        auto if_known = [](std::uint64_t bytes) {
+            return bytes == unlimited_room ? std::nullopt : std::optional(bytes);
+        };
+        return {if_known(free_), wanted(), level() == RoomLevel::full, holds_up_log(),
+                if_known(size_)};
     }
     bool is_outdated(Time now) const {
         const std::chrono::milliseconds lasts{level() < RoomLevel::little ? 1000 : 100};
-        return now >= measured_at_.load() + lasts;
+        return now >= measured_at_.load() + lasts || next_.is_outdated();
     }
 
     // ----- In the storage's thread ---------------------------------------------------------------
@@ -71,69 +77,76 @@ class DiskRoom {
     /// `free_up(level, may_write)` returns whether it has removed files. With `may_write`, there is
     /// room for a small batch.
     void measure(const auto& free_up) {
-        std::uint64_t free = read();
-        const RoomLevel of_wait = level_of_wait_;
-        while (free_up(std::max(level_of(free), of_wait), free >= needs_.for_records))
-            free = read();
+        std::uint64_t free = read_free();
+        while (
+            free_up(holds_up_log() ? RoomLevel::full : level_of(free), free >= needs_.for_records))
+            free = read_free();
+        next_.measure(free, wanted());
         free_ = free;
-        // The room of a snapshot that is being saved comes back, whether or not the snapshot fits.
-        draft_ = level_of(free) >= RoomLevel::little ? size_of_draft() : 0;
-        free_with_draft_ = free + draft_;
-        level_ = level_of(free + draft_);
+        available_ = free + next_.taken();
+        beyond_snapshot_ = beyond_snapshot(available_);
+        level_ = level_of(available_);
         measured_at_ = Disk::now();
+        if constexpr (RealDisk<Disk>)
+            if (measured_at_.load() >= sized_at_ + std::chrono::seconds(10)) {
+                sized_at_ = measured_at_;
+                size_ = Disk::capacity_of(directory_).value_or(unlimited_room);
+            }
     }
 
     /// By the last measurement.
-    std::uint64_t beyond_wanted() const { return free_ - std::min(free_.load(), wanted()); }
+    std::uint64_t beyond_wanted() const { return room_beyond(available_, wanted()); }
 
     /// By the last measurement. After false, the log counts as waiting until the next call.
     bool admits(std::uint64_t bytes, bool has_commands) {
         const std::uint64_t needed = bytes + (has_commands ? needs_.floor : needs_.for_records);
-        RoomLevel level = RoomLevel::plenty;
-        if (free_ < needed)
-            level = RoomLevel::full;
-        else if (has_commands && would_crowd_out_snapshot(free_ - needed))
-            level = RoomLevel::tight;
-        level_of_wait_ = level;
-        return level == RoomLevel::plenty;
+        if (has_commands && would_crowd_out_snapshot(needed))
+            wait_ = available_ < needed ? Wait::for_room : Wait::for_snapshot;
+        else
+            wait_ = free_ < needed ? Wait::for_room : Wait::none;
+        if (wait_ == Wait::none) next_.on_log_write(bytes);
+        return wait_ == Wait::none;
     }
 
  private:
-    std::uint64_t read() const { return Disk::free_bytes(directory_).value_or(unlimited_room); }
+    enum class Wait { none, for_snapshot, for_room };
+
     /// The log may grow again during the save.
-    std::uint64_t wanted() const { return last_snapshot_ + 2 * growth_ + 2 * needs_.reserve; }
+    std::uint64_t wanted() const {
+        return next_.last() + 2 * (next_.growth() * 100 / percent_) + 2 * needs_.reserve;
+    }
+    std::uint64_t beyond_snapshot(std::uint64_t free) const {
+        return needs_.rounded(room_beyond(free, next_.bytes()));
+    }
 
     RoomLevel level_of(std::uint64_t free) const {
-        if (needs_.for_commands(needs_.rounded(free)).usual == 0) return RoomLevel::full;
+        if (beyond_snapshot(free) <= needs_.reserve) return RoomLevel::full;
         if (free < wanted()) return RoomLevel::little;
         return free < wanted() + needs_.for_spares ? RoomLevel::modest : RoomLevel::plenty;
     }
 
     /// Liveness: a log that outruns the snapshot would fill the disk for good. A snapshot that
-    /// cannot fit anyway holds up nothing.
-    bool would_crowd_out_snapshot(std::uint64_t left) const {
-        const std::uint64_t most = last_snapshot_ + growth_;
-        const std::uint64_t needed = most + needs_.beside_snapshot(most);
-        return free_with_draft_ >= claim_needs_ && left < needed - std::min(needed, draft_);
-    }
-
-    std::uint64_t size_of_draft() const {
-        try {
-            return Disk::size_of(directory_ + "/snapshot.new");
-        } catch (const std::runtime_error&) {
-            return 0;  // There is none.
-        }
+    /// cannot fit anyway holds up nothing, except while a checkpoint may take the log's last room.
+    bool would_crowd_out_snapshot(std::uint64_t needed) const {
+        const std::uint64_t most = next_.bytes();
+        const bool may_fill_up = next_.is_writing_checkpoint() && free_ < 16 * needs_.reserve;
+        return (available_ >= claim_needs_ || may_fill_up) &&
+               available_ < needed + most + needs_.beside_snapshot(most);
     }
 
     std::string directory_;
     const RoomNeeds needs_{Disk::tuning()};
-    std::atomic<std::uint64_t> last_snapshot_ = 0, growth_ = 0;  // See SnapshotRoom.
+    NextSnapshot<Disk> next_{directory_};
+    std::atomic<std::uint64_t> percent_ = 100;
     std::atomic<std::uint64_t> claim_needs_ = unlimited_room;  // With less room, no snapshot fits.
     std::uint64_t failures_ = 0, too_little_ = 0;              // The loop's own.
-    std::atomic<std::uint64_t> free_ = unlimited_room, free_with_draft_ = unlimited_room;
-    std::uint64_t draft_ = 0;  // The thread's own.
-    std::atomic<RoomLevel> level_ = RoomLevel::plenty, level_of_wait_ = RoomLevel::plenty;
+    std::atomic<std::uint64_t> size_ = unlimited_room, free_ = unlimited_room;
+    /// Both count the room that a running save has taken as free.
+    std::atomic<std::uint64_t> available_ = unlimited_room, beyond_snapshot_ = unlimited_room;
+    std::atomic<RoomLevel> level_ = RoomLevel::plenty;
+    std::atomic<Wait> wait_ = Wait::none;
     std::atomic<Time> measured_at_ = Time{};
+    Time sized_at_ = Time::min();
 };
 
 }  // namespace little_raft::node::detail

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -285,12 +286,21 @@ struct PosixDisk : SystemHost {
     static std::uint64_t size_of(const std::string& file) {
         return std::filesystem::file_size(file);
     }
-    /// Nothing if the file system does not say.
+    /// Nothing if the file system does not say. The last inodes count as few bytes, so that a lack
+    /// of inodes has the same effects as a lack of bytes.
     static std::optional<std::uint64_t> free_bytes(const std::string& directory) {
+        constexpr std::uint64_t inodes_min = 4, few_inodes = 64, bytes_per_inode = 256 << 10;
+        struct statvfs system {};
+        if (::statvfs(directory.c_str(), &system) != 0 || system.f_blocks == 0) return std::nullopt;
+        const std::uint64_t bytes = std::uint64_t{system.f_bavail} * system.f_frsize;
+        const std::uint64_t inodes = system.f_favail;
+        if (system.f_files == 0 || inodes >= few_inodes) return bytes;
+        return std::min(bytes, (inodes - std::min(inodes, inodes_min)) * bytes_per_inode);
+    }
+    static std::optional<std::uint64_t> capacity_of(const std::string& directory) {
         std::error_code unknown;
-        const std::filesystem::space_info space = std::filesystem::space(directory, unknown);
-        if (unknown || space.capacity == 0) return std::nullopt;
-        return space.available;
+        const std::uint64_t bytes = std::filesystem::space(directory, unknown).capacity;
+        return unknown || bytes == 0 ? std::nullopt : std::optional(bytes);
     }
     static std::string absolute(const std::string& path) {
         std::error_code error;
@@ -334,7 +344,21 @@ struct PosixDisk : SystemHost {
     static void remove_tree(const std::string& path) {
         std::error_code error;
         std::filesystem::remove_all(path, error);
+        if (error == std::errc::permission_denied) {
+            allow_removal(path);
+            std::filesystem::remove_all(path, error);
+        }
         if (error) throw DiskError::of_code("cannot remove " + path, error.value());
+    }
+
+ private:
+    /// A database may make the directories of a checkpoint read-only. Links are not followed.
+    static void allow_removal(const std::filesystem::path& path) {
+        namespace fs = std::filesystem;
+        std::error_code ignored;
+        if (!fs::is_directory(fs::symlink_status(path, ignored))) return;
+        fs::permissions(path, fs::perms::owner_all, fs::perm_options::add, ignored);
+        for (const auto& entry : fs::directory_iterator(path, ignored)) allow_removal(entry);
     }
 };
 

@@ -114,16 +114,28 @@ class SnapshotStore {
     void remove_unused_checkpoints() {
         const std::lock_guard removing(remove_mutex_);
         forget_released();
-        try {
+        attempt_removal([this] {
             for (const std::string& name : Disk::list_directories(directory_))
                 if (is_checkpoint_name(name) && !is_reserved(name))
-                    Disk::remove_tree(directory_ + "/" + name);
-        } catch (const std::exception&) {
-            return;
-        }
+                    attempt_removal([&] { Disk::remove_tree(directory_ + "/" + name); });
+        });
+    }
+    /// Why a removal has failed since the last call. Empty: none has failed.
+    std::string take_removal_failure() {
+        const std::lock_guard lock(mutex_);
+        return std::exchange(removal_failure_, {});
     }
 
  private:
+    void attempt_removal(const auto& remove) {
+        try {
+            remove();
+        } catch (const std::exception& failure) {
+            const std::lock_guard lock(mutex_);
+            removal_failure_ = failure.what();
+        }
+    }
+
     static constexpr std::string_view checkpoint_prefix = "checkpoint-";
 
     /// Safety: an operator may have directories of similar names here.
@@ -183,9 +195,10 @@ class SnapshotStore {
     std::mutex install_mutex_, remove_mutex_;
     std::vector<std::shared_ptr<const Open>> in_doubt_;  // Their renames may not be durable.
 
-    mutable std::mutex mutex_;  // Of the next two. It is never held while the disk works.
+    mutable std::mutex mutex_;  // Of the rest. It is never held while the disk works.
     std::shared_ptr<const Open> latest_;
     std::vector<std::weak_ptr<const std::string>> reservations_;
+    std::string removal_failure_;
 };
 
 }  // namespace little_raft::node::detail

@@ -165,7 +165,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void save_received(std::shared_ptr<Draft> draft) { next_.received = std::move(draft); }
     void install(Draft& draft) {
         flush_origin();  // See identity().
+        const std::uint64_t free = manages_room_ ? room_.read_free() : detail::unlimited_room;
         snapshots_.install(draft);
+        room_.next_snapshot().on_saved(
+            detail::room_beyond(draft.finished()->size(), snapshots_.linked_bytes()), free);
     }
     /// Null if there is none. It does not wait for the disk.
     OpenSnapshot open_snapshot() {
@@ -239,6 +242,8 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     /// Called before the first sync. From now on a sync waits for room instead of failing, and
     /// frees segments before the replica compacts its log.
     detail::DiskRoom<Disk>& manage_room() {
+        if (const OpenSnapshot found = snapshots_.latest())
+            room_.next_snapshot().on_found(found->size());
         make_room(/*may_free_segments=*/false);
         manages_room_ = true;
         return room_;
@@ -249,10 +254,14 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         if (!room_.is_outdated(now) && !log_->needs_trimming()) return;
         measures_ = true;
         worker_.post([this] {
-            const std::pair before(room_.level(), room_.usable());
+            const auto result = [this] {
+                return std::tuple(room_.level(), room_.usable(), room_.beyond_snapshot(),
+                                  room_.next_snapshot().is_outdated());
+            };
+            const auto before = result();
             attempt([this] { make_room(/*may_free_segments=*/true); });
             measures_ = false;
-            if (before != std::pair(room_.level(), room_.usable())) ended_();
+            if (before != result()) ended_();
         });
     }
 
@@ -479,7 +488,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
                 snapshots_.install(
                     *write_draft(*snapshot, snapshots_.begin_received(head_of(*snapshot))));
             });
-        if (job_.received) await_descriptors([this] { snapshots_.install(*job_.received); });
+        if (job_.received) {
+            await_descriptors([this] { snapshots_.install(*job_.received); });
+            room_.next_snapshot().on_found(job_.received->finished()->size());
+        }
         if (job_.uses_log_blocks) log_->segments().use_second_format();
         await_room([this] { return fits_job(); }, /*may_free_segments=*/true);
         log_->write(job_);

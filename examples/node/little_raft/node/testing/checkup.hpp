@@ -160,21 +160,20 @@ class Checkup {
     void limit_room(Computer& member, bool is_full) {
         const std::uint64_t reserve =
             RoomNeeds(SimulatedDisk::with_small_log(world_.setup.tuning)).reserve;
+        const std::uint64_t snapshot_max =
+            member.volume.bytes_used() + member.status().raft.log_bytes_since_snapshot;
         const std::uint64_t room =
             is_full ? reserve / 4 * 3
-                    : draw_one_of(world_.random, {reserve / 2 * 3, 100 * reserve});
+                    : snapshot_max + draw_one_of(world_.random, {reserve / 2 * 3, 100 * reserve});
         world_.tell(fmt::format("replica {} has {} free bytes", member.id.value, room));
         member.volume.faults.steady_room = room;
     }
 
-    /// The leader decides by the followers' last reports, so its own disk fills last.
+    /// All disks fill at the same instant.
     void check_full_disks(const Group& full) {
         const Status before = raft();
         if (!before.leader) return;
-        for (Computer* member : members_)
-            if (member->id != before.leader) limit_room(*member, full.contains(member->id));
-        cluster_.run_for(3s);
-        limit_room(cluster_.computers[before.leader->value - 1], full.contains(*before.leader));
+        for (Computer* member : members_) limit_room(*member, full.contains(member->id));
         cluster_.run_for(time_to_react);
         ++world_.reached["a checkup with full disks"];
         check_leader(before, all_but(full));

@@ -319,6 +319,14 @@ class Clients {
         });
     }
 
+    /// No run fills a log with the default limit.
+    bool may_have_full_log() const {
+        return world_.setup.log_bytes_max < NodeOptions().log_bytes_max &&
+               std::any_of(computers_.begin(), computers_.end(), [](const Computer& computer) {
+                   return computer.warnings.find("the log is full") != std::string::npos;
+               });
+    }
+
     /// Such a call succeeds in a calm cluster. Other calls may wait for a newcomer or a condition.
     static bool needs_only_time(const Call& call, const Computer& at, Duration timeout) {
         return timeout >= ample_timeout && at.is_initial_member() && !call.condition &&
@@ -333,7 +341,7 @@ class Clients {
             case Reason::other:
                 return !names_a_reason(error.what()) && !blames_absent_call(error.what(), run);
             case Reason::no_room:
-                return has_limited_disk();
+                return has_limited_disk() || may_have_full_log();
             case Reason::stopping:
                 return run.was_asked_to_stop || run.loop->status().stopped;
             case Reason::takes_no_part:

@@ -33,7 +33,8 @@ struct Load {
     Duration timeout = 2s;
     Duration pause = {};  ///< The calls of such a period come at once, at its beginning.
     bool frees_room = false;
-    Duration timer = {};  ///< Each command sets a timer for so much later. 0: none.
+    Duration timer = {};      ///< Each command sets a timer for so much later. 0: none.
+    std::int64_t growth = 0;  ///< For a CommandCounter.
 
     bool has_commands() const { return kind <= keyed_commands; }
     const char* name_of_calls() const {

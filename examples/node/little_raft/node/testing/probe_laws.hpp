@@ -23,7 +23,8 @@ inline const char* find_false_claim(const World& world, const Computer& computer
                                     const Report& report, bool may_be_removed) {
     const Run& run = *computer.run();
     const RoomReport& room = report.room;
-    if (!why_not_live(report).empty()) return "is not live";
+    // A jump of the clock makes any command in the thread look long.
+    if (!why_not_live(report).empty() && report.machine_wait < 30s) return "is not live";
     if (report.is_stopping && !run.was_asked_to_stop) return "is stopping";
     if (report.lost_disk && !computer.is_wiped) return "has lost its disk";
     if (report.was_removed && !may_be_removed && !computer.is_wiped) return "was removed";

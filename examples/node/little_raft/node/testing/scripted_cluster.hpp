@@ -37,6 +37,8 @@ class ScriptedCluster {
     void cut(ReplicaId a, ReplicaId b);
     /// Another program takes the rest of that disk. Without a value, the program frees all.
     void leave_room(ReplicaId id, std::optional<std::uint64_t> bytes);
+    /// While a process lacks threads, each of its snapshots fails.
+    void set_lacks_threads(ReplicaId id, bool lacks);
     void step_wall_clock(ReplicaId id, Duration by);
 
     struct Endings {
@@ -44,6 +46,8 @@ class ScriptedCluster {
     };
     /// Of the calls of the last load.
     Endings endings() const;
+    /// It needs Setup::combines_features.
+    bool is_live(ReplicaId id) const;
     bool has_timer(ReplicaId id) const;
 
     Time now() const;

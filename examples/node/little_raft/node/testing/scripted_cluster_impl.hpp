@@ -112,6 +112,14 @@ LITTLE_RAFT_NODE_TESTING_INLINE ScriptedCluster::Endings ScriptedCluster::ending
     return counts;
 }
 
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::set_lacks_threads(ReplicaId id, bool lacks) {
+    parts_->computer(id).run()->process->lacks_threads = lacks;
+}
+
+LITTLE_RAFT_NODE_TESTING_INLINE bool ScriptedCluster::is_live(ReplicaId id) const {
+    return why_not_live(parts_->computer(id).run()->monitor->last_report()).empty();
+}
+
 LITTLE_RAFT_NODE_TESTING_INLINE bool ScriptedCluster::has_timer(ReplicaId id) const {
     return parts_->computer(id).run()->machine.own_timer().has_value();
 }

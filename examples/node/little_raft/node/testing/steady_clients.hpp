@@ -73,6 +73,7 @@ class SteadyClients {
 
     void submit(Computer& at, std::size_t place) {
         ObservedCommand command = world_.draw_command();
+        if (load.growth != 0) command.users = to_bytes(load.growth);
         command.cost = load.cost;
         command.padding.resize(load.command_bytes);
         command.answer_bytes = load.answer_bytes;

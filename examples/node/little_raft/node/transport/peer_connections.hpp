@@ -82,6 +82,9 @@ class PeerConnections {
         listener_.stop();
     }
 
+    /// A replica that cannot store its own vote would fall silent as a candidate.
+    void decline_handovers(bool declines) { declines_handovers_ = declines; }
+
     bool has_received() const { return !received_.empty(); }
     const TransportCounters& counters() const { return endpoint_.counters; }
     /// When this replica's certificate expires. Nothing if it has none.
@@ -425,6 +428,7 @@ class PeerConnections {
         }
         std::optional<Message> message = decode_from(*inbound.from, frame);
         if (!message) return ++endpoint_.counters.malformed, false;
+        if (declines_handovers_ && std::holds_alternative<TimeoutNow>(message->body)) return true;
         if (usurps(*message)) return ++endpoint_.counters.ignored, true;
         if (const auto* chunk = std::get_if<Install>(&message->body))
             snapshots_received_.on_chunk(message->from, *chunk, Network::now());
@@ -458,6 +462,7 @@ class PeerConnections {
     std::vector<std::shared_ptr<Channel>> unflushed_inbound_;  // Filled by send_back().
     std::vector<Message> received_;
     Urgency<Append> urgency_;
+    bool declines_handovers_ = false;
     Term term_;  // Of what was sent last: this replica's, or one before.
     SnapshotLog snapshots_sent_{endpoint_.log, "sent to",
                                 /*tells_progress=*/false};  // See CatchUps.

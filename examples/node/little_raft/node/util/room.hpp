@@ -12,21 +12,26 @@ namespace little_raft::node::detail {
 /// Also the room of a file system that does not tell.
 inline constexpr std::uint64_t unlimited_room = UINT64_MAX;
 
+inline std::uint64_t room_beyond(std::uint64_t room, std::uint64_t taken) {
+    return room == unlimited_room ? room : room - std::min(room, taken);
+}
+
 /// Each level includes the measures of the levels before it.
 enum class RoomLevel {
     plenty,
     modest,  ///< There are no spare files.
     little,  ///< Segments are small, and go when a snapshot covers them. Snapshots come early.
-    tight,   ///< The log waits until a snapshot has been saved.
-    full,    ///< Commands are refused.
+    full,    ///< Ordinary commands are refused, and a snapshot is due in any case.
 };
 
 /// What the next snapshot means for the disk, in bytes.
 struct SnapshotRoom {
-    std::uint64_t last = 0;      ///< What the last snapshot has taken.
-    std::uint64_t growth = 0;    ///< The log since then. The state may have grown by as much.
-    bool has_news = false;       ///< Entries were applied since then.
-    std::uint64_t failures = 0;  ///< See SnapshotFailures::without_hope.
+    std::uint64_t last = 0;       ///< What the last snapshot has taken.
+    std::uint64_t growth = 0;     ///< The log since then. The state may have grown by as much.
+    bool has_news = false;        ///< Entries were applied since then.
+    std::uint64_t failures = 0;   ///< See SnapshotFailures::without_hope.
+    std::uint64_t percent = 100;  ///< See staggered_percent.
+    bool is_on = true;
 };
 
 /// A command must be smaller than this, in bytes.
@@ -44,6 +49,7 @@ struct RoomReport {
     std::optional<std::uint64_t> free = {};
     std::uint64_t wanted = 0;  ///< With less, the room is little.
     bool is_full = false, holds_up_log = false;
+    std::optional<std::uint64_t> size = {};  ///< Of the file system.
 };
 
 /// In bytes.
@@ -73,9 +79,10 @@ struct RoomNeeds {
     std::uint64_t rounded(std::uint64_t free) const {
         return free >= 16 * reserve ? unlimited_room : free - free % (floor / 4);
     }
-    CommandRoom for_commands(std::uint64_t free) const {
-        if (free == unlimited_room) return {};
-        return {free - std::min(free, reserve), free - std::min(free, 2 * floor)};
+    /// Ordinary commands must leave the room of the next snapshot, because only a snapshot gives
+    /// room back.
+    CommandRoom for_commands(std::uint64_t free, std::uint64_t beyond_snapshot) const {
+        return {room_beyond(beyond_snapshot, reserve), room_beyond(free, 2 * floor)};
     }
 };
 

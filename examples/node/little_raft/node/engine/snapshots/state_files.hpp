@@ -44,6 +44,7 @@ class StateFiles {
         client_answers_.emplace(storage.directory(), state.runner().clients, log_,
                                 AnswersOf::clients);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
+        state.runner().may_lack_room = std::bind_front(&StateFiles::may_lack_room, this);
         state.discard_database = [this] {
             begin_to_discard();
             state_.executor().change([this] { database_->discard(); });
@@ -69,6 +70,12 @@ class StateFiles {
     bool has_refused_subdirectories() const { return has_refused_subdirectories_; }
     bool has_unused_checkpoint() const {
         return service_.database && storage_.snapshots().has_unused_checkpoint();
+    }
+    /// On the loop.
+    void log_failed_removal() const {
+        if (!service_.database) return;
+        if (const std::string why = storage_.snapshots().take_removal_failure(); !why.empty())
+            log_.warn("an old checkpoint stays on the disk: {}", why);
     }
     void remove_unused_checkpoints() const {
         if (service_.database) storage_.snapshots().remove_unused_checkpoints();
@@ -188,6 +195,17 @@ class StateFiles {
                state_.runner().is_behind_database(state_.position().index + 1);
     }
 
+    std::uint64_t free_bytes() const {
+        return Disk::free_bytes(storage_.directory()).value_or(unlimited_room);
+    }
+
+    /// A quota does not show in the free bytes, and a failed transaction may have given room back.
+    bool may_lack_room(std::string_view failure) const {
+        for (const char* words : {"disk is full", "No space left", "quota exceeded"})
+            if (failure.find(words) != failure.npos) return true;
+        return free_bytes() < 2 * RoomNeeds(Disk::tuning()).reserve;
+    }
+
     std::string path_of(const typename Storage::Snapshots::Reservation& name) const {
         return storage_.directory() + "/" + *name;
     }
@@ -254,7 +272,11 @@ class StateFiles {
     void save_database(const SavedState& own, Target target, Draft& draft, const OnBytes& on_bytes,
                        const Release& release) {
         const auto name = storage_.snapshots().reserve_checkpoint();
+        const std::uint64_t floor = RoomNeeds(Disk::tuning()).floor;
+        const bool had_room = free_bytes() >= 3 * floor;
         CheckpointFront front = database_->checkpoint(path_of(name));
+        // A checkpoint that fits exactly would leave no room for the next command.
+        if (had_room) require_room<Disk>(path_of(name), 2 * floor, storage_.directory());
         release();
         front.own = own();
         front.files =

@@ -47,8 +47,9 @@ class StateJobs {
             target == Files::Target::backup ? "writes a backup" : "saves a snapshot", 0,
             std::move(work),
             [this, release] {
-                release();
+                // A failed checkpoint may have filled the disk, which the next command needs.
                 files_.remove_unused_checkpoints();
+                release();
             },
             wake_);
         is_released_ = is_released;
@@ -88,6 +89,7 @@ class StateJobs {
 
     /// Called now and then. A checkpoint outlives its snapshot while a follower receives it.
     void maybe_remove_checkpoints() {
+        files_.log_failed_removal();
         if (removal_ && removal_->has_ended()) removal_.reset();
         if (removal_ || !files_.has_unused_checkpoint()) return;
         try {

@@ -8,6 +8,7 @@
 #include "../../api/command_id.hpp"
 #include "../../api/erased_machine.hpp"
 #include "../../codec/answer_signature.hpp"
+#include "apply_times.hpp"
 #include "database.hpp"
 #include "key_table.hpp"
 #include "machine_executor.hpp"
@@ -68,6 +69,9 @@ class CommandRunner {
     std::function<bool(const CommandId&)> before_command;
     /// Calls the user's on_timer. A database puts itself in between; see Database::run_timer.
     std::function<Answer(const NodeApplyContext&)> call_timer;
+    /// For a database: whether a full disk may have caused the failure with this text.
+    std::function<bool(std::string_view)> may_lack_room;
+    ApplyTimes times;
 
     /// In hex.
     const std::string& cluster() const { return cluster_; }
@@ -125,10 +129,12 @@ class CommandRunner {
     }
     void end_entry() {
         if (has_skipped_) return clear_histories();
+        times.on_applied(position_.index);
         history.add(position_.index, digest_.value());
         shared_answers.end_entry(position_.index);
     }
     void clear_histories() {
+        times.on_skipped();
         history.clear();
         shared_answers.clear();
     }
@@ -200,7 +206,9 @@ class CommandRunner {
         const bool is_skipped = before_command && !before_command(id);
         if (is_skipped) require_skippable(id, context.number);
         if (is_in_database(context.number)) return then({});
-        executor.change([=, this] { return fire_if_due(id, context, is_skipped); },
+        const auto fire = [=, this] { return fire_if_due(id, context, is_skipped); };
+        executor.change([=, this, &executor,
+                         at = position_.index] { return times.measure(at, executor, fire); },
                         [this, then = std::move(then)](const Firing& firing) {
                             digest_.add_number(firing.is_due);
                             if (firing.answer) add_to_history(*firing.answer);
@@ -215,7 +223,11 @@ class CommandRunner {
         const bool is_skipped = before_command && !before_command(id);
         if (is_skipped) require_skippable(id, context.number);
         if (is_in_database(context.number) || is_skipped || !service_.on_upgrade) return;
-        executor.change([=, this] { call_upgrade(id, context); });
+        executor.change([=, this] {
+            *times.migrated_at = never;
+            call_upgrade(id, context);
+            *times.migrated_at = Clock::now();
+        });
     }
 
     /// What it throws on one replica it throws on all, so that counts as no timer.
@@ -307,7 +319,11 @@ class CommandRunner {
             id.text(), wrong.what()));
     }
 
-    [[noreturn]] static void throw_failure(const CommandId& id, const std::exception& wrong) {
+    [[noreturn]] void throw_failure(const CommandId& id, const std::exception& wrong) const {
+        if (may_lack_room && may_lack_room(wrong.what()))
+            throw std::runtime_error(
+                fmt::format("{} failed (make room on the disk, and start the replica again): {}",
+                            id.kind_and_text(), wrong.what()));
         const char* advice = id.is_upgrade()
                                  ? "correct on_node_upgrade, and start that program; as a last "
                                    "resort, stop all replicas"

@@ -205,7 +205,10 @@ class ReplicatedState {
             plan = decide_commands(entry);
         }
         executor_.change(
-            [this, plan, context = runner_.context_of(0)] { return execute_slice(*plan, context); },
+            [this, plan, context = runner_.context_of(0), at = position_.index] {
+                return runner_.times.measure(at, executor_,
+                                             [&] { return execute_slice(*plan, context); });
+            },
             [this, plan](Duration took) {
                 on_thread_step(plan->entry.client, plan->executed - plan->recorded, took);
             });

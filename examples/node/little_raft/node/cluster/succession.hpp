@@ -1,0 +1,168 @@
+// Who should lead. This is the node's only owner of that decision. It ranks the voters by their
+// ailments, and then by their priorities. A leader gives way only to a fitter voter, and only if a
+// majority can store a vote: otherwise the cluster would have no leader, and serve no reads.
+//
+// Besides this, the Replica steps down if its disk or its machine hangs, or if it is removed.
+#ifndef LITTLE_RAFT_NODE_SUCCESSION_HPP
+#define LITTLE_RAFT_NODE_SUCCESSION_HPP
+
+#include "leader_placement.hpp"
+#include "leader_transfer.hpp"
+#include "vitals.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Transport, class Host>
+class Succession {
+ public:
+    /// All that it refers to outlives this. `wake` asks for a turn.
+    Succession(const Status& status, Transport& transport, const Vitals<Transport, Host>& vitals,
+               LeaderTransfer<typename Transport::View>& transfer, std::uint64_t priority,
+               ElectionTimeoutRange timeouts, std::function<void()> wake)
+        : status_(status),
+          transport_(transport),
+          vitals_(vitals),
+          transfer_(transfer),
+          attempt_time_(timeouts.max),
+          wake_(std::move(wake)),
+          placement_(status, priority, timeouts, transport.logger()) {
+        if (priority > 0) transport.announce(placement_.notice());
+        transport.on_placement_notice = [this](ReplicaId from, const auto& notice) {
+            placement_.hear(from, notice, Host::now());
+        };
+        transfer.on_transfer = [this](ReplicaId to, Time at) {
+            placement_.on_manual_transfer(to, at);
+            if (to != status_.id) transport_.announce(placement_.notice());
+        };
+    }
+    Succession(const Succession&) = delete;
+
+    void check_soon() { placement_.check_soon(); }
+
+    /// Called before each poll. A single failed snapshot may be chance, so it is no sickness yet.
+    void maybe_give_way(bool are_snapshots_sick, Time now) {
+        const char* why = why_give_way(are_snapshots_sick, now);
+        if (!why || now < gives_way_at_ || !can_elect(now)) return;
+        const std::optional<ReplicaId> successor = best_successor(/*can_wait=*/true);
+        if (!successor || ailment_of(*successor, now) >= ailment_of(status_.id, now)) return;
+        gives_way_at_ = now + attempt_time_;
+        if (handed_over_in_ != status_.term)
+            transport_.logger().warn("this leader gives way, because {}", why);
+        transfer_to(*successor);
+        placement_.on_giving_way(now);
+    }
+
+    bool are_priorities_due(Time now) const { return placement_.is_due(now); }
+    /// Called after a poll. True: a transfer begins, so the replica needs another poll.
+    bool follow_priorities(PlacementFacts facts, Time now) {
+        facts.can_lead &= ailment_of(status_.id, now) == Ailment::none &&
+                          vitals_.has_trusted_clock(status_.id) && transport_.has_majority();
+        facts.forbids_transfer |= !transport_.membership().outgoing.empty() || !can_elect(now);
+        auto is_connected = [this](ReplicaId id) { return transport_.is_connected(id); };
+        for (const Progress& peer : status_.progress)
+            facts.connected_voters +=
+                peer.votes && (peer.id == status_.id || is_connected(peer.id));
+        const std::optional<ReplicaId> target = placement_.check(facts, now);
+        transport_.announce(placement_.notice());
+        prefers_other_ = placement_.yields_first_campaign(is_connected);
+        if (target) transport_.transfer_to(*target);
+        return target.has_value();
+    }
+
+    /// See Replica::yield_first_campaign.
+    bool yields_first_campaign() const {
+        return prefers_other_ || vitals_.has_wrong_clock(status_.id);
+    }
+
+    /// For a replica that stops. True: it leads, and there is a successor. The successor is asked
+    /// to take over if it has heard a message that was sent after `since`.
+    bool hand_over(Time since, bool can_wait) {
+        const std::optional<ReplicaId> successor =
+            leads() ? best_successor(can_wait) : std::nullopt;
+        if (!successor) return false;
+        if (little_raft::detail::find_peer(status_.progress, *successor)->last_contact >= since)
+            transfer_to(*successor);
+        return true;
+    }
+
+ private:
+    /// The worst comes last.
+    enum class Ailment : std::uint64_t {
+        none,
+        snapshots,
+        no_room,
+        no_room_to_delete,
+        wrong_clock,
+        cannot_vote
+    };
+
+    /// All disks may fill at once. Within this time, each replica measures its room, and is asked.
+    static constexpr std::chrono::milliseconds time_to_confirm{2500};
+
+    bool leads() const { return status_.leader == status_.id; }
+    bool can_elect(Time now) const {
+        return vitals_.is_majority(
+            [&](ReplicaId id) { return ailment_of(id, now) < Ailment::cannot_vote; });
+    }
+
+    /// Only a leader can judge others. The last report of a silent voter proves nothing.
+    Ailment ailment_of(ReplicaId id, Time now) const {
+        const Progress* peer = little_raft::detail::find_peer(status_.progress, id);
+        const bool responds = id == status_.id || (peer && now < peer->responded + attempt_time_);
+        const ReplicaCondition condition = vitals_.condition_of(id);
+        if (!responds || !condition.can_store_vote) return Ailment::cannot_vote;
+        if (vitals_.has_wrong_clock(id)) return Ailment::wrong_clock;
+        if (vitals_.room_of(id).freeing == 0) return Ailment::no_room_to_delete;
+        if (vitals_.room_of(id).usual == 0) return Ailment::no_room;
+        return condition.has_snapshots ? Ailment::none : Ailment::snapshots;
+    }
+
+    /// Null: there is no reason. Another leader helps only with commands that a majority takes.
+    const char* why_give_way(bool are_snapshots_sick, Time now) {
+        const CommandRoom &own = vitals_.command_room(), &majority = vitals_.room_of_majority();
+        const bool refuses_alone =
+            (own.usual == 0 && majority.usual > 0) || (own.freeing == 0 && majority.freeing > 0);
+        refuses_since_ = refuses_alone ? std::min(refuses_since_, now) : never;
+        if (!leads()) return nullptr;
+        if (vitals_.has_wrong_clock(status_.id))
+            return "its clock differs from those of a majority";
+        if (refuses_since_ <= now - time_to_confirm) return "its disk or its log is full";
+        return are_snapshots_sick && own.usual > 0 ? "its snapshots fail" : nullptr;
+    }
+
+    /// If the leader cannot wait, only a voter with the whole log can take over.
+    std::optional<ReplicaId> best_successor(bool can_wait) const {
+        const Time now = Host::now();
+        return transfer_.best_target(now, [&](const Progress& peer) -> std::uint64_t {
+            const bool is_near =
+                peer.state != Progress::snapshot && peer.next_index >= status_.first_log_index;
+            if (can_wait ? !is_near : peer.match_index < status_.last_log_index) return 0;
+            const std::uint64_t health = static_cast<std::uint64_t>(Ailment::cannot_vote) -
+                                         static_cast<std::uint64_t>(ailment_of(peer.id, now));
+            const std::uint64_t fitness = 2 * health + vitals_.has_trusted_clock(peer.id);
+            return fitness * (priority_max + 1) + placement_.rank_as_successor(peer.id, now);
+        });
+    }
+
+    void transfer_to(ReplicaId successor) {
+        transport_.transfer_to(successor);
+        if (std::exchange(handed_over_in_, status_.term) == status_.term) return;
+        transport_.logger().info("handing over to replica {}", successor.value);
+        wake_();
+    }
+
+    const Status& status_;
+    Transport& transport_;
+    const Vitals<Transport, Host>& vitals_;
+    const LeaderTransfer<typename Transport::View>& transfer_;
+    Duration attempt_time_;
+    std::function<void()> wake_;
+    LeaderPlacement placement_;
+    bool prefers_other_ = false;
+    Time refuses_since_ = never, gives_way_at_ = {};
+    Term handed_over_in_;
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_SUCCESSION_HPP

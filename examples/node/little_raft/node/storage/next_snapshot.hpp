@@ -1,0 +1,113 @@
+// How much room a replica's next snapshot needs, and how much of it a running save has taken.
+#ifndef LITTLE_RAFT_NODE_NEXT_SNAPSHOT_HPP
+#define LITTLE_RAFT_NODE_NEXT_SNAPSHOT_HPP
+
+#include <atomic>
+
+#include "../util/room.hpp"
+#include "files.hpp"
+
+namespace little_raft::node::detail {
+
+template <class Disk>
+class NextSnapshot {
+ public:
+    explicit NextSnapshot(const std::string& directory) : database_(directory + "/state") {}
+
+    /// The state may have grown by as much as the log, or as its database.
+    std::uint64_t growth() const {
+        return is_on_ ? std::max(log_growth_.load(), room_beyond(database_bytes_, saved_bytes_))
+                      : 0;
+    }
+    std::uint64_t last() const { return last_; }
+    /// Only a save shows what a found snapshot takes, and a save needs a new entry.
+    std::uint64_t bytes() const {
+        return is_cheap_ || (is_found_ && !has_news_) ? 0 : last() + growth();
+    }
+    /// The part of bytes() that is in use. It comes back, whether or not the save succeeds.
+    std::uint64_t taken() const { return taken_; }
+    /// A database writes its checkpoint without asking for room.
+    bool is_writing_checkpoint() const { return is_saving_ && database_bytes_ > 0; }
+    /// A save has ended since the last measurement.
+    bool is_outdated() const { return !is_saving_ && taken_ > 0; }
+
+    // ----- On the loop ---------------------------------------------------------------------------
+
+    void expect(const SnapshotRoom& snapshot) {
+        is_on_.store(snapshot.is_on, std::memory_order_relaxed);
+        has_news_.store(snapshot.has_news, std::memory_order_relaxed);
+        last_.store(snapshot.last, std::memory_order_relaxed);
+        log_growth_.store(snapshot.growth, std::memory_order_relaxed);
+        if (snapshot.failures > 0) is_cheap_ = false;
+    }
+    void set_saving(bool is_saving) { is_saving_.store(is_saving, std::memory_order_relaxed); }
+
+    // ----- In the thread that installs a snapshot ------------------------------------------------
+
+    /// For a snapshot that was found at the start, or that a leader has sent.
+    void on_found(std::uint64_t size) {
+        saved_bytes_ = size;
+        is_found_ = true;
+    }
+
+    /// `size` has no linked files, and `free` was measured beside both snapshots. With reflinks or
+    /// compression, the size says nothing about the room. It must cause no refusals then.
+    void on_saved(std::uint64_t size, std::uint64_t free) {
+        is_found_ = false;
+        if (free == unlimited_room) return;
+        const bool was_tight = free_without_save_ < size + 2 * RoomNeeds(Disk::tuning()).reserve;
+        is_cheap_ = was_tight && room_beyond(free_without_save_, free) < size / 10 * 9;
+        measure_database();
+        saved_bytes_ = database_bytes_.load();
+    }
+
+    // ----- In the storage's thread ---------------------------------------------------------------
+
+    /// A database can have very many files. So it is measured only if its growth could matter.
+    void measure(std::uint64_t free, std::uint64_t wanted) {
+        if (!is_saving_ || free > free_without_save_) free_without_save_ = free;
+        const std::uint64_t growth_max = room_beyond(free_beside_database_, free);
+        if (free != unlimited_room && room_beyond(free, wanted) / 2 <= growth_max) {
+            if (const Time began = Disk::now(); began >= measure_at_) {
+                measure_database();
+                free_beside_database_ = free;
+                measure_at_ = began + std::chrono::milliseconds(50) + 20 * (Disk::now() - began);
+            }
+        }
+        taken_ = std::min(free_without_save_ - free, bytes());
+    }
+    void on_log_write(std::uint64_t size) {
+        if (is_saving_) free_without_save_ = room_beyond(free_without_save_, size);
+    }
+
+ private:
+    static std::uint64_t size_of_tree(const std::string& directory) {
+        std::uint64_t size = 0;
+        for (const std::string& name : Disk::list(directory))
+            size += Disk::size_of(directory + "/" + name);
+        for (const std::string& name : Disk::list_directories(directory))
+            size += size_of_tree(directory + "/" + name);
+        return size;
+    }
+
+    void measure_database() {
+        try {
+            if (Disk::exists(database_)) database_bytes_ = size_of_tree(database_);
+        } catch (const std::runtime_error&) {
+            return;  // The database has removed a file meanwhile.
+        }
+    }
+
+    const std::string database_;
+    std::atomic<bool> is_on_ = false, is_saving_ = false, is_cheap_ = false;
+    std::atomic<bool> is_found_ = false, has_news_ = false;
+    std::atomic<std::uint64_t> last_ = 0, log_growth_ = 0, taken_ = 0;
+    std::atomic<std::uint64_t> database_bytes_ = 0, saved_bytes_ = 0;  // Now, and at the snapshot.
+    std::atomic<std::uint64_t> free_without_save_ = unlimited_room;
+    std::uint64_t free_beside_database_ = unlimited_room;  // At its last measurement.
+    Time measure_at_ = {};
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_NEXT_SNAPSHOT_HPP
