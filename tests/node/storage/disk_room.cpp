@@ -61,6 +61,18 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
         room.expect({.is_on = false});
         CHECK(refuses_from(8));
     }
+    SUBCASE("each save is the new base of the estimate") {
+        process.make_directory("/data/state");
+        room.next_snapshot().on_found(1 * mib);
+        for (const std::uint64_t saved : {6 * mib, 2 * mib}) {
+            put_file(process.volume, "/data/state/rows", std::string(saved, 'x'));
+            room.next_snapshot().on_saved(500 * mib, 11 * mib);
+            room.expect({.last = 500 * mib});
+            CHECK(refuses_from(508));
+            put_file(process.volume, "/data/state/rows", std::string(saved + 3 * mib, 'x'));
+            CHECK(refuses_from(511));
+        }
+    }
     SUBCASE("no entry follows a leader's snapshot") {
         room.next_snapshot().on_found(500 * mib);
         room.expect({.last = 500 * mib});
