@@ -30,8 +30,8 @@ class SqliteStore:
         self.address = f"{network}.{i}", PORT
         members = [f"{member}={network}.{member}:{PORT}" for member in IDS]
         with open(f"{i}.log", "w") as log:
-            self.process = Process([PROGRAM, "--id", str(i), "--dir", f"volume{i}/data", *self.flags,
-                                    self.members_flag, *members], stderr=log, bufsize=-1)
+            self.process = Process([PROGRAM, "--id", str(i), "--dir", f"volume{i}/data", "--bind", self.address[0],
+                                    *self.flags, self.members_flag, *members], stderr=log, bufsize=-1)
 
     def ask(self, *words):
         self.process.write_line(" ".join(words))

@@ -320,13 +320,13 @@ TEST_CASE("schedule_follows_a_migration_with_a_snapshot") {
     CHECK(replica.why == "the version of the state machine has risen");
 }
 
-TEST_CASE("saves_on_a_full_disk_leave_as_much_time_to_deletions") {
+TEST_CASE("saves_on_a_full_disk_leave_time_to_deletions") {
     SnapshotSchedule schedule(every(1000));
     Status status = status_with_leader(1);
     status.last_applied = {1};
     schedule.set_room(RoomLevel::full);
     schedule.follow_save(true, Time(1h));
     schedule.follow_save(false, Time(2h));
-    CHECK(!schedule.maybe_request(status, {}, Time(3h - 1s)));
-    CHECK(schedule.maybe_request(status, {}, Time(3h)));
+    CHECK(!schedule.maybe_request(status, {}, Time(2h + 10s)));
+    CHECK(schedule.maybe_request(status, {}, Time(2h + 30s)));
 }

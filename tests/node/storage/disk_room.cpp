@@ -31,7 +31,8 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(!admits(120 * mib));
     room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 1});
     CHECK(admits(120 * mib));
-    CHECK(!admits(130 * mib));
+    CHECK(admits(130 * mib));
+    CHECK(!admits(155 * mib));
 
     CHECK(admits(50 * mib));
     room.expect({.last = 100 * mib, .growth = 50 * mib, .has_news = true, .failures = 2});
@@ -52,7 +53,17 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
         return refuses_with(free_mib) && !refuses_with(free_mib + 1);
     };
     room.expect({.last = 500 * mib, .growth = 2 * mib, .has_news = true});
+    room.next_snapshot().watch_database();
     REQUIRE(refuses_from(510));
+    SUBCASE("entries wait for the database") {
+        room.next_snapshot().on_append({5}, 10 * mib);
+        room.next_snapshot().on_append({9}, 1 * mib);
+        CHECK(refuses_from(532));
+        room.next_snapshot().on_applied({5}, {9});
+        CHECK(refuses_from(512));
+        room.next_snapshot().on_applied({5}, {6});
+        CHECK(refuses_from(510));
+    }
     SUBCASE("the database grows faster than the log") {
         process.make_directory("/data/state");
         put_file(process.volume, "/data/state/rows", std::string(6 * mib, 'x'));

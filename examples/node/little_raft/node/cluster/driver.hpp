@@ -83,6 +83,7 @@ class Driver {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         join_requester_.check_own_address(storage_.has_log());
         machine_.started();
+        if (options_.raft.incremental_snapshots) room_.next_snapshot().watch_database();
         peer_info().require_cluster_version(storage_.cluster_version());
         view().set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         // Followers have the longer way, so they get new entries before this disk does.
@@ -268,10 +269,11 @@ class Driver {
         SnapshotRoom needed = snapshot_schedule_.room_needed(
             status(), room_beyond(facts.size, storage_.snapshots().linked_bytes()));
         needed.failures = saves_.without_hope();
+        room_.next_snapshot().on_applied(status().last_applied, status().last_log_index);
         room_.expect(needed);
         room_.next_snapshot().set_saving(saves_.is_saving());
         storage_.maybe_measure_room(at);
-        snapshot_schedule_.set_room(room_.level());
+        snapshot_schedule_.set_room(room_.level(), room_.waits_for_snapshot());
         full_log_.advance(status().snapshot.index, snapshot_schedule_.log_growth(status(), facts),
                           saves_, at);
     }

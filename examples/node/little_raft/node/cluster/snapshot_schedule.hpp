@@ -80,13 +80,16 @@ class SnapshotSchedule {
 
     /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due
     /// in any case, because a few commands may have made the state much smaller.
-    void set_room(RoomLevel level) { room_ = level; }
+    void set_room(RoomLevel level, bool log_waits = false) {
+        room_ = level;
+        if (log_waits) rests_until_ = {};
+    }
 
     /// Called after each poll. True: a save has begun or ended.
     bool follow_save(bool is_saving, Time now) {
         if (is_saving == saves_since_.has_value()) return false;
-        // A save may hold the state. On a full disk, deletions get as much time as the saves.
-        if (!is_saving) rests_until_ = now + (now - *saves_since_);
+        // A save may hold the state. On a full disk, deletions get some time between two saves.
+        if (!is_saving) rests_until_ = now + std::min<Duration>(now - *saves_since_, rest_max);
         saves_since_ = is_saving ? std::optional(now) : std::nullopt;
         return true;
     }
@@ -120,7 +123,7 @@ class SnapshotSchedule {
     static constexpr std::uint64_t saved_bytes_per_step = 4;
     static constexpr std::uint64_t growth_while_waiting = 3;
     static constexpr std::uint64_t gap_percent_min = 90;
-    static constexpr std::chrono::seconds pause_without_room{1};
+    static constexpr std::chrono::seconds pause_without_room{1}, rest_max{20};
     static constexpr const char* lacks_room = "the disk has little room";
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {

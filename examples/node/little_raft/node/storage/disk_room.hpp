@@ -44,10 +44,13 @@ class DiskRoom {
         next_.expect(snapshot);
         percent_.store(snapshot.percent, std::memory_order_relaxed);
         if (std::exchange(failures_, snapshot.failures) != snapshot.failures)
-            too_little_ = available_;
-        // After a failure, only more room than at that time gives reason to hope.
+            too_little_ = std::min(next_.free_without_save(), unlimited_room / 4);
+        // After a failure, only much more room than at that time gives reason to hope. Otherwise
+        // deletions would wait for another save whenever they have freed a little.
         const std::uint64_t to_hope =
-            snapshot.failures == 0 ? 0 : std::min(too_little_, unlimited_room / 2) + needs_.floor;
+            snapshot.failures == 0
+                ? 0
+                : std::clamp(next_.bytes(), too_little_, 2 * too_little_) + needs_.floor;
         const std::uint64_t least = std::max(snapshot.last, to_hope);
         claim_needs_.store(snapshot.has_news ? least : unlimited_room, std::memory_order_relaxed);
     }
@@ -59,6 +62,7 @@ class DiskRoom {
     }
     std::uint64_t beyond_snapshot() const { return holds_up_log() ? 0 : beyond_snapshot_.load(); }
     bool holds_up_log() const { return wait_ != Wait::none; }
+    bool waits_for_snapshot() const { return wait_ == Wait::for_snapshot; }
     bool can_store_vote() const { return !holds_up_log() && free_ >= needs_.for_records; }
     RoomReport report() const {
         auto if_known = [](std::uint64_t bytes) {

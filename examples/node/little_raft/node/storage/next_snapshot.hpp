@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_NEXT_SNAPSHOT_HPP
 
 #include <atomic>
+#include <deque>
 
 #include "../util/room.hpp"
 #include "files.hpp"
@@ -16,9 +17,13 @@ class NextSnapshot {
 
     /// The state may have grown by as much as the log, or as its database.
     std::uint64_t growth() const {
-        return is_on_ ? std::max(log_growth_.load(), room_beyond(database_bytes_, saved_bytes_))
-                      : 0;
+        if (!is_on_) return 0;
+        return std::max(log_growth_.load(), room_beyond(database_bytes_, saved_bytes_)) + backlog();
     }
+    /// The room that the entries need which a database has yet to apply: in that database, and in
+    /// its checkpoint. Many entries gather while a checkpoint is written.
+    std::uint64_t backlog() const { return 2 * unapplied_bytes_; }
+    std::uint64_t free_without_save() const { return free_without_save_; }
     std::uint64_t last() const { return last_; }
     /// Only a save shows what a found snapshot takes, and a save needs a new entry.
     std::uint64_t bytes() const {
@@ -27,11 +32,14 @@ class NextSnapshot {
     /// The part of bytes() that is in use. It comes back, whether or not the save succeeds.
     std::uint64_t taken() const { return taken_; }
     /// A database writes its checkpoint without asking for room.
-    bool is_writing_checkpoint() const { return is_saving_ && database_bytes_ > 0; }
+    bool is_writing_checkpoint() const { return is_saving_ && has_database_; }
     /// A save has ended since the last measurement.
     bool is_outdated() const { return !is_saving_ && taken_ > 0; }
 
     // ----- On the loop ---------------------------------------------------------------------------
+
+    /// Called once, if the machine has a database.
+    void watch_database() { has_database_ = true; }
 
     void expect(const SnapshotRoom& snapshot) {
         is_on_.store(snapshot.is_on, std::memory_order_relaxed);
@@ -41,6 +49,19 @@ class NextSnapshot {
         if (snapshot.failures > 0) is_cheap_ = false;
     }
     void set_saving(bool is_saving) { is_saving_.store(is_saving, std::memory_order_relaxed); }
+
+    /// A batch of this size ends at `last`. It counts until that entry is applied.
+    void on_append(Index last, std::uint64_t size) {
+        if (!has_database_) return;
+        unapplied_.emplace_back(last, size);
+        unapplied_bytes_ += size;
+    }
+    /// Entries beyond `log_end` have been overruled.
+    void on_applied(Index applied, Index log_end) {
+        auto is_gone = [=](Index last) { return last <= applied || last > log_end; };
+        for (; !unapplied_.empty() && is_gone(unapplied_.front().first); unapplied_.pop_front())
+            unapplied_bytes_ -= unapplied_.front().second;
+    }
 
     // ----- In the thread that installs a snapshot ------------------------------------------------
 
@@ -67,7 +88,8 @@ class NextSnapshot {
     void measure(std::uint64_t free, std::uint64_t wanted) {
         if (!is_saving_ || free > free_without_save_) free_without_save_ = free;
         const std::uint64_t growth_max = room_beyond(free_beside_database_, free);
-        if (free != unlimited_room && room_beyond(free, wanted) / 2 <= growth_max) {
+        if (has_database_ && free != unlimited_room &&
+            room_beyond(free, wanted) / 2 <= growth_max) {
             if (const Time began = Disk::now(); began >= measure_at_) {
                 measure_database();
                 free_beside_database_ = free;
@@ -92,7 +114,7 @@ class NextSnapshot {
 
     void measure_database() {
         try {
-            if (Disk::exists(database_)) database_bytes_ = size_of_tree(database_);
+            if (has_database_) database_bytes_ = size_of_tree(database_);
         } catch (const std::runtime_error&) {
             return;  // The database has removed a file meanwhile.
         }
@@ -100,12 +122,14 @@ class NextSnapshot {
 
     const std::string database_;
     std::atomic<bool> is_on_ = false, is_saving_ = false, is_cheap_ = false;
-    std::atomic<bool> is_found_ = false, has_news_ = false;
+    std::atomic<bool> has_database_ = false, is_found_ = false, has_news_ = false;
     std::atomic<std::uint64_t> last_ = 0, log_growth_ = 0, taken_ = 0;
     std::atomic<std::uint64_t> database_bytes_ = 0, saved_bytes_ = 0;  // Now, and at the snapshot.
     std::atomic<std::uint64_t> free_without_save_ = unlimited_room;
     std::uint64_t free_beside_database_ = unlimited_room;  // At its last measurement.
     Time measure_at_ = {};
+    std::deque<std::pair<Index, std::uint64_t>> unapplied_;  // The loop's own.
+    std::atomic<std::uint64_t> unapplied_bytes_ = 0;
 };
 
 }  // namespace little_raft::node::detail

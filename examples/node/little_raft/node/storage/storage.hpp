@@ -248,6 +248,8 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         manages_room_ = true;
         return room_;
     }
+    /// For any thread. See NextSnapshot::backlog.
+    std::uint64_t room_for_backlog() { return room_.next_snapshot().backlog(); }
     /// Called in each turn of the loop. The thread also measures the room before each batch.
     void maybe_measure_room(Time now) {
         if (works_ || measures_ || closes_) return;
@@ -340,6 +342,8 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void begin() {
         before_sync();
         job_ = std::exchange(next_, {});
+        if (job_.first)
+            room_.next_snapshot().on_append(*job_.first + job_.entries.size() - 1, bytes_of_job());
         // Safety: the job that records the version precedes this job.
         job_.uses_log_blocks = this->cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;

@@ -273,10 +273,12 @@ class StateFiles {
                        const Release& release) {
         const auto name = storage_.snapshots().reserve_checkpoint();
         const std::uint64_t floor = RoomNeeds(Disk::tuning()).floor;
-        const bool had_room = free_bytes() >= 3 * floor;
+        const std::uint64_t free_before = free_bytes();
         CheckpointFront front = database_->checkpoint(path_of(name));
-        // A checkpoint that fits exactly would leave no room for the next command.
-        if (had_room) require_room<Disk>(path_of(name), 2 * floor, storage_.directory());
+        // A copy that only just fits would leave no room for the commands that have waited.
+        if (room_beyond(free_before, free_bytes()) > floor)
+            require_room<Disk>(path_of(name), 2 * floor + storage_.room_for_backlog(),
+                               storage_.directory());
         release();
         front.own = own();
         front.files =
