@@ -88,6 +88,27 @@ TEST_CASE("no_snapshot_is_sent_while_the_kept_log_suffices") {
     }
 }
 
+TEST_CASE("a_slow_transfer_finds_its_log_on_disk_and_not_in_memory") {
+    Setup setup = with_kept_log(2);
+    setup.log_bytes_max = 100'000;
+    ScriptedCluster cluster(setup, 2);
+    cluster.run_for(5s);
+    cluster.begin_load({.calls = 400, .lasts = 10s, .command_bytes = 200});
+    cluster.run_for(2s);
+    const ReplicaId leader = cluster.leader();
+    cluster.set_distance({4}, 100ms);
+    cluster.add({4}, /*as_learner=*/true);
+    REQUIRE(cluster.run_until(
+        [&] { return cluster.status(leader).raft.counters.snapshots_sent > 0; }, 5s));
+    cluster.take({Step::hung_disk, {}, 4, 8s, 1, 0});
+    cluster.run_for(7s);
+    const Status during = cluster.status(leader).raft;
+    CHECK(during.last_log_index + 1 - during.first_log_index < 100);
+    cluster.run_for(30s);
+    CHECK(cluster.status({4}).raft.last_applied >= during.last_applied);
+    CHECK(cluster.status(leader).raft.counters.snapshots_sent == 1);
+}
+
 TEST_CASE("stalled_reads_of_the_kept_log_harm_no_command") {
     Absence cluster(2, /*is_leader=*/false);
     const Status before = cluster.status(cluster.leader()).raft;

@@ -248,6 +248,9 @@ class Driver {
         const Time began = now();
         if (std::exchange(options_.test_hooks.campaigns_at_once, false)) replica_.campaign();
         replica_.set_first_kept_entry(kept_log_.base() + 1);
+        if (lagging_.holds_needless_entries(
+                snapshot_schedule_.log_limit(machine_.snapshot_facts())))
+            replica_.drop_covered_entries();
         replica_.set_sync_waits_for_room(room_.holds_up_log());
         replica_.yield_first_campaign(succession_.yields_first_campaign());
         for (Time at = began;; at = now()) {

@@ -39,6 +39,19 @@ class LaggingMembers {
         return frees_segments || had_catch_ups || !measured_.empty();
     }
 
+    /// For a follower that was sent a snapshot, the Replica holds up to four log limits in memory.
+    /// That is needless if the kept log can hold much more.
+    bool holds_needless_entries(std::uint64_t log_limit) const {
+        const Index saved = status_.snapshot.index;
+        auto lags = [saved](const Progress& peer) {
+            return peer.chunk_sent != Time{} && peer.match_index < saved;
+        };
+        return status_.first_log_index <= saved &&
+               std::any_of(status_.progress.begin(), status_.progress.end(), lags) &&
+               kept_.capacity() / (2 * little_raft::detail::constants::growth_for_follower) >
+                   log_limit;
+    }
+
     LogNote note() const {
         return {std::min(status_.commit_index, status_.progress.front().match_index), measured_};
     }

@@ -73,6 +73,11 @@ class SnapshotSchedule {
                 .percent = little_raft::detail::staggered_percent(status)};
     }
 
+    /// A large state is not saved again and again: the log must outgrow its last snapshot, too.
+    std::uint64_t log_limit(const SnapshotFacts& facts) const {
+        return std::max(log_bytes_max_, cost_of_saving(facts));
+    }
+
     /// How many times the log has outgrown its limit.
     std::uint64_t log_growth(const Status& status, const SnapshotFacts& facts) const {
         return is_on() ? status.log_bytes_since_snapshot / log_limit(facts) : 0;
@@ -173,11 +178,6 @@ class SnapshotSchedule {
     /// In bytes. A checkpoint costs little however large its database is.
     std::uint64_t cost_of_saving(const SnapshotFacts& facts) const {
         return is_incremental_ ? 0 : facts.size;
-    }
-
-    /// A large state is not saved again and again: the log must outgrow its last snapshot, too.
-    std::uint64_t log_limit(const SnapshotFacts& facts) const {
-        return std::max(log_bytes_max_, cost_of_saving(facts));
     }
 
     std::uint64_t entries_max_, growth_percent_, log_bytes_max_, worthwhile_;

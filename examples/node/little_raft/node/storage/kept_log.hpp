@@ -10,6 +10,7 @@
 #include <functional>
 #include <mutex>
 
+#include "../util/room.hpp"
 #include "kept_files.hpp"
 
 namespace little_raft::node::detail {
@@ -45,6 +46,11 @@ class KeptLog {
     const char* why_cut() const { return why_cut_; }
     /// Of the files in kept/.
     std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
+    /// How large it could grow, by its limit and by the room on the disk.
+    std::uint64_t capacity() const {
+        const std::uint64_t room = room_beyond(room_, snapshot_bytes());
+        return std::min(bytes_max(), std::min(room, bytes_max()) + bytes_on_disk_);
+    }
     /// Whether trim() should be called soon.
     bool needs_trimming() const { return needs_trimming_; }
 
@@ -198,7 +204,7 @@ class KeptLog {
 
     const std::string directory_, marker_;
     const std::function<std::uint64_t()> snapshot_bytes_;
-    std::uint64_t room_ = UINT64_MAX;  // The thread's own.
+    std::atomic<std::uint64_t> room_ = unlimited_room;
     std::atomic<Index> base_ = Index{};
     std::atomic<const char*> why_cut_ = has_gap;
     std::atomic<std::uint64_t> bytes_on_disk_ = 0;
