@@ -327,6 +327,9 @@ TEST_CASE("saves_on_a_full_disk_leave_time_to_deletions") {
     schedule.set_room(RoomLevel::full);
     schedule.follow_save(true, Time(1h));
     schedule.follow_save(false, Time(2h));
+    schedule.set_room(RoomLevel::full, /*log_waits=*/true);  // That is a moment old.
+    CHECK(!schedule.maybe_request(status, {}, Time(2h)));
+    schedule.set_room(RoomLevel::full);
     CHECK(!schedule.maybe_request(status, {}, Time(2h + 10s)));
     CHECK(schedule.maybe_request(status, {}, Time(2h + 30s)));
 }

@@ -40,16 +40,21 @@ class LaggingMembers {
     }
 
     /// For a follower that was sent a snapshot, the Replica holds up to four log limits in memory.
-    /// That is needless if the kept log can hold much more.
+    /// That is needless if the kept log reaches each such follower, and can hold much more.
     bool holds_needless_entries(std::uint64_t log_limit) const {
-        const Index saved = status_.snapshot.index;
-        auto lags = [saved](const Progress& peer) {
-            return peer.chunk_sent != Time{} && peer.match_index < saved;
-        };
-        return status_.first_log_index <= saved &&
-               std::any_of(status_.progress.begin(), status_.progress.end(), lags) &&
-               kept_.capacity() / (2 * little_raft::detail::constants::growth_for_follower) >
-                   log_limit;
+        bool holds = false;
+        for (const Progress& peer : status_.progress) {
+            if (peer.chunk_sent == Time{}) continue;
+            const Index has =
+                peer.state == Progress::snapshot ? peer.next_index - 1 : peer.match_index;
+            if (has >= status_.snapshot.index) continue;
+            if (has < kept_.base() && has + 1 >= status_.first_log_index) return false;
+            holds |= has >= kept_.base();
+        }
+        constexpr std::uint64_t limits_min =
+            2 * little_raft::detail::constants::growth_for_follower;
+        return holds && status_.first_log_index <= status_.snapshot.index &&
+               kept_.capacity() / limits_min > log_limit;
     }
 
     LogNote note() const {

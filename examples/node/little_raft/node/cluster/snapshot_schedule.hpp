@@ -87,14 +87,13 @@ class SnapshotSchedule {
     /// in any case, because a few commands may have made the state much smaller.
     void set_room(RoomLevel level, bool log_waits = false) {
         room_ = level;
-        if (log_waits) rests_until_ = {};
+        log_waits_ = log_waits;
     }
 
     /// Called after each poll. True: a save has begun or ended.
     bool follow_save(bool is_saving, Time now) {
         if (is_saving == saves_since_.has_value()) return false;
-        // A save may hold the state. On a full disk, deletions get some time between two saves.
-        if (!is_saving) rests_until_ = now + std::min<Duration>(now - *saves_since_, rest_max);
+        if (!is_saving) std::tie(saved_at_, save_took_) = std::pair(now, now - *saves_since_);
         saves_since_ = is_saving ? std::optional(now) : std::nullopt;
         return true;
     }
@@ -106,7 +105,7 @@ class SnapshotSchedule {
         if (!is_on() || status.snapshot.index < requested_) return nullptr;
         while (!demands_.empty() && demands_.begin()->first <= status.snapshot.index)
             demands_.erase(demands_.begin());
-        if (room_ >= RoomLevel::full && now >= rests_until_ &&
+        if (room_ >= RoomLevel::full && has_rested(now) &&
             (now >= requested_at_ + pause_without_room ||
              status.log_bytes_since_snapshot >= worthwhile_) &&
             status.last_applied > status.snapshot.index)
@@ -130,6 +129,13 @@ class SnapshotSchedule {
     static constexpr std::uint64_t gap_percent_min = 90;
     static constexpr std::chrono::seconds pause_without_room{1}, rest_max{20};
     static constexpr const char* lacks_room = "the disk has little room";
+
+    /// A save may hold the state. On a full disk, deletions get some time between two saves, unless
+    /// they wait for the next save.
+    bool has_rested(Time now) const {
+        return now - saved_at_ >=
+               std::min<Duration>(save_took_, log_waits_ ? pause_without_room : rest_max);
+    }
 
     const char* why_due(const Status& status, const SnapshotFacts& facts) const {
         if (status.last_applied == status.snapshot.index) return nullptr;
@@ -184,7 +190,9 @@ class SnapshotSchedule {
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
-    Time requested_at_ = {}, rests_until_ = {};
+    Time requested_at_ = {}, saved_at_ = {};
+    Duration save_took_ = {};
+    bool log_waits_ = false;
     std::optional<Time> saves_since_;
     RoomLevel room_ = RoomLevel::plenty;
     std::map<Index, const char*> demands_;

@@ -48,6 +48,7 @@ class KeptLog {
     std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
     /// How large it could grow, by its limit and by the room on the disk.
     std::uint64_t capacity() const {
+        if (!is_writable_) return 0;
         const std::uint64_t room = room_beyond(room_, snapshot_bytes());
         return std::min(bytes_max(), std::min(room, bytes_max()) + bytes_on_disk_);
     }
@@ -86,7 +87,8 @@ class KeptLog {
         join(segment.range.before);
         const char* why_not = why_not_keep(segment);
         lock.unlock();
-        if (!why_not && !move_file(segment)) why_not = "the directory kept/ cannot be written";
+        if (!why_not) is_writable_ = move_file(segment);
+        if (!why_not && !is_writable_) why_not = "the directory kept/ cannot be written";
         lock.lock();
         end_ = segment.range.last;
         why_not ? cut(end_.index, why_not) : add(std::move(segment));
@@ -208,7 +210,7 @@ class KeptLog {
     std::atomic<Index> base_ = Index{};
     std::atomic<const char*> why_cut_ = has_gap;
     std::atomic<std::uint64_t> bytes_on_disk_ = 0;
-    std::atomic<bool> needs_trimming_ = false;
+    std::atomic<bool> needs_trimming_ = false, is_writable_ = true;
 
     mutable std::mutex mutex_;  // Of the rest. It is never held while the disk works.
     std::deque<KeptSegment> surplus_, files_, live_;  // In the order of the log.
