@@ -99,8 +99,8 @@ TEST_CASE("a newcomer does not get the old snapshot of a follower that has died"
     REQUIRE(cluster.run_until(cluster.timeout,
                               [&] { return cluster[1].status().counters.snapshots_sent > 0; }));
     cluster.isolated = {3};
-    cluster.write(50);
     cluster.run(2min);
+    cluster.write(50);  // the next snapshot ends the hold on the log in memory
     cluster.start(4);
     cluster.change({1, 2, 3}, {4});
     CHECK(cluster.entries_sent[4] < 20);
