@@ -21,7 +21,6 @@ add_library(kv_test_support OBJECT main.cpp cluster.cpp faults.cpp history.cpp)
 target_compile_options(kv_test_support PUBLIC -O0) # The tests wait for most of the time that they run.
 target_link_libraries(kv_test_support PUBLIC little_raft_test_settings little_raft::testing doctest::doctest OpenSSL::Crypto
                       PkgConfig::hiredis fmt::fmt little_raft_test_paths)
-add_dependencies(kv_test_support broken_disk held_load silent_names wrong_clock hiredis_client)
 target_compile_options(little_raft_kv_server PRIVATE "$<$<CONFIG:Quick>:-O1>")
 
 # The server of an earlier release. Without the Git history, the variable TARGET_is_missing says why there is no such target.
@@ -102,6 +101,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     list(FILTER sources_of_${program} EXCLUDE REGEX "/faults.cpp$") # Other files use it, so it is in kv_test_support.
     little_raft_add_unit(${program} ${program} kv_tests ${sources_of_${program}})
     target_link_libraries(${program} PRIVATE kv_test_support)
+    add_dependencies(${program} broken_disk held_load silent_names wrong_clock hiredis_client)
     add_custom_target(${program}_and_server DEPENDS little_raft_kv_server ${program})
 endforeach()
 
