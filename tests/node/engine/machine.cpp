@@ -369,3 +369,16 @@ TEST_CASE("machine_does_nothing_after_a_fault") {
     CHECK(!Pair::end_save(replica));
     CHECK(!replica.storage.open_snapshot());
 }
+
+TEST_CASE_FIXTURE(Applying, "no_raise_of_a_version_waits_while_the_members_may_change") {
+    machine.propose_identity("identity");
+    machine.propose_cluster_version(2);
+    calls.proposals().add({}, {.sequence = 2, .command = RaiseNodeVersion{2}});
+    const auto with_checked_clock =
+        std::exchange(machine.time_to_stamp, [] { return std::nullopt; });
+    CHECK(machine.get_pending_transitions().empty());
+    machine.time_to_stamp = with_checked_clock;
+    const std::vector<Proposal> pending = machine.get_pending_transitions();
+    REQUIRE(pending.size() == 1);
+    CHECK(pending.front().holds<Batch>());
+}

@@ -101,7 +101,11 @@ TEST_CASE("a_slow_transfer_finds_its_log_on_disk_and_not_in_memory") {
     REQUIRE(cluster.run_until(
         [&] { return cluster.status(leader).raft.counters.snapshots_sent > 0; }, 5s));
     cluster.take({Step::hung_disk, {}, 4, 8s, 1, 0});
-    cluster.run_for(7s);
+    SUBCASE("the leader's disk is well") { cluster.run_for(7s); }
+    SUBCASE("the leader's log is written later than its snapshots") {
+        cluster.take({Step::slow_disk, {}, static_cast<std::size_t>(leader.value), 5s, 1, 0});
+        cluster.run_for(7s);
+    }
     const Status during = cluster.status(leader).raft;
     CHECK(during.last_log_index + 1 - during.first_log_index < 100);
     cluster.run_for(30s);

@@ -59,9 +59,12 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
         room.next_snapshot().on_append({5}, 10 * mib);
         room.next_snapshot().on_append({9}, 1 * mib);
         CHECK(refuses_from(532));
-        room.next_snapshot().on_applied({5}, {9});
+        room.next_snapshot().follow_log({0}, {8}, {9});
+        CHECK(room.next_snapshot().committed_backlog() == 20 * mib);
+        room.next_snapshot().follow_log({5}, {8}, {9});
+        CHECK(room.next_snapshot().committed_backlog() == 0);
         CHECK(refuses_from(512));
-        room.next_snapshot().on_applied({5}, {6});
+        room.next_snapshot().follow_log({5}, {5}, {6});
         CHECK(refuses_from(510));
     }
     SUBCASE("the database grows faster than the log") {

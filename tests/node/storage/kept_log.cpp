@@ -182,6 +182,15 @@ TEST_CASE("kept_log_gives_up_its_oldest_files_first") {
             REQUIRE(log.wal->trim_kept(log.snapshot_bytes - 1));
         cause = "no room";
     }
+    SUBCASE("a file cannot be read") {
+        REQUIRE(log.kept->capacity() > 0);
+        while (log.kept->bytes_on_disk() > bytes / 2) {
+            log.kept->give_up(log.kept->base() + 1);
+            log.trim();
+        }
+        CHECK(log.kept->capacity() == 0);  // So a transfer relies on the log in memory.
+        cause = "cannot be read";
+    }
     SUBCASE("another file needs their room") {
         remove_spare_files<SimulatedDisk>("/data");
         log.process.volume.faults.capacity = log.process.volume.bytes_used();

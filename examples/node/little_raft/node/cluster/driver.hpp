@@ -248,9 +248,10 @@ class Driver {
         const Time began = now();
         if (std::exchange(options_.test_hooks.campaigns_at_once, false)) replica_.campaign();
         replica_.set_first_kept_entry(kept_log_.base() + 1);
+        // An entry that is dropped before its sync would leave a gap in the kept log.
         if (lagging_.holds_needless_entries(
                 snapshot_schedule_.log_limit(machine_.snapshot_facts())))
-            replica_.drop_covered_entries();
+            replica_.drop_covered_entries(status().progress.front().match_index);
         replica_.set_sync_waits_for_room(room_.holds_up_log());
         replica_.yield_first_campaign(succession_.yields_first_campaign());
         for (Time at = began;; at = now()) {
@@ -272,7 +273,8 @@ class Driver {
         SnapshotRoom needed = snapshot_schedule_.room_needed(
             status(), room_beyond(facts.size, storage_.snapshots().linked_bytes()));
         needed.failures = saves_.without_hope();
-        room_.next_snapshot().on_applied(status().last_applied, status().last_log_index);
+        room_.next_snapshot().follow_log(status().last_applied, status().commit_index,
+                                         status().last_log_index);
         room_.expect(needed);
         room_.next_snapshot().set_saving(saves_.is_saving());
         storage_.maybe_measure_room(at);

@@ -94,8 +94,12 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     // ----- What the library calls ----------------------------------------------------------------
 
     std::vector<Proposal> get_pending_transitions() {
-        const auto now = calls_.proposals().has_waiting() ? time_to_stamp() : std::nullopt;
-        if (!now) return {};
+        if (!calls_.proposals().has_waiting()) return {};
+        const auto now = time_to_stamp();
+        if (!now) {
+            calls_.proposals().drop_raises();
+            return {};
+        }
         std::vector<Proposal> taken = calls_.proposals().take();
         for (Proposal& proposal : taken) proposal.stamp(time_for(proposal, *now));
         return taken;

@@ -46,9 +46,9 @@ class KeptLog {
     const char* why_cut() const { return why_cut_; }
     /// Of the files in kept/.
     std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
-    /// How large it could grow, by its limit and by the room on the disk.
+    /// How large it could grow, by its limit and by the room on the disk. 0: it is unreliable.
     std::uint64_t capacity() const {
-        if (!is_writable_) return 0;
+        if (!is_writable_ || has_failed_to_read_) return 0;
         const std::uint64_t room = room_beyond(room_, snapshot_bytes());
         return std::min(bytes_max(), std::min(room, bytes_max()) + bytes_on_disk_);
     }
@@ -76,6 +76,7 @@ class KeptLog {
 
     void give_up(Index last) {
         const std::lock_guard lock(mutex_);
+        has_failed_to_read_ = true;
         cut(last, unreadable);
     }
 
@@ -210,7 +211,7 @@ class KeptLog {
     std::atomic<Index> base_ = Index{};
     std::atomic<const char*> why_cut_ = has_gap;
     std::atomic<std::uint64_t> bytes_on_disk_ = 0;
-    std::atomic<bool> needs_trimming_ = false, is_writable_ = true;
+    std::atomic<bool> needs_trimming_ = false, is_writable_ = true, has_failed_to_read_ = false;
 
     mutable std::mutex mutex_;  // Of the rest. It is never held while the disk works.
     std::deque<KeptSegment> surplus_, files_, live_;  // In the order of the log.

@@ -22,7 +22,9 @@ class NextSnapshot {
     }
     /// The room that the entries need which a database has yet to apply: in that database, and in
     /// its checkpoint. Many entries gather while a checkpoint is written.
-    std::uint64_t backlog() const { return 2 * unapplied_bytes_; }
+    std::uint64_t backlog() const { return 2 * uncommitted_.bytes + committed_backlog(); }
+    /// The other entries may be waiting for the very room that a checkpoint will free.
+    std::uint64_t committed_backlog() const { return 2 * committed_.bytes; }
     std::uint64_t free_without_save() const { return free_without_save_; }
     std::uint64_t last() const { return last_; }
     /// Only a save shows what a found snapshot takes, and a save needs a new entry.
@@ -52,15 +54,14 @@ class NextSnapshot {
 
     /// A batch of this size ends at `last`. It counts until that entry is applied.
     void on_append(Index last, std::uint64_t size) {
-        if (!has_database_) return;
-        unapplied_.emplace_back(last, size);
-        unapplied_bytes_ += size;
+        if (has_database_) uncommitted_.push({last, size});
     }
     /// Entries beyond `log_end` have been overruled.
-    void on_applied(Index applied, Index log_end) {
-        auto is_gone = [=](Index last) { return last <= applied || last > log_end; };
-        for (; !unapplied_.empty() && is_gone(unapplied_.front().first); unapplied_.pop_front())
-            unapplied_bytes_ -= unapplied_.front().second;
+    void follow_log(Index applied, Index committed, Index log_end) {
+        while (!uncommitted_.is_empty() && uncommitted_.oldest() > log_end) uncommitted_.pop();
+        while (!uncommitted_.is_empty() && uncommitted_.oldest() <= committed)
+            committed_.push(uncommitted_.pop());
+        while (!committed_.is_empty() && committed_.oldest() <= applied) committed_.pop();
     }
 
     // ----- In the thread that installs a snapshot ------------------------------------------------
@@ -103,6 +104,26 @@ class NextSnapshot {
     }
 
  private:
+    struct Batch {
+        Index last;
+        std::uint64_t bytes;
+    };
+    /// Other threads read only `bytes`.
+    struct Batches {
+        bool is_empty() const { return queue.empty(); }
+        Index oldest() const { return queue.front().last; }
+        void push(Batch batch) { bytes += queue.emplace_back(batch).bytes; }
+        Batch pop() {
+            const Batch batch = queue.front();
+            queue.pop_front();
+            bytes -= batch.bytes;
+            return batch;
+        }
+
+        std::deque<Batch> queue;
+        std::atomic<std::uint64_t> bytes = 0;
+    };
+
     static std::uint64_t size_of_tree(const std::string& directory) {
         std::uint64_t size = 0;
         for (const std::string& name : Disk::list(directory))
@@ -128,8 +149,7 @@ class NextSnapshot {
     std::atomic<std::uint64_t> free_without_save_ = unlimited_room;
     std::uint64_t free_beside_database_ = unlimited_room;  // At its last measurement.
     Time measure_at_ = {};
-    std::deque<std::pair<Index, std::uint64_t>> unapplied_;  // The loop's own.
-    std::atomic<std::uint64_t> unapplied_bytes_ = 0;
+    Batches committed_, uncommitted_;  // That the database has yet to apply.
 };
 
 }  // namespace little_raft::node::detail

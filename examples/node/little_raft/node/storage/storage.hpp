@@ -248,8 +248,8 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         manages_room_ = true;
         return room_;
     }
-    /// For any thread. See NextSnapshot::backlog.
-    std::uint64_t room_for_backlog() { return room_.next_snapshot().backlog(); }
+    /// For any thread. See NextSnapshot::committed_backlog.
+    std::uint64_t room_for_backlog() { return room_.next_snapshot().committed_backlog(); }
     /// Called in each turn of the loop. The thread also measures the room before each batch.
     void maybe_measure_room(Time now) {
         if (works_ || measures_ || closes_) return;

@@ -31,6 +31,13 @@ class ProposalQueue {
                            [](const auto& entry) { return !entry.second.empty(); });
     }
 
+    /// A version is raised for the present members. So that proposal must not wait here.
+    void drop_raises() {
+        std::erase_if(waiting_[{}], [](const Proposal& proposal) {
+            return proposal.holds<RaiseNodeVersion>() || proposal.holds<RaiseClusterVersion>();
+        });
+    }
+
     /// A slow commit needs no second copy in the log.
     std::vector<Proposal> take() {
         std::vector<Proposal> all;
