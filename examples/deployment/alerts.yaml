@@ -13,9 +13,12 @@ groups:
         for: 2m
         annotations: {summary: "This replica does not respond"}
       - alert: ReplicaNotReady
-        expr: little_raft_ready{job="locks"} == 0
+        expr: little_raft_ready{job="locks"} == 0 unless little_raft_contradicted{job="locks"} == 1
         for: 2m
         annotations: {summary: "This replica does not serve; /ready says why"}
+      - alert: ReplicaContradicted
+        expr: little_raft_contradicted{job="locks"} == 1
+        annotations: {summary: "Keep this replica's disk. It may have the only copy of acknowledged writes"}
       - alert: MemberNotConnected
         expr: little_raft_member_connected{job="locks"} == 0
         for: 2m

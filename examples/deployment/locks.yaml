@@ -7,7 +7,7 @@ spec:
   # Replicas must find each other before they are ready.
   publishNotReadyAddresses: true
   selector: {app: locks}
-  ports: [{name: raft, port: 7000}]
+  ports: [{name: raft, port: 7000}, {name: metrics, port: 8080}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -23,7 +23,9 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector: {matchLabels: {app: locks}}
   template:
-    metadata: {labels: {app: locks}}
+    metadata:
+      labels: {app: locks}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080"}
     spec:
       # A program with an environment_prefix could mistake variables such as LOCKS_PORT for options.
       enableServiceLinks: false
@@ -37,6 +39,8 @@ spec:
       containers:
         - name: locks
           image: locks:1
+          # Prometheus makes a target of each port in this list.
+          ports: [{name: metrics, containerPort: 8080}]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

@@ -65,6 +65,8 @@ class NodeTestCluster;
 /// - `static constexpr std::uint64_t node_version` and `node_version_min`, and
 ///   `void on_node_upgrade(const NodeApplyContext&)`; see examples/guide/node_upgrades.md;
 /// - `static constexpr bool node_has_thread = true`, so that it has its own thread and may block;
+/// - `static constexpr bool node_answers_grow_at_end = true`, so that kept answers outlast an
+///   upgrade that appends a field to them;
 /// - a type `NodeState`; see NodeStateOffLoop and NodeStateOnDisk.
 ///
 /// Any thread may call any member, on any replica. Each call ends by its deadline, with an answer
@@ -212,7 +214,7 @@ class Node {
     }
 
     /// Empty unless this replica leads, and has applied all that earlier leaders committed. Safety:
-    /// a replica may not know yet that another replica leads, so submit with `in_term`.
+    /// a replica may not know yet that another replica leads, so submit with `only_while_leading`.
     std::optional<NodeLeadership> leadership() const { return leader_work_->leadership(); }
 
 #ifdef __cpp_lib_jthread
@@ -464,6 +466,7 @@ class Node {
     }
 
     void ask_with_command(Call& call, const Command& command, const NodeSubmitOptions& how) {
+        if (how.only_while_leading) return ask_as_leader(call, command, how);
         if (how.key.size() > node::detail::key_bytes_max)
             return refuse(call, "the key takes over 255 bytes");
         if (how.sequence > 0 && how.key.empty())
@@ -476,6 +479,17 @@ class Node {
         call.has_conditions = !how.key.empty() || how.in_term || how.needs_version > 1;
         if (call.has_conditions) node::detail::append_conditions(call.bytes, how);
         if (encode(call, command)) ask(call, how.timeout);
+    }
+
+    void ask_as_leader(Call& call, const Command& command, NodeSubmitOptions how) {
+        const std::optional<NodeLeadership> own = leadership();
+        if (!own || how.in_term.value_or(*own) != *own)
+            return call.fail(NodeError::refused, {NodeError::Reason::term_is_over,
+                                                  own ? "the term of that leader is over"
+                                                      : "this replica does not lead"});
+        how.in_term = own;
+        how.only_while_leading = false;
+        ask_with_command(call, command, how);
     }
 
     void ask(Call& call, Timeout timeout) {

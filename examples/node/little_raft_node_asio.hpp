@@ -18,12 +18,19 @@
 #include <asio/async_result.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
+#include <asio/version.hpp>
 
 #include "little_raft_node.hpp"
 
 namespace little_raft {
 
 namespace node::detail {
+
+#ifdef LITTLE_RAFT_NODE_COMPILED
+/// engine.cpp defines this function only for its own version of Asio.
+bool has_same_asio(CompiledForAsioVersion<ASIO_VERSION>);
+[[maybe_unused]] static const bool is_asio_checked = has_same_asio({});
+#endif
 
 template <class T>
 struct AsioSignature {

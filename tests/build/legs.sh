@@ -75,7 +75,7 @@ leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
 leg_other-compilers() { COMPILER=clang++ run_each leg_hygiene leg_must-not-compile; }
 leg_consumers() { tests/build/consumers/run; }
-leg_node-consumers() { build_and_test tests/node/consumers; }
+leg_node-consumers() { build_and_test tests/node/{consumers,linking}; }
 leg_packages() { run_each tests/build/packages 'build_and_test kv.packages'; }
 leg_clients() { build_and_test clients; }
 leg_stores() { build_and_test rocks_store sqlite_store full_volumes; }

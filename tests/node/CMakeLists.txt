@@ -109,6 +109,10 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
         little_raft_add_test(node.consumer_${way} packaging little_raft_node_compiled consumers
                              "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
     endforeach()
+    little_raft_add_test(node.linking_engine packaging little_raft_node_compiled linking
+                         "${CMAKE_CURRENT_SOURCE_DIR}/linking" engine "${PROJECT_BINARY_DIR}")
+    little_raft_add_test(node.linking_simulation packaging little_raft_node_testing linking
+                         "${CMAKE_CURRENT_SOURCE_DIR}/linking" simulation "${PROJECT_BINARY_DIR}")
 endif()
 
 add_subdirectory(processes)

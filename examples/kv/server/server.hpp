@@ -274,7 +274,6 @@ class Server {
                     .change_timeout = options_.change_timeout,
                     .program = "kv_server",
                     .members_option = "--bootstrap",
-                    .leads_at_once = true,
                     .auto_join = options_.auto_join,
                     .priority = options_.priority,
                     .uses_time = true}};

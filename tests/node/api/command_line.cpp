@@ -119,3 +119,14 @@ TEST_CASE("options_of_the_program_hide_the_variables_of_the_node_and_service_lin
         read_with(link);
     CHECK(port == 65535);
 }
+
+TEST_CASE("lists_may_be_the_contents_of_a_file") {
+    for (const char* list : {"1=a:1\n2=b:2", "1=a:1\r\n2=b:2\r", "\t1=a:1,\t2=b:2\n\n",
+                             "\xEF\xBB\xBF"
+                             "1=a:1 2=b:2"}) {
+        NodeOptions options;
+        node::take_options(node::CommandLine({"--members", list}), options);
+        REQUIRE(options.members.size() == 2);
+        CHECK(options.members[0].address + options.members[1].address == "a:1b:2");
+    }
+}

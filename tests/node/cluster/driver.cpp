@@ -149,15 +149,11 @@ TEST_CASE("driver_wakes_when_its_program_wants_a_turn") {
 TEST_CASE("driver_lets_only_a_sole_voter_without_leases_lead_at_once") {
     const struct {
         std::uint64_t voters;
-        bool is_asked, has_leases, leads;
-    } cases[] = {{1, true, false, true},
-                 {1, false, false, false},
-                 {1, true, true, false},
-                 {2, true, false, false}};
+        bool has_leases, leads;
+    } cases[] = {{1, false, true}, {1, true, false}, {2, false, false}};
     for (const auto& each : cases) {
         INFO("case ", &each - cases);
         DrivenCluster cluster(each.voters);
-        cluster.setup(1).leads_at_once = each.is_asked;
         if (each.has_leases) cluster.options(1).lease_drift = 10ms;
         cluster.start_founders();
         CHECK(cluster.leads_within(400ms, 1) == each.leads);

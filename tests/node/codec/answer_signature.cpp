@@ -24,11 +24,11 @@ struct Accepted {};
 struct Refused {};
 
 template <class Reading, class Written>
-bool is_readable_as(const Written& value) {
+bool is_readable_as(const Written& value, bool grows_at_end = false) {
     const std::string bytes = to_bytes(value);
     const std::uint32_t stored = AnswerSignature::of(bytes, ShapeBuilder::type_of<Written>());
     REQUIRE(stored != 0);
-    return AnswerSignature::of(bytes, ShapeBuilder::type_of<Reading>()) == stored;
+    return AnswerSignature::of(bytes, ShapeBuilder::type_of<Reading>(), grows_at_end) == stored;
 }
 
 }  // namespace
@@ -59,6 +59,18 @@ TEST_CASE("signature_differs_if_the_value_would_change") {
     CHECK(!is_readable_as<std::vector<unsigned>>(std::vector{1}));
     CHECK(!is_readable_as<std::variant<Refused, Accepted>>(std::variant<Accepted, Refused>()));
     CHECK(!is_readable_as<std::variant<Accepted>>(std::variant<Accepted, Refused>(Refused{})));
+}
+
+TEST_CASE("signature_of_an_answer_that_grows_allows_only_missing_last_fields") {
+    struct WithText {
+        int number = 0;
+        std::string text;
+        int balance = 0;
+    };
+    CHECK(is_readable_as<ReceiptWithFee>(Receipt{1, 100}, true));
+    CHECK(is_readable_as<std::vector<ReceiptWithFee>>(std::vector<Receipt>(2), true));
+    CHECK(!is_readable_as<WithText>(Receipt{1, 0}, true));
+    CHECK(!is_readable_as<Receipt>(ReceiptWithFee{1, 0, 100}, true));
 }
 
 TEST_CASE("signature_of_void_fits_no_value") {

@@ -2,6 +2,7 @@
 // when it must, it stops in order, and its status tells the truth.
 #include <variant>
 
+#include "little_raft/node/operations/status.hpp"
 #include "tests/node/fixtures/loop_cluster.hpp"
 
 namespace {
@@ -534,4 +535,78 @@ TEST_CASE("loop_takes_no_orders_from_a_replica_that_is_no_member") {
     // A new member may be unknown here yet, so its question about the types is answered.
     stranger.send(ShapeNotice{shape_with<Wide>(), true});
     CHECK(std::get<ShapeNotice>(stranger.heard.at(0)).shape == shape_with<Wide>());
+}
+
+TEST_CASE("the_only_voter_leads_at_once_only_on_loopback") {
+    for (const char* host : {"127.0.0.1", "localhost", "[::1]", "10.0.0.1", "127.example"}) {
+        INFO(std::string(host));
+        LoopCluster cluster(1);
+        NodeOptions& options = cluster[1].options;
+        options.address = options.members.front().address = fmt::format("{}:7000", host);
+        options.bind = "127.0.0.1";
+        cluster.begin();
+        cluster.start(1);
+        cluster.run_for(1s);
+        const bool waits = contains(host, "10.") || contains(host, "example");
+        CHECK(cluster[1].status().raft.leader.has_value() == !waits);
+    }
+}
+
+TEST_CASE("a_replica_that_cannot_reach_a_member_on_loopback_is_refused_at_once") {
+    LoopCluster cluster(1);
+    cluster.begin();
+    for (const char* address : {"10.0.0.2:7000", "[fd00::2]:7000"})
+        CHECK(cluster.finish(1, {Call::add, {}, {{2}, address}}, 1s).is("refused", "--move"));
+    CHECK(cluster[1].status().membership.members.size() == 1);
+}
+
+TEST_CASE("replicas_that_are_listed_beside_imported_data_are_called_no_members") {
+    LoopCluster cluster(2, 50ms);
+    {
+        LoopSite& site = cluster[1];
+        site.process = cluster.make_process(1, site.volume);
+        const simulation::InProcess inside(site.process.get());
+        NodeOptions alone = site.options;
+        alone.members.clear();
+        simulation::run_simulated_import(alone, site.service, [] {});
+    }
+    for (const std::uint64_t id : {1U, 2U}) {
+        cluster[id].monitor.emplace("name");
+        cluster.start(id);
+    }
+    cluster.run_for(3s);
+    const auto final_status_of = [&](std::uint64_t id) {
+        cluster.end(id);
+        Report report = cluster[id].monitor->report();
+        report.has_stopped = false;
+        return fmt::format("{}", fmt::join(status_table(report), "\n"));
+    };
+    CHECK(cluster[1].log.count("--members lists replica 2") == 1);
+    CHECK(cluster[2].log.count("add 2 127.0.0.2:7000") == 1);
+    CHECK(cluster[2].log.count("disk is lost") == 0);
+    CHECK(!cluster[2].status().lost_disk);
+    CHECK(!cluster[2].status().takes_part);
+    CHECK(contains(final_status_of(2), "--join"));
+    SUBCASE("nothing is done") { CHECK(contains(final_status_of(1), "--members lists replica 2")); }
+    SUBCASE("the advice is followed") {
+        cluster[2].options.members.clear();
+        cluster[2].options.join = true;
+        cluster.start(2);
+        CHECK(cluster.finish(1, {Call::add, {}, voter(2)}, 10s).kind == "done");
+        CHECK(!contains(final_status_of(1), "--members"));
+    }
+}
+
+TEST_CASE("a_dead_member_and_a_stranger_cause_few_warnings") {
+    LoopCluster cluster(3, 1s);
+    cluster.begin();
+    cluster.kill(3);
+    cluster[3].options.cluster = "another";
+    cluster[3].options.directory = "/another";
+    cluster.start(3);
+    cluster.run_for(1h);
+    for (const char* words : {"follower_silent", "refused replica 3"}) {
+        CHECK(cluster[1].log.count(words) > 2);
+        CHECK(cluster[1].log.count(words) < 20);
+    }
 }

@@ -170,6 +170,27 @@ TEST_CASE("services_name_the_reason_of_an_error") {
     CHECK(NodeError::of_gone_answer().reason_name() == std::string("answer_is_gone"));
 }
 
+TEST_CASE("services_submit_only_while_leading") {
+    constexpr auto over = NodeError::Reason::term_is_over;
+    NodeTestCluster<Length> nodes(cluster_of(3));
+    const std::size_t first = nodes.leader(), other = (first + 1) % 3;
+    REQUIRE(eventually([&] { return nodes[first].leadership().has_value(); }));
+    const NodeSubmitOptions fenced{.only_while_leading = true};
+    CHECK(nodes[first].submit("x", fenced).get() == 1);
+    CHECK(reason_of(nodes[other].submit("x", fenced)) == over);
+    CHECK(reason_of(nodes[other].submit(
+              "x", {.in_term = nodes[first].leadership(), .only_while_leading = true})) == over);
+    CHECK(reason_of(nodes[first].submit(
+              "x", {.in_term = NodeLeadership{}, .only_while_leading = true})) == over);
+
+    nodes.isolate(first);
+    auto of_deposed_leader = nodes[first].submit("x", fenced);
+    CHECK(nodes[other].submit("x").get() == 2);
+    nodes.heal();
+    CHECK(reason_of(std::move(of_deposed_leader)) == over);
+    CHECK(nodes[first].submit("x").get() == 3);
+}
+
 TEST_CASE("services_show_what_the_connected_members_advertise") {
     using Texts = std::map<ReplicaId, std::string>;
     NodeTestCluster<Length> nodes(cluster_of(3, [](std::size_t place, NodeOptions& options) {

@@ -542,6 +542,36 @@ TEST_CASE("programs_changed_rule_raises_the_alarm") {
     CHECK(eventually([&] { return !leader.status().divergences.empty(); }));
 }
 
+template <class Answer, bool Grows>
+struct Answering {
+    static constexpr bool node_answers_grow_at_end = Grows;
+    using Command = int;
+    Answer apply(int more) { return {sum += more}; }
+    int sum = 0;
+};
+
+TEST_CASE("programs_retry_gets_an_answer_that_has_grown_at_its_end") {
+    struct Receipt {
+        int sum = 0;
+    };
+    struct WithFee {
+        int sum = 0, fee = 7;
+    };
+    Scratch scratch;
+    const NodeOptions options = sole_voter(scratch);
+    const NodeSubmitOptions keyed{.key = "first"};
+    {
+        Node<Answering<Receipt, false>> node(options);
+        node.submit(3, keyed).get();
+        node.snapshot().get();
+    }
+    CHECK_THROWS_WITH((Node<Answering<WithFee, false>>(options).submit(3, keyed).get()),
+                      NodeError::of_gone_answer().what());
+    const WithFee kept = Node<Answering<WithFee, true>>(options).submit(3, keyed).get();
+    CHECK(kept.sum == 3);
+    CHECK(kept.fee == 7);
+}
+
 TEST_CASE("programs_retry_gets_no_answer_that_it_would_misread") {
     struct WithSignedAnswer {
         using Command = std::string;

@@ -76,7 +76,7 @@ def test_systemd_unit(c):
     unit = found_in(UNIT, "ExecStart=(.*)")
     for i in 2, 3:
         start(c, i, on(i, unit))
-    c[2].says("A new cluster needs --init")
+    c[2].says("come from --init, --restore or an import")
     assert c[2].ask("append never").startswith("error no")
     drawn = c[2].status("replica")
     c[2].kill()

@@ -15,7 +15,8 @@ from http_port import HTTP_PORT, flood, get, metrics, start, start_all, user_met
 from processes import main
 from rotation import issue, make_authority
 
-RULES = (pathlib.Path(__file__).resolve().parents[3] / "examples/deployment/alerts.yaml").read_text()
+DEPLOYMENT = pathlib.Path(__file__).resolve().parents[3] / "examples/deployment"
+RULES = (DEPLOYMENT / "alerts.yaml").read_text()
 MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
 
 
@@ -32,7 +33,7 @@ CLIENT_EXPIRY = "kv_client_certificate_expiry_timestamp_seconds"
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
            "disk_free_bytes": "900x20", "disk_wanted_bytes": "100x20", "disk_full": "0x20", "member_clock_lead_seconds": "0x20",
-           "disk_size_bytes": "1000x20", "overload_refusals_total": "0x20", CLIENT_EXPIRY: f"{8 * 86400}x20"}
+           "disk_size_bytes": "1000x20", "contradicted": "0x20", "overload_refusals_total": "0x20", CLIENT_EXPIRY: f"{8 * 86400}x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
 # What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
@@ -46,6 +47,7 @@ SITUATIONS = {
     "one restarts": ([{"up": "1x11 0 1x7"}, {"member_connected": "1x11 0 1x7"}, {}], []),
     "a recovery skips terms": ([{"term": "40x8 1000x11"}] * 3, []),
     "leaders change": ([{"term": "40+1x20"}] * 3, ["LeaderKeepsChanging"]),
+    "contradicted": ([{"ready": "1x5 0x14", "contradicted": "0x5 1x14"}, {}, {}], ["ReplicaContradicted"]),
     "diverged": ([{"diverged_members": "0x5 2x14"}, {}, {}], ["ReplicasDiverged"]),
     "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
     "overload": ([{"overload_refusals_total": "0x3 100+100x16"}, {}, {}], ["ReplicaOverloaded"]),
@@ -77,6 +79,13 @@ def test_alert_rules(_):
     tests = [promtool_test(name, *situation) for name, situation in SITUATIONS.items()]
     pathlib.Path("tests.yaml").write_text(json.dumps({"rule_files": ["rules.yaml"], "tests": tests}))
     subprocess.run(["promtool", "test", "rules", "tests.yaml"], check=True, timeout=TIMEOUT)
+
+
+def test_discovery_finds_the_metrics_port(_):
+    manifest = (DEPLOYMENT / "locks.yaml").read_text()
+    port = re.search(r'"--http", ".*:(\d+)"', manifest)[1]
+    for declaration in (f'prometheus.io/port: "{port}"', f"name: metrics, containerPort: {port}", f"name: metrics, port: {port}"):
+        assert declaration in manifest
 
 
 def test_alert_rules_name_real_metrics(c):

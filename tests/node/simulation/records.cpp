@@ -250,6 +250,16 @@ TEST_CASE("upgrade_with_changed_types") {
     require_report(check_node_upgrade<Tally<1>>(file.path), {"now returns void"});
 }
 
+TEST_CASE("answers_that_grow_at_their_end_gain_no_other_field") {
+    const RecordFile file;
+    file.record<Till<Receipt>>(draw_number);
+    for (const bool compares : {true, false}) {
+        require_pass(check_node_upgrade<Till<FeeAppended>>(file.path, {compares}));
+        require_report(check_node_upgrade<Till<FeeInserted>>(file.path, {compares}),
+                       {"node_answers_grow_at_end", "Now it answers"});
+    }
+}
+
 TEST_CASE("upgrade_that_drops_a_last_member") {
     const RecordFile used, unused;
     used.record<Till>([](Random& random) { return Payment{draw_number(random), "note"}; });

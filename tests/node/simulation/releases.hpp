@@ -184,6 +184,23 @@ struct Adder {
     Total total = 0;
 };
 
+struct Receipt {
+    int total = 0;
+};
+struct FeeAppended {
+    int total = 0, fee = 0;
+};
+struct FeeInserted {
+    int fee = 0, total = 0;
+};
+template <class Answer>
+struct Till {
+    static constexpr bool node_answers_grow_at_end = true;
+    using Command = int;
+    Answer apply(int more) { return {.total = total += more}; }
+    int total = 0;
+};
+
 /// Its later releases drop the last member of the command or of the state.
 struct Payment {
     int amount = 0;

@@ -88,3 +88,15 @@ TEST_CASE("refused_votes_persist_also_with_long_election_timeouts") {
     CHECK(last_level(61s) == node::Event::info);
     CHECK(last_level(120s) == node::Event::debug);
 }
+
+TEST_CASE("a_warning_backs_off_until_its_cause_has_ended") {
+    RecordedLog log;
+    RaftEventLog events(log.logger());
+    const RaftEvent silent{"follower_silent", "reason", ReplicaId{2}, {}};
+    for (Duration after = {}; after < 24h; after += 1s) events.add(silent, noon + after);
+    CHECK(log.lines.size() >= 24);
+    CHECK(log.lines.size() < 50);
+    log.lines.clear();
+    events.add(silent, noon + 24h + 2min);
+    CHECK(log.lines.size() == 1);
+}

@@ -27,6 +27,12 @@ inline bool has_flag(const NodeProgramOptions& own, std::string_view name) {
                        [name](const NodeProgramFlag& flag) { return flag.name() == name; });
 }
 
+using OptionsLinkCheck = LinkCheck<NodeOptions, NodeProgramOptions, NodeProgramFlag>;
+LITTLE_RAFT_NODE_INLINE NodeOptions read_command_line(int argc, const char* const* argv,
+                                                      NodeOptions options,
+                                                      const NodeProgramOptions& own,
+                                                      OptionsLinkCheck);
+
 }  // namespace detail
 
 /// An option has the words up to the next one. Each member throws std::invalid_argument.
@@ -142,18 +148,14 @@ class CommandLine {
         require(!option.mapped().empty(), name + " takes a value");
         words = std::move(option.mapped());
     }
-    /// They are separated by blanks or commas. False: the option is not given.
+    /// They are separated by white space or commas. False: the option is not given.
     bool take_list(const std::string& name, std::vector<std::string>& items,
                    const std::string& form = "HOST:PORT") {
         auto option = extract(name);
         if (!option) return false;
         items.clear();
-        for (std::string_view rest : option.mapped())
-            while (!rest.empty()) {
-                std::string_view word = rest.substr(0, rest.find_first_of(", "));
-                rest.remove_prefix(std::min(rest.size(), word.size() + 1));
-                if (!word.empty()) items.emplace_back(word);
-            }
+        for (const std::string& text : option.mapped())
+            for (std::string& word : detail::to_words(text)) items.push_back(std::move(word));
         require(!items.empty(), name + " takes " + form);
         return true;
     }
@@ -262,9 +264,11 @@ inline void take_options(CommandLine line, NodeOptions& options) {
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
 /// own. Exits after --help and --version, with status 2 after a mistake, and with status 1 if a
 /// file is missing, unreadable or empty.
-LITTLE_RAFT_NODE_INLINE NodeOptions node_options(int argc, const char* const* argv,
-                                                 NodeOptions options,
-                                                 const NodeProgramOptions& own);
+inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options,
+                                const NodeProgramOptions& own) {
+    return node::detail::read_command_line(argc, argv, std::move(options), own, {});
+}
+/// Reads the command line into `options`, for a program that has no flags of its own.
 inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options = {}) {
     return node_options(argc, argv, std::move(options), {});
 }

@@ -41,9 +41,11 @@ inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, Nod
 }  // namespace node::detail
 
 // NOLINTBEGIN(misc-definitions-in-headers): it is inline, or engine.cpp alone includes it.
-LITTLE_RAFT_NODE_INLINE NodeOptions node_options(int argc, const char* const* argv,
-                                                 NodeOptions options,
-                                                 const NodeProgramOptions& own) {
+LITTLE_RAFT_NODE_INLINE NodeOptions node::detail::read_command_line(int argc,
+                                                                    const char* const* argv,
+                                                                    NodeOptions options,
+                                                                    const NodeProgramOptions& own,
+                                                                    OptionsLinkCheck) {
     node::detail::end_at_signals_as_process_one();
     options.program = argc > 0 ? argv[0] : "node";
     std::vector<std::string> words;

@@ -290,6 +290,7 @@ Service service_of(M& machine) {
     }
     if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
     service.streams_off_loop = detail::IsOffLoop<M> || detail::calls_no_user_code(state.shape);
+    service.answers_grow_at_end = detail::answers_grow_at_end<M>();
     service.has_thread = detail::has_thread<M>();
     if constexpr (detail::HasTimers<M>) detail::add_timers(service, machine);
     if constexpr (detail::DeclaresVersion<M>) detail::add_versions(service, machine);

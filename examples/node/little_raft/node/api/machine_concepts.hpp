@@ -84,6 +84,18 @@ constexpr bool has_thread() {
 }
 
 template <class M>
+constexpr bool answers_grow_at_end() {
+    if constexpr (requires { &M::node_answers_grow_at_end; }) {
+        constexpr bool is_constant =
+            std::is_same_v<decltype(&M::node_answers_grow_at_end), const bool*>;
+        static_assert(is_constant,
+                      "little_raft: the member is static constexpr bool node_answers_grow_at_end");
+        if constexpr (is_constant) return M::node_answers_grow_at_end;
+    }
+    return false;
+}
+
+template <class M>
 concept IsOffLoop = std::same_as<typename M::NodeState, NodeStateOffLoop>;
 template <class M>
 concept IsOnDisk = std::same_as<typename M::NodeState, NodeStateOnDisk>;

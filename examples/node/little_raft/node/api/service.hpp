@@ -92,8 +92,9 @@ struct Service {
     /// Of an on-disk machine. `apply` adds each command to it.
     std::shared_ptr<detail::TypeUsage> command_usage = {};
     detail::TypeHistory type_history = {};  ///< The engine sets it.
-    bool digests_fields = false;  ///< digest_state is the node's own, and not node_digest().
-    bool has_thread = false;      ///< M::node_has_thread.
+    bool digests_fields = false;       ///< digest_state is the node's own, and not node_digest().
+    bool has_thread = false;           ///< M::node_has_thread.
+    bool answers_grow_at_end = false;  ///< M::node_answers_grow_at_end.
 
     detail::ProgramVersions versions(std::uint64_t hold = 0) const {
         return {version_min, version_max, hold};

@@ -23,7 +23,8 @@ struct NodeSubmitOptions {
     /// Of at most 255 bytes. A later command with the same key, on any replica, is not applied and
     /// gets the first one's answer. Empty: there is none.
     std::string key = {};
-    /// The command is refused unless that leader puts it into the log.
+    /// The command is refused unless that leader puts it into the log. An empty value means no
+    /// condition, so use only_while_leading instead of an unchecked Node::leadership().
     std::optional<NodeLeadership> in_term = {};
     std::optional<Duration> timeout = {};  ///< Empty: as in NodeOptions.
     /// The command is not done while a lower version of the machine is in force.
@@ -33,6 +34,9 @@ struct NodeSubmitOptions {
     /// Above 0, `key` names a client that has one command under way at a time, and this numbers
     /// its commands from 1 on. Only a retry with the client's last number gets the first answer.
     std::uint64_t sequence = 0;
+    /// The command is refused unless this replica leads now, and puts the command into the log in
+    /// the same term. The reason of that refusal is term_is_over.
+    bool only_while_leading = false;
 };
 
 /// This replica and another one have applied the same commands, and have come to different results.

@@ -146,8 +146,11 @@ class JoinResponder {
 
     std::string describe_leader() const {
         const auto leader = transport_.members().find(status_.leader.value_or(ReplicaId{}));
+        if (transport_.members().empty())
+            return "that replica waits to be added, too. The first members of a cluster come from "
+                   "--init, --restore or an import";
         if (leader == transport_.members().end())
-            return "no leader is known. A new cluster needs --init, and a running one a majority";
+            return "no leader is known; the cluster needs a majority of its voters";
         return std::string(leader_hint) + leader->second.text();
     }
 

@@ -5,7 +5,8 @@
 // begin a second history beside the first. So a replica with an empty disk first asks the others.
 //
 //     started with the members of a new cluster
-//         another replica has a log                       its disk was lost: it takes no part
+//         another replica has a log                       it takes no part: its disk was lost, or
+//                                                         the cluster began without it
 //         all others say twice that they have none        it writes a mark to its disk
 //         it has a mark, and so have all others           it adds the identity that these yield
 //         all marks have that identity                    the cluster begins
@@ -90,6 +91,9 @@ class Bootstrap {
     }
     bool takes_part() const { return takes_part_; }
 
+    /// It was started as an initial member, but a cluster runs that does not count on it.
+    bool is_left_out() const { return is_left_out_; }
+
     /// Logs the commands that replace this replica. They can be run as they are, but for the
     /// options that only the operator knows.
     void tell_commands(const Peer& witness, bool needs_removal) const {
@@ -119,7 +123,7 @@ class Bootstrap {
 
     void decide(Time now) {
         if (listens_until_ == Time{}) listens_until_ = now + listening_time;
-        if (is_lost_) return;
+        if (is_lost_ || is_left_out_) return;
         mark_ = read_mark();
         const std::vector<Peer> peers = transport_.peers();
         const Peer* witness = find_witness(peers);
@@ -214,10 +218,11 @@ class Bootstrap {
 
     /// Until it is started again. Without the mark, its successor may take the directory.
     void stay_out(const Peer& witness) {
-        is_lost_ = true;
+        is_left_out_ = next_id(witness) > 0 && !witness.said->you_vote && !mark_;
+        is_lost_ = !is_left_out_;
         takes_part_ = false;
         save_mark(std::nullopt);
-        tell_how_to_replace(witness);
+        is_lost_ ? tell_how_to_replace(witness) : tell_how_to_join(witness);
     }
 
     /// A replica that shows that the cluster has begun; of those the one that knows most.
@@ -306,6 +311,15 @@ class Bootstrap {
         tell_commands(witness, !witness.said || witness.said->you_vote);
     }
 
+    void tell_how_to_join(const Peer& witness) const {
+        const std::string own = transport_.address().text();
+        log_.critical(
+            "this replica takes no part: the cluster of replica {} runs without it. Start it with "
+            "--join --address {} instead of {}, and add it. If it was removed, it needs a new id",
+            witness.id.value, own, program_.members_option);
+        log_.critical("    {} add {} {}", program_.command_at(witness), id_.value, own);
+    }
+
     /// Says for whom it waits, when that changes.
     void log_missing(const std::vector<Peer>& peers) {
         std::string missing;
@@ -333,7 +347,7 @@ class Bootstrap {
     std::uint64_t founders_ = digest_of(bootstrap_);
     const Status& status_;
 
-    bool takes_part_ = false, has_log_ = false, is_lost_ = false;
+    bool takes_part_ = false, has_log_ = false, is_lost_ = false, is_left_out_ = false;
     Time listens_until_ = {};  // Before that, nobody that was not heard is taken for absent.
     // Others repeat the number of the last question that they have heard. Random, since a process
     // before this one may have asked, too.

@@ -30,7 +30,6 @@ struct DriverOptions {
     Options<Machine> raft;
     std::chrono::milliseconds change_timeout;  ///< Of one change of the members.
     std::string program, members_option;       ///< As on the command line, for advice in the log.
-    bool leads_at_once = false;                ///< The only voter waits for no election timeout.
     std::vector<std::string> auto_join = {};   ///< See JoinRequester.
     TestHooks test_hooks = {};
     std::uint64_t priority = 0;  ///< See LeaderPlacement.
@@ -127,6 +126,7 @@ class Driver {
 
     static Time now() { return Env::now(); }
     bool takes_part() const { return bootstrap_.takes_part() && !rollback_.keeps_replica_out(); }
+    bool is_left_out() const { return bootstrap_.is_left_out(); }
     bool is_stopping() const { return stop_asked_.has_value(); }
     bool has_ended() const { return !alive_; }
 
@@ -387,9 +387,11 @@ class Driver {
         };
     }
 
+    /// Safety: elsewhere than on loopback, the only voter waits for an election timeout. Its disk
+    /// may have gone back to a time before other members were added, and those then report that.
     /// A leader that removes itself is left to hand over, or it would never learn the outcome.
     bool may_lead_at_once() const {
-        return options_.leads_at_once && status().role == Role::follower && !status().leader &&
+        return is_on_loopback_ && status().role == Role::follower && !status().leader &&
                view().votes_alone();
     }
 
@@ -456,6 +458,7 @@ class Driver {
         for (MemberReport& member : report.members)
             member.clock_lead = vitals_.clocks().lead_of(member.id);
         report.takes_part = takes_part();
+        report.is_left_out = is_left_out();
         report.is_stopping = is_stopping();
         report.has_stopped = has_ended();
         report.has_fault = has_fault;
@@ -513,6 +516,7 @@ class Driver {
                                                       administration_.members,
                                                       options_.raft.election_timeout_range.max};
 
+    const bool is_on_loopback_ = kind_of_host(connections().address().host) == HostKind::loopback;
     bool holds_back_ = false;  // The last turn has not flushed.
     SnapshotSchedule snapshot_schedule_{options_.raft, RoomNeeds(Env::Disk::tuning()).floor};
     FullLog full_log_;

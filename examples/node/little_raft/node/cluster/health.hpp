@@ -10,6 +10,9 @@
 
 namespace little_raft::node::detail {
 
+/// Backs off a warning whose cause comes for the nth time, and about once a minute.
+inline bool is_worth_a_line(std::uint64_t nth) { return nth <= 5 || nth % 60 == 0; }
+
 /// A machine's record of its own snapshots. The Replica tries again after each failure.
 class SnapshotFailures {
  public:
@@ -20,7 +23,9 @@ class SnapshotFailures {
     void add(const std::exception& failure, const LoopSignals& loop, const Logger& log) {
         began_.reset();
         if (!may_pass(failure)) return loop.fail(failure.what());
-        log.warn("a snapshot failed, so the log grows until another succeeds: {}", failure.what());
+        if (is_worth_a_line(in_a_row_ + 1))
+            log.warn("a snapshot failed, so the log grows until another succeeds: {}",
+                     failure.what());
         last_ = failure.what();
         lacked_room_ = is_lack_of_room(failure);
         is_new_ = true;
@@ -62,12 +67,14 @@ class StallWatch {
         log.warn("a sync has not ended after {} s: {}", waited / std::chrono::seconds(1),
                  lacks_room ? "the log waits for room on the disk"
                             : "does the disk hang, or are there no file descriptors?");
-        warn_after_ = waited + std::chrono::minutes(1);
+        warn_after_ =
+            waited + std::clamp<Duration>(waited, std::chrono::minutes(1), std::chrono::hours(1));
     }
 
     void watch_snapshots(const SnapshotFailures& failures, Time now, const Logger& log) {
         const std::int64_t minutes = failures.age(now) / std::chrono::minutes(1);
-        if (std::exchange(minutes_, minutes) < minutes)
+        if (std::exchange(minutes_, minutes) < minutes &&
+            is_worth_a_line(static_cast<std::uint64_t>(minutes)))
             log.warn("a snapshot has not ended after {} min, and the log grows", minutes);
     }
 

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_MEMBERSHIP_CHANGE_HPP
 
 #include "../codec/messages.hpp"
+#include "../util/address.hpp"
 #include "../util/logger.hpp"
 #include "outcome.hpp"
 
@@ -169,6 +170,11 @@ class MembershipChange {
             return "it is a learner already, at another address";
         for (const auto& [other, its] : view_.members())
             if (other != id && its.overlaps(address)) return "another member has that address";
+        if (!member && kind_of_host(address.host) == HostKind::other_ip)
+            for (const auto& [other, its] : view_.members())
+                if (kind_of_host(its.host) == HostKind::loopback)
+                    return "a member's address is on loopback, where the new replica cannot reach "
+                           "it: stop the members, and give them other addresses with --move";
         bool full = !member && view_.membership().members.size() >= members_max;
         return full ? "there are as many members as there can be" : "";
     }

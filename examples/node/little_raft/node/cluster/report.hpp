@@ -77,6 +77,7 @@ struct Report {
     bool changes_members = false;
     bool takes_part = false, lost_disk = false, was_removed = false, is_joining = false;
     bool is_contradicted = false;  ///< See Contradiction.
+    bool is_left_out = false;      ///< See Bootstrap.
     bool is_stopping = false, has_stopped = false, has_fault = false;
 
     Duration sync_wait = {};     ///< The age of the sync that is under way,
@@ -95,6 +96,7 @@ struct Report {
 
     // From the program.
     std::set<ReplicaId> diverged_from = {};
+    std::set<ReplicaId> only_listed = {};  ///< They are in --members, but are no members.
     /// Empty for kv_server, which compares nothing.
     std::optional<std::vector<NodeComparisonGap>> comparison_gaps = {};
     std::uint64_t commands = 0;                      ///< Those that were submitted to this replica.
@@ -124,6 +126,17 @@ struct Report {
         return raft.last_log_index.value - std::min(raft.last_log_index, *member.match_index).value;
     }
 };
+
+inline constexpr const char* why_left_out =
+    "the cluster runs without this replica: start it with --join, and add it";
+
+inline std::string describe_only_listed(const std::set<ReplicaId>& ids) {
+    return fmt::format(
+        "--members lists {}, but this cluster has no such member. An import or a restore begins a "
+        "cluster of one replica, so do it on one host only. Start the other replicas with --join "
+        "and empty directories, and add them",
+        name_replicas(ids));
+}
 
 /// What a Driver's transport and storage know.
 Report make_report(const Status& status, const auto& transport, auto& storage) {

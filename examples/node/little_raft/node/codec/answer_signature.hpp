@@ -12,21 +12,23 @@ namespace little_raft::node::detail {
 /// nothing.
 ///
 /// Safety: a struct with a further field has another signature. Shapes do not tell whether that
-/// field is the last one, or has shifted the others.
+/// field is the last one, or has shifted the others. Only M::node_answers_grow_at_end says so.
 ///
 /// This is a stored format.
 class AnswerSignature {
  public:
     /// 0 if the bytes are no whole value of this type. The type of `void` is empty.
-    static std::uint32_t of(std::string_view bytes, const DescribedType& type) {
-        AnswerSignature signature(type);
+    static std::uint32_t of(std::string_view bytes, const DescribedType& type,
+                            bool may_lack_last_fields = false) {
+        AnswerSignature signature(type, may_lack_last_fields);
         Reader in(bytes);
         if (!type.shape.empty()) signature.add(in, 0, 0);
         return in.complete() ? static_cast<std::uint32_t>(signature.digest_.value()) | 1 : 0;
     }
 
  private:
-    explicit AnswerSignature(const DescribedType& type) : type_(type) {}
+    AnswerSignature(const DescribedType& type, bool may_lack_last_fields)
+        : type_(type), may_lack_last_fields_(may_lack_last_fields) {}
 
     void add(Reader& in, std::uint32_t place, int depth) {
         const ShapePart& part = type_.shape[place];
@@ -35,7 +37,8 @@ class AnswerSignature {
         digest_.add_number(part.kind);
         if (part.kind == ShapePart::plain_struct) {
             Reader members(in.bytes());
-            for (const std::uint32_t member : part.children) add(members, member, depth + 1);
+            for (const std::uint32_t member : part.children)
+                if (members.has_more() || !may_lack_last_fields_) add(members, member, depth + 1);
             if (!members.complete()) in.refuse();
         } else if (part.kind == ShapePart::variant) {
             const std::uint32_t held = part.children[in.number_below(part.children.size())];
@@ -77,6 +80,7 @@ class AnswerSignature {
     }
 
     const DescribedType& type_;
+    bool may_lack_last_fields_;
     Digest digest_;
 };
 

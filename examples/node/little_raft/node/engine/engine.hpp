@@ -17,6 +17,9 @@ class io_context;
 namespace little_raft::node {
 
 class Engine {
+    using LinkCheck = detail::LinkCheck<NodeOptions, NodeStatus, NodeApplyContext, NodeError,
+                                        Service, Answer, Call, Event>;
+
  public:
     /// Takes the place of print_event, so that a stalled standard error does not block the loop.
     LITTLE_RAFT_NODE_INLINE static EventHook make_printing_hook();
@@ -24,7 +27,8 @@ class Engine {
     /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive as long as the
     /// replica.
     LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
-                                   asio::io_context* io, std::shared_ptr<void> machine = {});
+                                   asio::io_context* io, std::shared_ptr<void> machine = {},
+                                   LinkCheck = {});
     LITTLE_RAFT_NODE_INLINE ~Engine();
 
     LITTLE_RAFT_NODE_INLINE void ask(Call&& call);
@@ -39,10 +43,11 @@ class Engine {
     LITTLE_RAFT_NODE_INLINE void halt();
 
     LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
-                                                       const Service& service);
+                                                       const Service& service, LinkCheck = {});
     LITTLE_RAFT_NODE_INLINE static std::string import_data(const NodeOptions& given,
                                                            const Service& service,
-                                                           const std::function<void()>& fill);
+                                                           const std::function<void()>& fill,
+                                                           LinkCheck = {});
 
  private:
     struct Parts;

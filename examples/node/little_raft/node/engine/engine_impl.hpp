@@ -139,7 +139,8 @@ LITTLE_RAFT_NODE_INLINE EventHook Engine::make_printing_hook() {
 }
 
 LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service& service,
-                                       asio::io_context* io, std::shared_ptr<void> machine) {
+                                       asio::io_context* io, std::shared_ptr<void> machine,
+                                       LinkCheck) {
     const bool is_program = !options.program.empty();
     if (is_program) {
         ignore_write_signals();
@@ -216,7 +217,7 @@ LITTLE_RAFT_NODE_INLINE int Engine::wait() {
 }
 
 LITTLE_RAFT_NODE_INLINE std::string Engine::recover(const NodeOptions& given,
-                                                    const Service& service) {
+                                                    const Service& service, LinkCheck) {
     try {
         const NodeOptions options = detail::with_worded_events(given);
         return detail::worded_for(given, detail::run_offline(options, service).text);
@@ -227,7 +228,8 @@ LITTLE_RAFT_NODE_INLINE std::string Engine::recover(const NodeOptions& given,
 
 LITTLE_RAFT_NODE_INLINE std::string Engine::import_data(const NodeOptions& given,
                                                         const Service& service,
-                                                        const std::function<void()>& fill) {
+                                                        const std::function<void()>& fill,
+                                                        LinkCheck) {
     try {
         const NodeOptions options = detail::with_worded_events(given);
         return detail::worded_for(given, detail::import_data(options, service, fill));

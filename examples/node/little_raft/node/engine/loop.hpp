@@ -54,6 +54,8 @@ class BasicLoop {
         const bool is_in_test_cluster = options_.test_hooks.redirect != nullptr;
         if (!options_.members.empty() && !is_in_test_cluster)
             warn_of_second_cluster(log_, options_.members.size(), "--members");
+        if (const auto ids = only_listed(); !ids.empty())
+            log_.error("{}", describe_only_listed(ids));
         published_.advertised = advertisements_.advance();
         publish();
     }
@@ -345,6 +347,14 @@ class BasicLoop {
         checks_.verifications().expire(now, why);
     }
 
+    /// Only a replica with a mark has begun its cluster by --members.
+    std::set<ReplicaId> only_listed() const {
+        std::set<ReplicaId> ids;
+        for (const Member& listed : options_.members)
+            if (!storage_.is_marked() && !view_.find_member(listed.id)) ids.insert(listed.id);
+        return ids;
+    }
+
     bool has_lost_disk() const { return peer_info_.introduction().disk == Introduction::lost; }
 
     Why why_late() const {
@@ -355,6 +365,7 @@ class BasicLoop {
     const char* why_apart() const {
         if (has_lost_disk()) return "this replica has lost its disk, and must be replaced";
         if (storage_.contradiction()) return why_contradicted;
+        if (driver_.is_left_out()) return why_left_out;
         if (!driver_.takes_part()) return "this replica waits for all members of a new cluster";
         if (!view_.find_member(status_.id)) return "this replica is no member";
         return view_.was_removed() ? "this replica was removed from the cluster" : nullptr;
@@ -407,6 +418,7 @@ class BasicLoop {
     void complete(Report& report) const {
         constexpr const char* activities[] = {"saving", "receiving", "loading", "backup"};
         report.commands = calls_.commands_taken();
+        report.only_listed = only_listed();
         report.overload = overload();
         report.machine_wait = keeper_.state().executor().waited();
         report.hangs_alone = hang_check_.hangs_alone(Env::now());
@@ -450,8 +462,8 @@ class BasicLoop {
         io_,
         executor_,
         {options_.id, raft_options<Env, Machine>(options_, service_.database.has_value()),
-         AdminRequests<Env>::attempt_time, options_.program, "--members",
-         /*leads_at_once=*/false, options_.auto_join, options_.test_hooks, options_.priority,
+         AdminRequests<Env>::attempt_time, options_.program, "--members", options_.auto_join,
+         options_.test_hooks, options_.priority,
          /*may_begin_with_data=*/true, service_.needs_time()}};
     Storage& storage_ = driver_.storage();
     ClusterView<Address>& view_ = driver_.view();
@@ -483,7 +495,7 @@ class BasicLoop {
                                       std::bind_front(&BasicLoop::publish_versions, this)};
     Advertisements<Env, PeerInfo> advertisements_{context_, peer_info_};
     HangCheck<Env> hang_check_{context_};
-    OverloadLog overload_log_{log_};
+    OverloadLog overload_log_{log_, [this] { return calls_.describe_load(); }};
 
     Time expire_at_ = {}, leader_known_at_ = {};
     std::uint64_t published_changes_ = 0;  // Of the membership.

@@ -70,11 +70,9 @@ class OfflineReplica {
         save_first_snapshot(last);
         return fmt::format(
             "Replica {} is a new cluster, with the state up to entry {}.\n"
-            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}{}"
-            "Start it without --members. Start others with --join and empty directories, and add "
-            "them.\n",
+            "MAY BE LOST: whatever was written later, though it was acknowledged.\n{}{}{}",
             id.value, old.last.index.value, describe_first_number(last, gap),
-            warn_of_old_members(old.membership, id));
+            warn_of_old_members(old.membership, id), next_steps);
     }
 
     /// `fill` gives the machine its data. A database is open then.
@@ -83,14 +81,15 @@ class OfflineReplica {
         if (!keeper_.error().empty()) throw DiskError(keeper_.error());
         fill();
         save_first_snapshot({});
-        return fmt::format(
-            "Replica {} is a new cluster, with the imported data.\n"
-            "Start it without --members. Start others with --join and empty directories, and add "
-            "them.\n",
-            options_.id.value);
+        return fmt::format("Replica {} is a new cluster, with the imported data.\n{}",
+                           options_.id.value, next_steps);
     }
 
  private:
+    static constexpr const char* next_steps =
+        "Start it without --members. Start the other replicas with empty directories. With "
+        "--auto-join they add themselves; otherwise start them with --join, and add them.\n";
+
     void save_first_snapshot(LogPosition last) {
         const ReplicaId id = options_.id;
         take_cluster_version();

@@ -8,7 +8,9 @@ namespace little_raft::node::detail {
 
 class OverloadLog {
  public:
-    explicit OverloadLog(Logger log) : log_(std::move(log)) {}
+    /// `describe_load` returns what is measured at the moment.
+    OverloadLog(Logger log, std::function<std::string()> describe_load)
+        : log_(std::move(log)), describe_load_(std::move(describe_load)) {}
 
     /// Called at least once a second.
     void advance(const OverloadReport& load, Time now) {
@@ -28,8 +30,8 @@ class OverloadLog {
     void tell_begin(Duration wait, Time now) {
         const auto milliseconds = wait / std::chrono::milliseconds(1);
         log_.warn(
-            "overloaded: this replica refuses calls as not done; the expected wait is {}",
-            milliseconds > 0 ? fmt::format("{} ms", milliseconds) : std::string("not measured"));
+            "overloaded: this replica refuses calls as not done; {}{}", describe_load_(),
+            milliseconds > 0 ? fmt::format("; the expected wait is {} ms", milliseconds) : "");
         has_warned_ = true;
         quiet_until_ = now + pause;
     }
@@ -42,6 +44,7 @@ class OverloadLog {
     }
 
     Logger log_;
+    std::function<std::string()> describe_load_;
     std::uint64_t refusals_ = 0;
     std::uint64_t refusals_before_ = 0;  // Those of overloads that have ended.
     Time refused_at_ = {}, quiet_until_ = Time::min();

@@ -46,6 +46,7 @@ inline std::string why_not_ready(const Report& report) {
     if (report.is_stopping) return "this replica is stopping";
     if (report.lost_disk) return "this replica has lost its disk, and must be replaced";
     if (report.is_contradicted) return why_contradicted;
+    if (report.is_left_out) return why_left_out;
     if (report.was_removed) return "this replica was removed from the cluster";
     if (!report.takes_part) return "this replica waits for all members of a new cluster";
     if (!report.find_member(report.raft.id))

@@ -52,6 +52,8 @@ class MetricsText {
 inline void write_raft_metrics(MetricsText& out, const Report& report) {
     const Status& raft = report.raft;
     out.gauge("ready", "Whether this replica can serve commands.", why_not_ready(report).empty());
+    out.gauge("contradicted", "Whether this replica has commits that the cluster has lost.",
+              report.is_contradicted);
     out.gauge("loop_blocked_seconds", "For how long the loop has not responded.",
               Seconds(report.blocked_for).count());
     out.gauge("leader", "Whether this replica leads.", report.leads());

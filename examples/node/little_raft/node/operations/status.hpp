@@ -99,6 +99,7 @@ inline std::vector<std::string> status_table(const Report& report) {
                     raft.snapshot.index.value),
         fmt::format("direct appends are {}", report.uses_direct_appends ? "on" : "off")};
     add_room_and_clock_lines(report, lines);
+    if (!report.only_listed.empty()) lines.push_back(describe_only_listed(report.only_listed));
     if (!report.diverged_from.empty())
         lines.push_back("this replica has diverged from " + name_replicas(report.diverged_from));
     if (report.comparison_gaps)

@@ -5,22 +5,28 @@
 
 #include <filesystem>
 
+#include "../util/linkage.hpp"
 #include "linkage.hpp"
 #include "subject.hpp"
 
 namespace little_raft::node::detail::simulation {
 
+using SimulationLinkCheck =
+    LinkCheck<Subject, Service, Answer, NodeApplyContext, testing::NodeCheck,
+              testing::NodeCheckSettings, testing::NodeRecordSettings,
+              testing::NodeUpgradeCheckSettings>;
+
 /// Tries the machine alone, and then in clusters unless it needs real files.
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(
-    const Subject& subject, const testing::NodeCheckSettings& settings);
+    const Subject& subject, const testing::NodeCheckSettings& settings, SimulationLinkCheck = {});
 
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
     const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeRecordSettings& settings);
+    const testing::NodeRecordSettings& settings, SimulationLinkCheck = {});
 
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck check_record(
     const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeUpgradeCheckSettings& settings);
+    const testing::NodeUpgradeCheckSettings& settings, SimulationLinkCheck = {});
 
 }  // namespace little_raft::node::detail::simulation
 

@@ -24,6 +24,7 @@ struct ReplaySetup {
     const Subject& subject;
     const ReleaseRecord& record;
     bool compares_answers;
+    bool reads_shorter_answers;          ///< See M::node_answers_grow_at_end.
     LossCheck command_loss, state_loss;  ///< From the record's types to the program's types.
 };
 
@@ -188,13 +189,18 @@ class ListReplay {
         const Reaction reaction = react_at(place, copy, upgrade_faults::changed_command);
         require_whole(place);
         Reaction recorded = std::exchange(input.reaction, reaction), present = reaction;
-        if (present.kind == Reaction::returned) {
+        if (present.kind == Reaction::returned)
             present.answer = KnownMembers::of(present.answer, record_.answer_shape);
-            if (!setup_.compares_answers && recorded.kind == Reaction::returned)
-                recorded.answer = present.answer;
-        }
+        const bool both_answer =
+            present.kind == Reaction::returned && recorded.kind == present.kind;
+        const bool is_shifted = both_answer && setup_.reads_shorter_answers &&
+                                present.answer != reaction.answer &&
+                                present.answer != recorded.answer;
+        if (both_answer && !setup_.compares_answers && !is_shifted)
+            recorded.answer = present.answer;
         if (const auto difference = find_reaction_difference(subject_, input, recorded, present))
-            fail(upgrade_faults::changed_command, place + 1,
+            fail(is_shifted ? upgrade_faults::shifted_answer : upgrade_faults::changed_command,
+                 place + 1,
                  fmt::format("In the record, {} {}. Now it {}", name_of(place), difference->first,
                              difference->second));
     }

@@ -29,6 +29,10 @@ inline constexpr UpgradeFault truncated_command{"it would drop a part of an old 
 inline constexpr UpgradeFault truncated_snapshot{"it would drop a part of an old snapshot",
                                                  keep_old_types};
 inline constexpr UpgradeFault changed_command{"an old command behaves differently", keep_old_rules};
+inline constexpr UpgradeFault shifted_answer{
+    "an answer has a new field, and its earlier fields have other values",
+    "With node_answers_grow_at_end, put a new field at the end of its struct, or retries get wrong "
+    "answers. If the field is at the end, the command has changed: raise node_version."};
 inline constexpr UpgradeFault changed_start{
     "a new machine begins with another state",
     "Keep the earlier initial values, and change them in on_node_upgrade."};

@@ -68,7 +68,7 @@ inline std::string record_and_write(const Subject& subject, const std::filesyste
 // NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
     const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeRecordSettings& settings) {
+    const testing::NodeRecordSettings& settings, SimulationLinkCheck) {
     if (!subject.can_be_compared()) return {false, cannot_be_compared};
     try {
         return {true, record_and_write(subject, file, settings)};
@@ -82,7 +82,7 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
 
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck check_record(
     const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeUpgradeCheckSettings& settings) {
+    const testing::NodeUpgradeCheckSettings& settings, SimulationLinkCheck) {
     if (!subject.can_be_compared()) return {false, cannot_be_compared};
     ReleaseRecord record;
     try {

@@ -131,7 +131,8 @@ inline testing::NodeCheck check_database(const Subject& subject,
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject,
-                                                          const testing::NodeCheckSettings& given) {
+                                                          const testing::NodeCheckSettings& given,
+                                                          SimulationLinkCheck) {
     testing::NodeCheckSettings settings = given;
     for (auto [name, number] : {std::pair("LITTLE_RAFT_SEED", &settings.seed),
                                 {"LITTLE_RAFT_SCHEDULES", &settings.schedules}})

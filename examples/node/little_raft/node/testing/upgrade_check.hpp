@@ -23,7 +23,10 @@ class UpgradeCheck {
             require_stored_types(program);
             if (settings_.compare_answers) require_answer_type();
             if (subject_.is_on_disk) require_used_parts(program);
-            const ReplaySetup setup{subject_, record_, settings_.compare_answers,
+            const ReplaySetup setup{subject_,
+                                    record_,
+                                    settings_.compare_answers,
+                                    reads_shorter_answers(),
                                     LossCheck(record_.command.described(), program.command_type()),
                                     LossCheck(record_.state.described(), program.state_type())};
             return {true,
@@ -106,6 +109,12 @@ class UpgradeCheck {
                                            ? "apply returned void, and now returns a value.\n"
                                            : "apply returned a value, and now returns void.\n"};
         if (!recorded.empty()) require_readable(recorded, present, "The answer", fault);
+    }
+
+    bool reads_shorter_answers() const {
+        const Shape &recorded = record_.answer_shape, &present = subject_.answer_shape;
+        return subject_.make_machine().service.answers_grow_at_end && !recorded.empty() &&
+               !present.empty() && !ShapeChange::find_misreading(recorded, present, "");
     }
 
     static void require_readable(const Shape& recorded, const Shape& present, const char* root,

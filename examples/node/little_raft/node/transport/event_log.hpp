@@ -7,13 +7,14 @@
 #include <tuple>
 
 #include "../util/logger.hpp"
+#include "../util/warning_backoff.hpp"
 #include "little_raft.hpp"
 
 namespace little_raft::node {
 
 /// Logs the same event, for the same reason and replica, once in five seconds at most. Its next
 /// line says how many were left out. A dropped message or refused vote that any election can cause
-/// has the level debug, unless it persists.
+/// has the level debug, unless it persists. A warning backs off.
 class RaftEventLog {
  public:
     explicit RaftEventLog(Logger log) : log_(std::move(log)) {}
@@ -25,7 +26,10 @@ class RaftEventLog {
     void add(const RaftEvent& event, Time now) {
         Seen& seen = seen_[{event.name, event.reason, event.peer}];
         seen.streak.add(now, pause_);
-        if (now < seen.quiet_until) {
+        const Event::Level level = level_of(event, seen.streak);
+        const Duration ends_after = std::max(pause_, detail::WarningBackoff::usual_end);
+        if (level == Event::warning ? !seen.backoff.is_due(now, ends_after)
+                                    : now < seen.quiet_until) {
             ++seen.left_out;
             return;
         }
@@ -36,7 +40,7 @@ class RaftEventLog {
         line.append(": ").append(event.reason);
         if (seen.left_out > 0)
             line += " (" + std::to_string(seen.left_out) + " more since the last line)";
-        log_.tell(level_of(event, seen.streak), line);
+        log_.tell(level, line);
         seen.quiet_until = now + std::chrono::seconds(5);
         seen.left_out = 0;
     }
@@ -65,6 +69,7 @@ class RaftEventLog {
         Time quiet_until;
         std::uint64_t left_out = 0;
         Streak streak;
+        detail::WarningBackoff backoff;
     };
 
     static bool is_routine(const RaftEvent& event) {

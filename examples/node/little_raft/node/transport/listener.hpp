@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_LISTENER_HPP
 #define LITTLE_RAFT_NODE_LISTENER_HPP
 
+#include "../util/warning_backoff.hpp"
 #include "duplicate_id.hpp"
 #include "endpoint.hpp"
 #include "roster.hpp"
@@ -219,13 +220,14 @@ class Listener {
         return false;
     }
 
-    /// A refused replica dials every second, so a line is logged once in five seconds.
+    /// A refused replica dials every second, so each line backs off.
     void warn(const std::string& line) {
-        if (Time now = Network::now(); now >= forget_warnings_at_) {
-            warned_.clear();
+        const Time now = Network::now();
+        if (now >= forget_warnings_at_) {
+            std::erase_if(warned_, [now](const auto& old) { return old.second.has_ended(now); });
             forget_warnings_at_ = now + std::chrono::seconds(5);
         }
-        if (warned_.insert(line).second) endpoint_.log.tell(Event::warning, line);
+        if (warned_[line].is_due(now)) endpoint_.log.tell(Event::warning, line);
     }
 
     Endpoint<Address, Network>& endpoint_;
@@ -235,7 +237,7 @@ class Listener {
     Timer accept_timer_{endpoint_.executor};
     std::vector<std::shared_ptr<Inbound>> connections_;
     detail::DuplicateId twins_;
-    std::set<std::string> warned_;
+    std::map<std::string, detail::WarningBackoff> warned_;
     Time forget_warnings_at_ = {};
     // Handlers share it, because the loop may call them when this is gone.
     std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);

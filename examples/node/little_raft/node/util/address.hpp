@@ -56,6 +56,24 @@ struct Address {
     }
 };
 
+namespace detail {
+
+enum class HostKind { loopback, other_ip, name };
+
+/// Only `localhost` is known without a name server.
+inline HostKind kind_of_host(const std::string& host) {
+    if (in_addr ip{}; inet_pton(AF_INET, host.c_str(), &ip) == 1)
+        return host.starts_with("127.") ? HostKind::loopback : HostKind::other_ip;
+    if (in6_addr ip{}; inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &ip) == 1) {
+        const bool is_loopback =
+            IN6_IS_ADDR_LOOPBACK(&ip) || (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == 127);
+        return is_loopback ? HostKind::loopback : HostKind::other_ip;
+    }
+    return host == "localhost" ? HostKind::loopback : HostKind::name;
+}
+
+}  // namespace detail
+
 }  // namespace little_raft::node
 
 #endif  // LITTLE_RAFT_NODE_ADDRESS_HPP

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include "unicode.hpp"
 
@@ -106,6 +107,32 @@ inline std::string to_secret(std::string bytes) {
     while (bytes.ends_with('\n') || bytes.ends_with('\r')) bytes.pop_back();
     return bytes;
 }
+
+namespace detail {
+
+/// What a list holds: words with blanks or commas between them, in quotes and [ ] or not. It may
+/// come from a file that begins with a byte-order mark.
+inline std::vector<std::string> to_words(std::string_view text) {
+    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+    std::vector<std::string> words(1);
+    for (std::size_t size = 1; !text.empty(); text.remove_prefix(size)) {
+        std::size_t blank = blank_size(text);
+        bool parts = blank > 0 || std::string_view(",\"'").find(text[0]) != text.npos;
+        size = std::max<std::size_t>(blank, 1);
+        if (!parts)
+            words.back() += text[0];
+        else if (!words.back().empty())
+            words.emplace_back();
+    }
+    for (std::string& word : words) {  // An address may begin with [, but no word here does.
+        if (word.starts_with('[')) word.erase(0, 1);
+        if (word.ends_with(']')) word.pop_back();
+    }
+    std::erase(words, "");
+    return words;
+}
+
+}  // namespace detail
 
 }  // namespace little_raft::node
 

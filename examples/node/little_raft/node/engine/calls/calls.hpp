@@ -109,6 +109,11 @@ class Calls {
     Duration expected_wait() const {
         return std::max(proposer_.expected_wait(), reads_.expected_wait());
     }
+    std::string describe_load() const {
+        const std::chrono::duration<double, std::milli> latency = proposer_.latency();
+        return fmt::format("{} commands and {} reads wait, and a sent command takes {:.1f} ms",
+                           proposer_.waiting_count(), reads_.size(), latency.count());
+    }
 
  private:
     bool is_too_far_behind(Time deadline, Time now) const {

@@ -47,6 +47,8 @@ class Proposer {
     /// See FlowControl.
     std::uint64_t refusals() const { return flow_.refusals(); }
     Duration expected_wait() const { return flow_.expected_wait(); }
+    Duration latency() const { return flow_.window.latency(); }
+    std::size_t waiting_count() const { return flow_.waiting.count(); }
 
     /// Asked for each answer that another program may have stored.
     std::function<bool(const Answer&)> can_read = [](const Answer&) { return true; };

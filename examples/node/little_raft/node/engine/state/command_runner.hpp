@@ -110,7 +110,8 @@ class CommandRunner {
     bool can_read(const Answer& answer) const {
         LITTLE_RAFT_ASSERT(answer.signature != 0, "an answer without a signature needs no check");
         return types.own().answer_id == 0 ||
-               answer.signature == AnswerSignature::of(answer.bytes, types.own().answer);
+               answer.signature == AnswerSignature::of(answer.bytes, types.own().answer,
+                                                       service_.answers_grow_at_end);
     }
 
     /// Of the last entry with commands or a timer.
