@@ -53,6 +53,6 @@ groups:
       - alert: CertificateExpires
         expr: little_raft_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
         annotations: {summary: "The certificate ends within a week"}
-      - alert: ClientCertificateExpires  # Only kv_server has this metric.
-        expr: kv_client_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
+      - alert: ClientCertificateExpires  # Only a NodeService and kv_server have this metric.
+        expr: little_raft_client_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
         annotations: {summary: "The certificate of the clients' port ends within a week"}

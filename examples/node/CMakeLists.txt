@@ -1,6 +1,7 @@
 # little_raft::node is headers alone. little_raft::node_compiled is the same with its engine compiled once.
 # little_raft::node_testing adds check_node, with its simulation compiled once.
 # little_raft::node_http adds the HTTP port to either of the first two.
+# little_raft::node_service adds NodeService to little_raft::node_compiled.
 include(dependencies.cmake)
 if(little_raft_node_missing)
     message(STATUS "${little_raft_node_missing}")
@@ -34,6 +35,12 @@ else()
     message(STATUS "little_raft::node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev, pkgconf).")
 endif()
 
+set(little_raft_service_source little_raft_node/service.cpp)
+include(service_target.cmake)
+if(little_raft_service_missing)
+    message(STATUS "${little_raft_service_missing}")
+endif()
+
 if(LITTLE_RAFT_EXAMPLES)
     add_executable(little_raft_task_queue EXCLUDE_FROM_ALL ../task_queue.cpp)
     set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
@@ -63,7 +70,7 @@ Requires: little_raft_node = @PROJECT_VERSION@, cpp-httplib
 ]])
 set(package_dir "${CMAKE_INSTALL_DATADIR}/cmake/little_raft")
 install(FILES little_raft_node.hpp little_raft_node_asio.hpp little_raft_node_http.hpp little_raft_node_testing.hpp
-              little_raft_node_test_cluster.hpp
+              little_raft_node_test_cluster.hpp little_raft_node_machine.hpp little_raft_node_service.hpp
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN sessions.hpp EXCLUDE)
 install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
@@ -72,5 +79,6 @@ install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" "${CMAKE_CURRENT
 install(FILES little_raft-node.cmake DESTINATION "${package_dir}")
 install(FILES dependencies.cmake DESTINATION "${package_dir}" RENAME little_raft-node-dependencies.cmake)
 install(FILES http_dependency.cmake DESTINATION "${package_dir}" RENAME little_raft-node-http-dependency.cmake)
+install(FILES service_target.cmake DESTINATION "${package_dir}" RENAME little_raft-node-service-target.cmake)
 install(TARGETS little_raft_node EXPORT little_raft-node-targets)
 install(EXPORT little_raft-node-targets NAMESPACE little_raft:: DESTINATION "${package_dir}")

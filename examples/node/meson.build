@@ -63,10 +63,29 @@ else
     message('little_raft_node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev).')
 endif
 
+node_json = dependency('nlohmann_json', version: '>= 3.11', required: false)
+if node_httplib.found() and node_json.found() and meson.get_compiler('cpp').has_header('boost/beast/version.hpp')
+    little_raft_node_service_dep = declare_dependency(
+        link_with: static_library(
+            'little_raft_node_service',
+            'little_raft_node/service.cpp',
+            dependencies: [little_raft_node_compiled_dep, node_httplib, node_json],
+            build_by_default: false,
+        ),
+        dependencies: [little_raft_node_compiled_dep, node_json],
+        version: meson.project_version(),
+    )
+    meson.override_dependency('little_raft_node_service', little_raft_node_service_dep)
+else
+    message('little_raft_node_service is left out, because it needs libboost-dev, nlohmann-json3-dev and libcpp-httplib-dev.')
+endif
+
 install_headers(
     'little_raft_node.hpp',
     'little_raft_node_asio.hpp',
     'little_raft_node_http.hpp',
+    'little_raft_node_machine.hpp',
+    'little_raft_node_service.hpp',
     'little_raft_node_test_cluster.hpp',
     'little_raft_node_testing.hpp',
 )

@@ -11,7 +11,7 @@ service_groups=(node kv)
 # `slow`.
 slow_tests=(
     # Slow to compile:
-    node_simulation node_loops node_real_parts node_two_programs node_power
+    node_simulation node_loops node_real_parts node_two_programs node_power node_ledger node_json
     contracts determinism explore file_storage kit_machines kit_rapidcheck kit_users linearizability membership pure_properties
     sessions sessions_properties
     example_bring_your_own_test example_bring_your_own_test_bug example_replicated_sqlite
@@ -46,7 +46,7 @@ quietly() {
 need_for_build() {
     local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
         asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
-        deb:liblua5.1-0-dev deb:lld)
+        deb:liblua5.1-0-dev deb:lld deb:nlohmann-json3-dev)
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.

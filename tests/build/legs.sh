@@ -70,7 +70,7 @@ leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --sn
 leg_manual() { tests/docs/long_commands; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
 leg_tests() { test_product quick; }
-leg_slow() { test_product slow; }
+leg_slow() { tests/build/need node deb:curl && test_product slow; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
 leg_other-compilers() { COMPILER=clang++ run_each leg_hygiene leg_must-not-compile; }
@@ -113,11 +113,11 @@ leg_examples() {
 
 leg_starter() {
     tests/build/need g++ clang++ cmake ninja meson pkgconf doctest rapidcheck deb:git deb:python3-yaml \
-        asio openssl httplib deb:libfmt-dev deb:nlohmann-json3-dev deb:curl
+        asio boost openssl httplib deb:libfmt-dev deb:nlohmann-json3-dev deb:curl
     local -x PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1
     /usr/bin/python3 tests/build/consumers/starter.py
     configure
-    build_targets little_raft_node_compiled little_raft_node_testing
+    build_targets little_raft_node_service little_raft_node_testing
     /usr/bin/python3 tests/build/consumers/service_starter.py "$build_dir"
 }
 

@@ -10,7 +10,7 @@ if(NOT little_raft_boost_dir OR NOT little_raft_msgpack_dir)
     return()
 endif()
 
-foreach(target IN ITEMS little_raft_node_compiled little_raft_task_queue)
+foreach(target IN ITEMS little_raft_node_compiled little_raft_node_service little_raft_task_queue)
     if(TARGET ${target})
         target_link_libraries(${target} PRIVATE little_raft_test_settings)
     endif()
@@ -63,7 +63,7 @@ function(little_raft_find_program result source is_in_group_node)
 endfunction()
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER sources EXCLUDE REGEX "/tests/node/(fixtures|fuzz|power|processes|simulation)/[^/]+$")
+list(FILTER sources EXCLUDE REGEX "/tests/node/(fixtures|fuzz|power|processes|service|simulation)/[^/]+$")
 foreach(source IN LISTS sources)
     file(STRINGS "${source}" is_in_group_node REGEX "^// Group: node$")
     little_raft_find_program(shared "${source}" "${is_in_group_node}")
@@ -104,9 +104,9 @@ foreach(program IN LISTS little_raft_shared_programs)
 endforeach()
 unset(little_raft_shared_programs)
 
-if(LITTLE_RAFT_EXTENDED_TESTS)
+if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft::node_service)
     foreach(way IN ITEMS cmake meson missing)
-        little_raft_add_test(node.consumer_${way} packaging little_raft_node_compiled consumers
+        little_raft_add_test(node.consumer_${way} packaging little_raft_node_service consumers
                              "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
     endforeach()
     little_raft_add_test(node.linking_engine packaging little_raft_node_compiled linking
@@ -117,6 +117,9 @@ endif()
 
 add_subdirectory(processes)
 add_subdirectory(simulation)
+if(TARGET little_raft::node_service AND Python3_FOUND)
+    add_subdirectory(service)
+endif()
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # Its disk replaces functions that sanitizers replace, too.
     add_subdirectory(power)
 endif()

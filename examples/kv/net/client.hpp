@@ -6,9 +6,11 @@
 
 #include "../base/parts.hpp"
 #include "../store/transactions.hpp"
-#include "client_tls.hpp"
+#include "little_raft/node/transport/client_tls.hpp"
 
 namespace kv {
+
+using little_raft::node::detail::ClientTls;
 
 /// Gives its memory back, which no assignment does.
 inline void release(std::string& text) { std::string().swap(text); }

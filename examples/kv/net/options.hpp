@@ -3,9 +3,11 @@
 #define KV_OPTIONS_HPP
 
 #include "../machine/machine.hpp"
-#include "client_tls.hpp"
+#include "little_raft/node/transport/client_tls.hpp"
 
 namespace kv {
+
+using little_raft::node::detail::ClientTlsOptions;
 
 struct ServerOptions {
     std::string bind = "127.0.0.1", directory;

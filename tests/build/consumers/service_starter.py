@@ -4,6 +4,7 @@
 Usage: service_starter.py BUILD, which is a CMake build with the node's libraries. See tests/build/prebuilt.
 """
 import http.client
+import http.server
 import importlib
 import json
 import os
@@ -133,20 +134,50 @@ def request(path, body, headers={}, method="POST"):
     return response.status, json.loads(response.read())
 
 
-def refuses_bad_input(_):
-    before = request("/counts", None, method="GET")
-    for status, words, *asked in [
-            (400, "parse error", "/add", b"{\xff"), (400, "JSON object", "/add", "[]"), (400, "'task'", "/add", "{}"),
-            (400, "must be string", "/add", '{"task": 1}'), (400, "no field /x", "/take", '{"x": 1}'),
-            (400, "/id cannot have the value -1", "/finish", '{"id": -1}'), (400, "nested", "/add", "[" * 100_000),
-            (400, "Sequence-Number", "/take", "{}", {"Client-Id": "a", "Sequence-Number": "1x"}),
-            (400, "255 bytes", "/take", "{}", {"Client-Id": "a" * 256, "Sequence-Number": "1"}),
-            (401, "Authorization", "/take", "", {"Authorization": "Bearer wrong"}), (404, "/nothing", "/nothing", "{}"),
-            (409, "forgotten", "/take", "{}", {"Client-Id": "a", "Sequence-Number": "2"}),
-            (411, "Content-Length", "/take", "", {"Content-Encoding": "gzip"}), (413, "too large", "/add", " " * 2**21)]:
-        got, body = request(*asked)
-        assert got == status and words in body["error"], (asked[0], status, got, body)
-    assert request("/counts", None, method="GET") == before
+def error_of(call, *arguments):
+    try:
+        call(*arguments)
+    except importlib.import_module("client").ServiceError as error:
+        return error
+    raise AssertionError("the call has succeeded")
+
+
+def an_unfinished_job_returns(_):
+    client = new_client([f"http://{NETWORK}.2:8000"])
+    job = client.command("/take", {"seconds": 1})
+    wait_until(lambda: client.read("/work")["taken"] == 0, "the job has returned")
+    assert client.read(f"/jobs/{job['id']}") == job
+    error = error_of(client.command, "/finish", {"id": job["id"]})
+    assert (error.status, error.kind, error.reason) == (404, "rejected", "NotTaken")
+
+
+def the_client_works_behind_a_proxy():
+    script, paths = [], []
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def reply(self, status, body):
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_GET(self):
+            self.reply(200, json.dumps([f"http://{NETWORK}.7:8001"]).encode())
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            paths.append(self.path)
+            self.reply(*script.pop(0)) if script else self.rfile.read()
+
+    beside(http.server.ThreadingHTTPServer((f"{NETWORK}.7", 8000), Proxy).serve_forever)
+    urls = [f"http://{NETWORK}.7:8000/api"]
+    client = new_client(urls)
+    script += [(502, b'{"message": "no upstream"}'), (504, b"<html>"), (201, b"7"), (413, b"<html>"), (502, b""), (403, b"[]")]
+    assert client.command("/add") == 7
+    error = error_of(client.command, "/add")
+    assert "413" in str(error) and error.kind == "refused"
+    assert error_of(client.command, "/add").kind == "unknown"
+    assert paths == ["/api/add"] * 6 and client._urls == urls
+    assert error_of(new_client(urls, timeout=2).command, "/add").kind == "unknown"
 
 
 def answers_a_retry_as_the_first_time(_):
@@ -197,8 +228,8 @@ def main():
         enter_copy(STARTER, home, "clang++")
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
-        checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls]
-        on_hosts = [serves_through_kills_and_a_replacement, refuses_bad_input, answers_a_retry_as_the_first_time,
+        checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls, the_client_works_behind_a_proxy]
+        on_hosts = [serves_through_kills_and_a_replacement, an_unfinished_job_returns, answers_a_retry_as_the_first_time,
                     forked_clients_get_their_own_answers]
         for check in checks:
             print(check.__name__, flush=True)

@@ -28,7 +28,7 @@ def test_promtool(c):
             subprocess.run(["promtool", "check", "metrics"], input=get(c, i, "/metrics")[1].encode(), check=True, timeout=TIMEOUT)
 
 
-CLIENT_EXPIRY = "kv_client_certificate_expiry_timestamp_seconds"
+CLIENT_EXPIRY = "little_raft_client_certificate_expiry_timestamp_seconds"
 # The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
@@ -94,7 +94,7 @@ def test_alert_rules_name_real_metrics(c):
     c.trust = ["--tls-ca", "tls/ca", "--tls-cert", "tls/cert", "--tls-key", "tls/key"]
     start_all(c)
     served = re.findall(r"^little_raft_\w+", get(c, 1, "/metrics")[1], re.MULTILINE)
-    assert set(re.findall(r"little_raft_\w+", RULES)) <= set(served)
+    assert set(re.findall(r"little_raft_\w+", RULES)) <= {*served, CLIENT_EXPIRY}  # See ../service/clients.py.
 
 
 def test_status_page(c):

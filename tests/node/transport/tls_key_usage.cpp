@@ -3,7 +3,7 @@
 // Group: node
 #include <doctest/doctest.h>
 
-#include "examples/kv/net/client_tls.hpp"
+#include "little_raft/node/transport/client_tls.hpp"
 #include "little_raft/node/transport/tls.hpp"
 #include "little_raft/node/transport/tls_session.hpp"
 
@@ -129,7 +129,7 @@ TEST_CASE("tls_keys_are_updated") {
 
 TEST_CASE("tls_keys_of_kv_clients_are_updated") {
     CountingContext of_server, of_client;
-    kv::ClientTls server(of_server.context, small_limit);
+    little_raft::node::detail::ClientTls server(of_server.context, small_limit);
     const std::unique_ptr<SSL, void (*)(SSL*)> client(SSL_new(of_client.context.native_handle()),
                                                       SSL_free);
     BIO *to_client = BIO_new(BIO_s_mem()), *to_server = BIO_new(BIO_s_mem());

@@ -28,15 +28,23 @@ class MetricsText {
                                  label.empty() ? "" : "{" + label + "}", value);
     }
     void histogram(std::string_view name, std::string_view help, const Histogram& histogram) {
-        add_heading(name, "histogram", help);
-        std::uint64_t so_far = 0;
-        for (std::size_t i = 0; i < Histogram::bounds.size(); ++i) {
-            so_far += histogram.buckets[i];
-            text_ += fmt::format("{}{}_bucket{{le=\"{}\"}} {}\n", prefix_, name,
-                                 Histogram::bounds[i], so_far);
+        histograms(name, help, {{"", histogram}});
+    }
+    void histograms(std::string_view name, std::string_view help,
+                    const std::vector<std::pair<std::string, Histogram>>& labelled) {
+        if (!labelled.empty()) add_heading(name, "histogram", help);
+        for (const auto& [label, histogram] : labelled) {
+            const std::string bucket =
+                fmt::format("{}{}_bucket{{{}{}le=", prefix_, name, label, label.empty() ? "" : ",");
+            std::uint64_t so_far = 0;
+            for (std::size_t i = 0; i < Histogram::bounds.size(); ++i) {
+                so_far += histogram.buckets[i];
+                text_ += fmt::format("{}\"{}\"}} {}\n", bucket, Histogram::bounds[i], so_far);
+            }
+            text_ += fmt::format("{0}\"+Inf\"}} {4}\n{1}{2}_sum{3} {5}\n{1}{2}_count{3} {4}\n",
+                                 bucket, prefix_, name, label.empty() ? "" : "{" + label + "}",
+                                 histogram.count, histogram.sum);
         }
-        text_ += fmt::format("{0}{1}_bucket{{le=\"+Inf\"}} {2}\n{0}{1}_sum {3}\n{0}{1}_count {2}\n",
-                             prefix_, name, histogram.count, histogram.sum);
     }
 
     std::string take() { return std::move(text_); }

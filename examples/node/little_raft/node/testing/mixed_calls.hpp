@@ -27,8 +27,9 @@ class MixedCall {
         Duration its_timeout, const Clients::OnError& on_end = [](auto) {}) {
         if (!at_.run()) return;
         // A new option stops the compilation here. Draw it, and give it laws in the Ledger and in
-        // RefusalLaws.
-        auto [key, in_term, timeout, needs_version, frees_room, sequence] = NodeSubmitOptions();
+        // RefusalLaws. Node turns only_while_leading into in_term, so the loop never sees it.
+        auto [key, in_term, timeout, needs_version, frees_room, sequence, only_while_leading] =
+            NodeSubmitOptions();
         if (random_.one_in(2)) key = draw_key();
         if (random_.one_in(2)) in_term = draw_term();
         if (random_.one_in(2))

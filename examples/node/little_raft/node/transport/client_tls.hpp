@@ -1,15 +1,15 @@
 // TLS for clients. It turns bytes into other bytes, so the server uses its sockets as it does
 // without.
-#ifndef KV_CLIENT_TLS_HPP
-#define KV_CLIENT_TLS_HPP
+#ifndef LITTLE_RAFT_NODE_CLIENT_TLS_HPP
+#define LITTLE_RAFT_NODE_CLIENT_TLS_HPP
 
 #include <asio/ssl.hpp>
 #include <optional>
 
-#include "little_raft/node/transport/certificate_watcher.hpp"
-#include "little_raft/node/transport/tls_key_usage.hpp"
+#include "certificate_watcher.hpp"
+#include "tls_key_usage.hpp"
 
-namespace kv {
+namespace little_raft::node::detail {
 
 struct ClientTlsOptions {
     std::string certificate, key;  ///< Files; both or none.
@@ -26,7 +26,7 @@ struct ClientTlsOptions {
         return context;
     }
 
-    little_raft::node::detail::CertificateFiles files() const { return {ca, certificate, key}; }
+    CertificateFiles files() const { return {ca, certificate, key}; }
 
     static asio::ssl::context make_context_without_files() {
         asio::ssl::context context(asio::ssl::context::tls_server);
@@ -43,11 +43,9 @@ struct ClientTlsOptions {
 
 /// The server's end of one connection.
 class ClientTls {
-    using KeyUsage = little_raft::node::detail::TlsKeyUsage;
-
  public:
     explicit ClientTls(asio::ssl::context& context,
-                       std::uint64_t bytes_per_key = KeyUsage::default_bytes_max)
+                       std::uint64_t bytes_per_key = TlsKeyUsage::default_bytes_max)
         : ssl_(SSL_new(context.native_handle())), key_usage_(bytes_per_key) {
         if (!ssl_ || !in_ || !out_) throw std::bad_alloc();
         SSL_set_bio(ssl_, in_, out_);  // It owns them from here on.
@@ -111,12 +109,12 @@ class ClientTls {
     }
 
     SSL* ssl_;
-    KeyUsage key_usage_;
+    TlsKeyUsage key_usage_;
     BIO *in_ = BIO_new(BIO_s_mem()), *out_ = BIO_new(BIO_s_mem());
     bool ended_ = false;
     std::string error_;
 };
 
-}  // namespace kv
+}  // namespace little_raft::node::detail
 
-#endif  // KV_CLIENT_TLS_HPP
+#endif  // LITTLE_RAFT_NODE_CLIENT_TLS_HPP

@@ -1,0 +1,218 @@
+// The connection of one client. It has one request under way at a time, and reads nothing while it
+// writes. So a client that takes no responses cannot make it buffer more.
+#ifndef LITTLE_RAFT_NODE_SERVICE_CLIENT_CONNECTION_HPP
+#define LITTLE_RAFT_NODE_SERVICE_CLIENT_CONNECTION_HPP
+
+#include <asio/ip/tcp.hpp>
+#include <asio/write.hpp>
+
+#include "../transport/client_tls.hpp"
+#include "dispatcher.hpp"
+#include "request_metrics.hpp"
+#include "settings.hpp"
+
+namespace little_raft::node::detail::web {
+
+class ClientConnection;
+
+/// What the connections of a server share.
+struct ServerContext {
+    const Settings& settings;
+    Dispatcher& dispatcher;
+    RequestMetrics& metrics;
+    std::optional<asio::ssl::context>& tls;
+    std::string date = {};
+    bool is_stopping = false;
+    std::set<std::shared_ptr<ClientConnection>> connections = {};
+};
+
+class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
+ public:
+    using Socket = asio::basic_stream_socket<asio::ip::tcp, asio::io_context::executor_type>;
+
+    /// A surplus connection only gets a refusal.
+    ClientConnection(ServerContext& server, Socket socket, bool is_surplus)
+        : server_(server), socket_(std::move(socket)), is_surplus_(is_surplus) {
+        std::error_code ignored;
+        socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+        if (server.tls) tls_ = std::make_unique<ClientTls>(*server.tls);
+    }
+
+    void start() {
+        server_.connections.insert(shared_from_this());
+        ++server_.metrics.connections;
+        enter(Phase::idle);
+        if (is_surplus_ && !tls_) begin_request();
+        advance();
+    }
+
+    bool is_open() const { return socket_.is_open(); }
+
+    /// The caller holds a reference, as for the next function.
+    void close() {
+        if (!is_open()) return;
+        std::error_code ignored;
+        socket_.close(ignored);
+        if (exchange_) exchange_->is_abandoned = true;
+        --server_.metrics.connections;
+        server_.connections.erase(shared_from_this());
+    }
+
+    void check_time(Time now) {
+        if (now - entered_at_ < time_allowed()) return;
+        if (phase_ != Phase::receiving) return close();
+        respond(response_to(Refusal(408, "the request has not arrived within --client-timeout")));
+    }
+
+ private:
+    /// To close a socket with unread input could destroy the last response [RFC 9112 9.6]. So a
+    /// lingering connection discards its input until the client closes.
+    enum class Phase { idle, receiving, handling, sending, lingering };
+
+    static NodeError overloaded(const char* why, NodeError::Kind kind = NodeError::not_done) {
+        return {kind, why, Reason::overloaded};
+    }
+
+    void enter(Phase phase) {
+        phase_ = phase;
+        entered_at_ = Clock::now();
+    }
+
+    Duration time_allowed() const {
+        if (phase_ == Phase::handling) return Duration::max();  // Each call has its own timeout.
+        const bool is_between_requests = phase_ == Phase::idle || phase_ == Phase::lingering;
+        // A busy client's next request is on its way, and gets a refusal that is safe to retry.
+        if (server_.is_stopping && is_between_requests) return std::chrono::milliseconds(200);
+        return server_.settings.client_timeout * (phase_ == Phase::idle ? 4 : 1);
+    }
+
+    void advance() {
+        if (!is_open() || !writing_.empty()) return;
+        if (phase_ == Phase::sending) end_response();
+        if (phase_ == Phase::idle) input_.erase(0, input_.find_first_not_of("\r\n"));
+        if (phase_ == Phase::idle && !input_.empty()) begin_request();
+        if (phase_ == Phase::receiving) receive();
+        if (!writing_.empty()) return;
+        // A client may end its input and still wait for the response. In a long poll, it has left.
+        if (phase_ == Phase::handling && (!exchange_->endpoint->wait || !input_.empty())) return;
+        has_input_ended_ ? close() : read();
+    }
+
+    // ----- Requests and responses ----------------------------------------------------------------
+
+    void begin_request() {
+        enter(Phase::receiving);
+        reader_.emplace(server_.settings.body_bytes_max);
+        exchange_ = std::make_shared<Exchange>(server_.metrics.buffered_bytes);
+        exchange_->respond = [weak = weak_from_this()](Response response) {
+            if (const auto self = weak.lock(); self && self->is_open())
+                self->respond(std::move(response));
+        };
+    }
+
+    void receive() {
+        Request& request = exchange_->request;
+        try {
+            if (is_surplus_) throw overloaded("this replica has too many connections");
+            if (!reader_->has_header() && reader_->read_header(input_, request))
+                server_.dispatcher.admit(*exchange_);
+            if (!exchange_->memory.grow_to(reader_->bytes() +
+                                           (reader_->is_done() ? 0 : input_.size())))
+                throw overloaded("too many large requests and responses are under way");
+            if (reader_->has_header() && reader_->read_body(input_, request)) {
+                enter(Phase::handling);
+                server_.dispatcher.handle(exchange_);
+            } else if (std::exchange(request.expects_continue, false)) {
+                send("HTTP/1.1 100 Continue\r\n\r\n");
+            }
+        } catch (...) {
+            respond(response_to_exception());
+        }
+    }
+
+    void respond(Response response) {
+        const Request& request = exchange_->request;
+        if (!exchange_->memory.grow_to(response.body.size())) {
+            const bool may_have_happened = exchange_->endpoint && exchange_->endpoint->submit;
+            response = response_to(
+                overloaded("there is no memory for the response",
+                           may_have_happened ? NodeError::unknown : NodeError::not_done));
+        }
+        server_.metrics.count(*exchange_, response.status);
+        keeps_alive_ = request.keeps_alive && reader_->is_done() && !server_.is_stopping;
+        reader_.reset();
+        enter(Phase::sending);
+        std::string bytes = header_of(response, server_.date, keeps_alive_);
+        if (request.method != "HEAD") bytes += response.body;
+        send(std::move(bytes), !keeps_alive_);
+        if (writing_.empty()) close();  // TLS has failed.
+    }
+
+    void end_response() {
+        exchange_.reset();
+        enter(keeps_alive_ ? Phase::idle : Phase::lingering);
+        if (!keeps_alive_) {
+            std::error_code ignored;
+            socket_.shutdown(Socket::shutdown_send, ignored);
+            input_.clear();
+        }
+        if (input_.capacity() > sizeof(arrived_)) input_.shrink_to_fit();
+    }
+
+    // ----- The socket ----------------------------------------------------------------------------
+
+    void read() {
+        if (std::exchange(is_reading_, true)) return;
+        socket_.async_read_some(asio::buffer(arrived_),
+                                std::bind_front(&ClientConnection::on_read, shared_from_this()));
+    }
+
+    void on_read(std::error_code error, std::size_t size) {
+        is_reading_ = false;
+        if (error) {
+            has_input_ended_ = true;
+        } else if (phase_ != Phase::lingering && tls_) {
+            tls_->decrypt({arrived_.data(), size}, input_);
+            has_input_ended_ = tls_->has_ended();
+            send({});
+        } else if (phase_ != Phase::lingering) {
+            input_.append(arrived_.data(), size);
+        }
+        advance();
+    }
+
+    void send(std::string bytes, bool is_last = false) {
+        if (tls_) bytes = tls_->encrypt(bytes, is_last);
+        if (writing_.empty())
+            write(std::move(bytes));
+        else
+            unwritten_ += bytes;
+    }
+
+    void write(std::string bytes) {
+        writing_.swap(bytes);
+        if (writing_.empty()) return;
+        asio::async_write(socket_, asio::buffer(writing_),
+                          [self = shared_from_this()](std::error_code error, std::size_t) {
+                              if (error) return self->close();
+                              self->write(std::exchange(self->unwritten_, {}));
+                              self->advance();
+                          });
+    }
+
+    ServerContext& server_;
+    Socket socket_;
+    std::unique_ptr<ClientTls> tls_;
+    Phase phase_ = Phase::idle;
+    Time entered_at_;
+    const bool is_surplus_;
+    bool is_reading_ = false, has_input_ended_ = false, keeps_alive_ = false;
+    std::array<char, 2048> arrived_ = {};
+    std::string input_, writing_, unwritten_;
+    std::optional<RequestReader> reader_;
+    std::shared_ptr<Exchange> exchange_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_CLIENT_CONNECTION_HPP

@@ -1,0 +1,122 @@
+// Turns requests into calls of the node: the token, the routes, and the headers for retries.
+#ifndef LITTLE_RAFT_NODE_SERVICE_DISPATCHER_HPP
+#define LITTLE_RAFT_NODE_SERVICE_DISPATCHER_HPP
+
+#include "../util/crypto.hpp"
+#include "../util/numbers.hpp"
+#include "reads.hpp"
+
+namespace little_raft::node::detail::web {
+
+class Dispatcher {
+ public:
+    /// The context outlives this. An empty token admits everybody. Throws for a wrong route.
+    Dispatcher(asio::io_context& io, NodeCalls node, const std::vector<Route>& routes,
+               std::string token, Duration timeout)
+        : io_(io), node_(std::move(node)), token_(std::move(token)), reads_(io, node_, timeout) {
+        for (const Route& route : routes) router_.add(route);
+    }
+    Dispatcher(const Dispatcher&) = delete;
+
+    /// Called before the body is read. Throws Refusal.
+    void admit(Exchange& exchange) const {
+        if (!token_.empty() && !has_token(exchange.request.authorization.value_or("")))
+            throw Refusal(401, "the header Authorization: Bearer TOKEN is missing or wrong",
+                          "WWW-Authenticate: Bearer\r\n");
+        exchange.endpoint = &router_.find(exchange.request.method, Target(exchange.request.target));
+    }
+
+    /// Throws only if the request has had no effect. Otherwise it responds, now or later.
+    void handle(const std::shared_ptr<Exchange>& exchange) {
+        const Endpoint& endpoint = *exchange->endpoint;
+        Request& request = exchange->request;
+        const Target target(request.target);
+        const json arguments = endpoint.arguments(target, std::exchange(request.body, {}));
+        if (&endpoint == &replicas_) {
+            arguments_as<NoArguments>(arguments);
+            exchange->respond(list_replicas());
+        } else if (endpoint.submit) {
+            endpoint.submit(arguments, with_key(endpoint.options, request, target),
+                            responding_to(exchange));
+        } else {
+            reads_.add(exchange, endpoint.prepare(arguments),
+                       shortened(endpoint.wait.value_or(Duration{}), request));
+        }
+    }
+
+ private:
+    bool has_token(std::string_view header) const {
+        constexpr std::string_view scheme = "Bearer ";
+        const std::size_t begin = header.find_first_not_of(' ', scheme.size());
+        return begin != header.npos &&
+               equals_in_any_case(header.substr(0, scheme.size()), scheme) &&
+               equals_secret(header.substr(begin), token_);
+    }
+
+    /// It needs no majority, so a client that reaches a cut-off replica gets a response.
+    Response list_replicas() const {
+        json urls = json::array();
+        for (const auto& [id, url] : node_.status().advertised) urls.push_back(url);
+        return {200, body_of(urls)};
+    }
+
+    static NodeSubmitOptions with_key(NodeSubmitOptions how, const Request& request,
+                                      const Target& target) {
+        if (request.client_id || request.sequence_number) {
+            how.key = request.client_id.value_or("");
+            how.sequence = to_positive(request.sequence_number.value_or("")).value_or(0);
+            if (how.key.empty() || how.sequence == 0)
+                throw Refusal(400, "Client-Id goes together with a Sequence-Number from 1 on");
+            if (request.idempotency_key)
+                throw Refusal(400, "Idempotency-Key and Client-Id exclude each other");
+        } else if (request.idempotency_key) {
+            if (request.idempotency_key->empty())
+                throw Refusal(400, "the Idempotency-Key is empty");
+            // The cluster stores this key, so it is a stored format. The arguments are no part of
+            // it, or a retry with a new timestamp would be applied twice.
+            how.key = sha256(
+                {to_bytes(request.method), to_bytes(target.segments), *request.idempotency_key});
+        }
+        return how;
+    }
+
+    /// By `Prefer: wait=SECONDS` [RFC 7240 4.3].
+    static Duration shortened(Duration wait, const Request& request) {
+        std::string preferences = request.preferences;
+        std::erase(preferences, ' ');
+        constexpr std::string_view name = ",wait=";
+        const std::size_t at = preferences.find(name);
+        if (at == preferences.npos) return wait;
+        std::uint32_t seconds = UINT32_MAX;
+        std::from_chars(preferences.data() + at + name.size(),
+                        preferences.data() + preferences.size(), seconds);
+        return std::min<Duration>(wait, std::chrono::seconds(seconds));
+    }
+
+    OnReply responding_to(std::shared_ptr<Exchange> exchange) {
+        return [this, exchange = std::move(exchange)](MakeReply reply) mutable {
+            asio::post(io_, [to = std::move(exchange), reply = std::move(reply)] {
+                to->respond(answer_of(reply));
+            });
+        };
+    }
+
+    static Response answer_of(const MakeReply& reply) {
+        try {
+            return response_to(reply());
+        } catch (...) {
+            return response_to_exception(/*was_submitted=*/true);
+        }
+    }
+
+    asio::io_context& io_;
+    const NodeCalls node_;
+    const std::string token_;
+    Router router_;
+    const Endpoint& replicas_ = router_.add({"/replicas", field_names<NoArguments>()});
+    Reads reads_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_DISPATCHER_HPP

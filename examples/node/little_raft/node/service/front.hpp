@@ -1,0 +1,36 @@
+// All of a NodeService that does not depend on the user's types. little_raft_node/service.cpp
+// defines it, so users' files include no Boost, Asio, OpenSSL or cpp-httplib.
+#ifndef LITTLE_RAFT_NODE_SERVICE_FRONT_HPP
+#define LITTLE_RAFT_NODE_SERVICE_FRONT_HPP
+
+#include "../api/options.hpp"
+#include "../api/program_options.hpp"
+#include "../util/linkage.hpp"
+#include "routes.hpp"
+
+namespace little_raft::node::detail::web {
+
+class Front {
+    using LinkCheck =
+        detail::LinkCheck<NodeOptions, NodeProgramOptions, NodeStatus, Route, Reply, NodeCalls>;
+
+ public:
+    /// Reads the command line and the files that it names. Exits if that fails.
+    Front(int argc, const char* const* argv, NodeOptions defaults, NodeProgramOptions own,
+          LinkCheck = {});
+    ~Front();
+
+    const NodeOptions& options() const;
+    /// Throws std::logic_error after run() has begun.
+    void add(Route route);
+    /// Returns the exit status. This object outlives the node.
+    int run(const NodeCalls& node);
+
+ private:
+    struct Parts;
+    std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_FRONT_HPP

@@ -1,0 +1,110 @@
+// The user's types as JSON. examples/guide/node_service.md has the table.
+#ifndef LITTLE_RAFT_NODE_SERVICE_JSON_WRITING_HPP
+#define LITTLE_RAFT_NODE_SERVICE_JSON_WRITING_HPP
+
+#include <nlohmann/json.hpp>
+
+#include "../codec/shape.hpp"
+#include "timestamps.hpp"
+
+namespace little_raft::node::detail::web {
+
+using codec::is_a;
+using nlohmann::json;
+
+/// LITTLE_RAFT_JSON lists its fields.
+template <class T>
+concept HasListedFields = requires(T& value) {
+    little_raft_json_fields(std::type_identity<T>(), value, 0);
+};
+template <class T>
+concept JsonStruct = HasListedFields<T> ||(std::is_empty_v<T> && !std::same_as<T, std::monostate>);
+template <class T>
+concept JsonMap = requires {
+    typename T::mapped_type;
+}
+&&requires(T& map, typename T::key_type key) { map.at(key); }
+&&(std::same_as<typename T::key_type, std::string> || std::integral<typename T::key_type>);
+template <class T>
+concept JsonList = !std::same_as<T, json> && !std::same_as<T, std::string> && codec::Container<T>;
+template <class T>
+concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::duration>>;
+template <class T>
+concept PointsElsewhere = std::is_pointer_v<T> || std::same_as<T, std::string_view> || requires {
+    T::extent;
+};
+
+/// Calls `use(name, field)`.
+template <class T>
+void for_each_field([[maybe_unused]] T& value, [[maybe_unused]] const auto& use) {
+    using Plain = std::remove_const_t<T>;
+    if constexpr (HasListedFields<Plain>)
+        little_raft_json_fields(std::type_identity<Plain>(), value, use);
+}
+
+/// Without scopes and template arguments.
+template <class T>
+std::string name_of() {
+    std::string_view name = type_name<T>();
+    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
+    return std::string(name.substr(name.rfind(':') + 1));
+}
+
+template <class T>
+json write_json(const T& value);
+
+template <class T>
+json write_alternative(const T& held) {
+    if constexpr (JsonStruct<T>)
+        return json::object({{name_of<T>(), web::write_json(held)}});
+    else
+        return web::write_json(held);
+}
+
+template <WallClockTime T>
+Timestamp to_timestamp(T time) {
+    using namespace std::chrono;
+    const auto rest = duration_cast<nanoseconds>(time.time_since_epoch() % 1s);
+    const auto whole = duration_cast<seconds>(time.time_since_epoch());
+    return rest < 0s ? Timestamp{whole - 1s, rest + 1s} : Timestamp{whole, rest};
+}
+
+template <class T>
+json write_json([[maybe_unused]] const T& value) {
+    static_assert(!PointsElsewhere<T>,
+                  "little_raft: a result must not point into the state; return a copy");
+    json to;
+    if constexpr (JsonStruct<T>) {
+        to = json::object();
+        web::for_each_field(
+            value, [&](const char* name, const auto& field) { to[name] = web::write_json(field); });
+    } else if constexpr (is_a<T, std::optional>) {
+        if (value) to = web::write_json(*value);
+    } else if constexpr (is_a<T, std::variant>) {
+        to = std::visit([](const auto& held) { return web::write_alternative(held); }, value);
+    } else if constexpr (WallClockTime<T>) {
+        to = web::to_timestamp(value).text();
+    } else if constexpr (is_a<T, std::chrono::duration>) {
+        to = value.count();
+    } else if constexpr (JsonMap<T>) {
+        to = json::object();
+        for (const auto& [key, item] : value) to[fmt::to_string(key)] = web::write_json(item);
+    } else if constexpr (JsonList<T>) {
+        to = json::array();
+        for (const auto& item : value) to.push_back(web::write_json<typename T::value_type>(item));
+    } else if constexpr (codec::Tuple<T>) {
+        to = std::apply([](const auto&... item) { return json::array({web::write_json(item)...}); },
+                        value);
+    } else if constexpr (std::is_constructible_v<json, const T&>) {
+        to = value;
+    } else {
+        static_assert(
+            std::same_as<T, std::monostate>,
+            "little_raft: list the fields of this type with LITTLE_RAFT_JSON, in its namespace");
+    }
+    return to;
+}
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_JSON_WRITING_HPP

@@ -1,0 +1,121 @@
+// Reads and long polls.
+//
+// A result is in memory before the server learns its size. So only a limited number of reads are
+// under way. A long poll waits without a result, and then takes its turn as another read.
+#ifndef LITTLE_RAFT_NODE_SERVICE_READS_HPP
+#define LITTLE_RAFT_NODE_SERVICE_READS_HPP
+
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#include <deque>
+
+#include "../util/deadline.hpp"
+#include "exchange.hpp"
+
+namespace little_raft::node::detail::web {
+
+class Reads {
+ public:
+    /// The context and the node's calls outlive this.
+    Reads(asio::io_context& io, const NodeCalls& node, Duration timeout)
+        : io_(io), node_(node), timeout_(timeout) {}
+
+    /// `wait` counts only if the condition is false.
+    void add(std::shared_ptr<Exchange> exchange, Reading reading, Duration wait) {
+        enqueue(std::make_shared<Read>(
+            Read{std::move(exchange), std::move(reading), deadline_after(wait)}));
+    }
+
+ private:
+    static constexpr std::size_t under_way_max = 256;
+
+    struct Read {
+        std::shared_ptr<Exchange> exchange;
+        Reading reading;
+        Time wait_ends, deadline = {};
+        MakeReply reply = {};  ///< Empty: the condition was false.
+        std::optional<Response> failure = {};
+        bool has_timed_out = false;
+
+        // These two run in the thread that has the machine.
+        void look(const void* machine) {
+            try {
+                if (!exchange->is_abandoned && reading.holds(machine))
+                    reply = reading.look(machine);
+            } catch (...) {
+                failure = response_to_exception();
+            }
+        }
+        bool is_due(const void* machine) const {
+            try {
+                return exchange->is_abandoned || reading.holds(machine);
+            } catch (...) {
+                return true;  // look() reports it.
+            }
+        }
+    };
+    using Shared = std::shared_ptr<Read>;
+
+    /// Continues in the server's thread.
+    NodeCalls::OnEnd then(void (Reads::*step)(const Shared&), const Shared& read) {
+        return [this, step, read](const NodeError* error) {
+            if (error) read->failure = response_to(*error);
+            read->has_timed_out = error && error->reason() == Reason::timeout;
+            asio::post(io_, std::bind_front(step, this, read));
+        };
+    }
+
+    void enqueue(const Shared& read) {
+        read->deadline = deadline_after(timeout_);
+        waiting_.push_back(read);
+        begin_waiting();
+    }
+
+    void begin_waiting() {
+        for (; under_way_ < under_way_max && !waiting_.empty(); waiting_.pop_front()) {
+            const Shared& read = waiting_.front();
+            ++under_way_;
+            node_.read(std::bind_front(&Read::look, read), read->deadline - Clock::now(),
+                       then(&Reads::on_read, read));
+        }
+    }
+
+    void on_read(const Shared& read) {
+        --under_way_;
+        if (read->failure || read->reply)
+            read->exchange->respond(take_response(*read));
+        else if (const Time now = Clock::now();
+                 now >= read->wait_ends || read->exchange->is_abandoned)
+            read->exchange->respond({204});
+        else
+            node_.await(std::bind_front(&Read::is_due, read), read->wait_ends - now,
+                        then(&Reads::on_waited, read));
+        begin_waiting();
+    }
+
+    void on_waited(const Shared& read) {
+        if (read->has_timed_out || read->exchange->is_abandoned)
+            return read->exchange->respond({204});
+        if (read->failure) return read->exchange->respond(take_response(*read));
+        enqueue(read);
+    }
+
+    static Response take_response(Read& read) {
+        try {
+            return read.failure ? std::move(*read.failure)
+                                : response_to(std::exchange(read.reply, {})());
+        } catch (...) {
+            return response_to_exception();
+        }
+    }
+
+    asio::io_context& io_;
+    const NodeCalls& node_;
+    Duration timeout_;
+    std::deque<Shared> waiting_;
+    std::size_t under_way_ = 0;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_READS_HPP

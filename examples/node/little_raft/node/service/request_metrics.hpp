@@ -1,0 +1,65 @@
+// The metrics of the clients' port. The server's thread counts, and the operator's port reads.
+#ifndef LITTLE_RAFT_NODE_SERVICE_REQUEST_METRICS_HPP
+#define LITTLE_RAFT_NODE_SERVICE_REQUEST_METRICS_HPP
+
+#include <mutex>
+
+#include "../operations/metrics.hpp"
+#include "../operations/metrics_check.hpp"
+#include "exchange.hpp"
+
+namespace little_raft::node::detail::web {
+
+class RequestMetrics {
+ public:
+    std::atomic<std::size_t> connections = 0;
+    MemoryShare::Total buffered_bytes = 0;
+    std::atomic<std::time_t> certificate_expiry = 0;  ///< 0: there is no TLS.
+
+    void count(const Exchange& exchange, int status) {
+        const Duration took = Clock::now() - exchange.began;
+        const std::lock_guard lock(mutex_);
+        Counts& counts = routes_[exchange.endpoint];
+        ++counts.statuses[status];
+        counts.latency.add(took, 1);
+    }
+
+    /// No label comes from a client, so their number is bounded.
+    std::string text() const {
+        MetricsText::Labels requests;
+        std::vector<std::pair<std::string, Histogram>> latencies;
+        const std::lock_guard lock(mutex_);
+        for (const auto& [endpoint, counts] : routes_) {
+            const std::string route = fmt::format(
+                "route=\"{}\"", endpoint ? endpoint->method + ' ' + endpoint->path : "none");
+            for (const auto& [status, count] : counts.statuses)
+                requests.emplace_back(fmt::format("{},status=\"{}\"", route, status), count);
+            latencies.emplace_back(route, counts.latency);
+        }
+        MetricsText out(node_metrics_prefix);
+        out.family("http_requests_total", "counter", "Requests of clients.", requests);
+        out.histograms("http_request_seconds",
+                       "From a request's first byte until its response is ready.", latencies);
+        out.gauge("http_connections", "Open connections of clients.", connections.load());
+        out.gauge("http_buffered_bytes", "Large requests and responses in memory.",
+                  buffered_bytes.load());
+        if (certificate_expiry != 0)
+            out.gauge("client_certificate_expiry_timestamp_seconds",
+                      "When the certificate of the clients' port expires.",
+                      certificate_expiry.load());
+        return out.take();
+    }
+
+ private:
+    struct Counts {
+        std::map<int, std::uint64_t> statuses;
+        Histogram latency;
+    };
+
+    mutable std::mutex mutex_;
+    std::map<const Endpoint*, Counts> routes_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_REQUEST_METRICS_HPP

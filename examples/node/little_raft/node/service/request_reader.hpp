@@ -1,0 +1,153 @@
+// Reads one request from bytes, with the parser of Boost.Beast. It adds the rules of RFC 9112 that
+// this parser leaves to its user.
+#ifndef LITTLE_RAFT_NODE_SERVICE_REQUEST_READER_HPP
+#define LITTLE_RAFT_NODE_SERVICE_REQUEST_READER_HPP
+
+#include <utility>  // Boost 1.74 needs it first.
+// The other includes must follow.
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include "responses.hpp"
+
+namespace little_raft::node::detail::web {
+
+struct Request {
+    std::string method, target, body;
+    std::optional<std::string> authorization, idempotency_key, client_id, sequence_number;
+    std::string preferences;  ///< The values of Prefer.
+    bool keeps_alive = false, expects_continue = false;
+};
+
+inline bool equals_in_any_case(std::string_view a, std::string_view b) {
+    return boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
+}
+
+/// Its functions remove what they have read from the input, and throw Refusal.
+class RequestReader {
+ public:
+    static constexpr std::size_t header_bytes_max = 16 << 10;
+
+    explicit RequestReader(std::uint64_t body_bytes_max) : body_bytes_max_(body_bytes_max) {
+        parser_.header_limit(header_bytes_max);
+        parser_.body_limit(body_bytes_max);
+    }
+
+    bool has_header() const { return parser_.is_header_done(); }
+    bool is_done() const { return parser_.is_done(); }
+    /// The memory that the request takes, with the body that it has announced.
+    std::size_t bytes() const {
+        const auto announced =
+            static_cast<std::size_t>(has_header() ? parser_.content_length().value_or(0) : 0);
+        return header_bytes_ + std::max(announced, parser_.get().body().capacity());
+    }
+
+    /// The parser gets only a whole header, because its fields take far more memory than their
+    /// text.
+    bool read_header(std::string& input, Request& request) {
+        if (searched_ == 0) input.erase(0, input.find_first_not_of("\r\n"));
+        if (!input.empty() && !std::isalpha(static_cast<unsigned char>(input.front())))
+            throw Refusal(400, "the request is no plain HTTP");
+        if (!find_end_of_header(input)) return false;
+        header_bytes_ = put(input);
+        input.erase(0, header_bytes_);
+        if (!has_header()) throw Refusal(400, "the request is malformed");
+        take_header(request);
+        return true;
+    }
+
+    bool read_body(std::string& input, Request& request) {
+        std::string_view rest = input;
+        for (std::size_t used = 1; !is_done() && used > 0 && !rest.empty();
+             rest.remove_prefix(used))
+            used = put(rest.substr(0, header_bytes_max));
+        input.erase(0, input.size() - rest.size());
+        if (parser_.get().begin() != parser_.get().end())
+            throw Refusal(400, "trailer fields are not supported");
+        if (!is_done() && input.size() >= header_bytes_max)
+            throw Refusal(400, "the line of a chunk is too long");
+        if (is_done()) request.body = std::move(parser_.get().body());
+        return is_done();
+    }
+
+ private:
+    using Field = boost::beast::http::field;
+    using Error = boost::beast::http::error;
+
+    bool find_end_of_header(std::string_view input) {
+        input = input.substr(0, header_bytes_max);
+        for (auto end = input.find('\n', searched_); end != input.npos;
+             end = input.find('\n', end + 1)) {
+            if (input[end - 1] != '\r') throw Refusal(400, "a line must end with CR and LF");
+            if (input[end - 2] == '\n') return true;
+        }
+        searched_ = input.size();
+        if (searched_ < header_bytes_max) return false;
+        throw Refusal(input.find('\n') == input.npos ? 414 : 431,
+                      fmt::format("the URL and the header may have {} bytes", header_bytes_max));
+    }
+
+    std::size_t put(std::string_view bytes) {
+        boost::system::error_code error;
+        const std::size_t used =
+            parser_.put(boost::asio::const_buffer(bytes.data(), bytes.size()), error);
+        if (error == Error::body_limit)
+            throw Refusal(
+                413, fmt::format("the body is too large: it may have {} bytes", body_bytes_max_));
+        if (error && error != Error::need_more)
+            throw Refusal(400, "the request is malformed: " + error.message());
+        return used;
+    }
+
+    void take_header(Request& request) {
+        auto& header = parser_.get();
+        request.method = std::string(header.method_string());
+        request.target = std::string(header.target());
+        std::optional<std::string> host, encoding;
+        for (const auto& field : header) {
+            const std::string_view name(field.name_string().data(), field.name_string().size());
+            const std::string_view value(field.value().data(), field.value().size());
+            const auto take = [&](std::string_view wanted, std::optional<std::string>& to) {
+                if (!equals_in_any_case(name, wanted)) return;
+                if (to) throw Refusal(400, fmt::format("the header {} is given twice", wanted));
+                to = value;
+            };
+            take("Host", host);
+            take("Transfer-Encoding", encoding);
+            take("Authorization", request.authorization);
+            take("Idempotency-Key", request.idempotency_key);
+            take("Client-Id", request.client_id);
+            take("Sequence-Number", request.sequence_number);
+            if (field.name() == Field::prefer) request.preferences.append(",").append(value);
+            request.expects_continue |= field.name() == Field::expect && header.version() > 10;
+            require_supported(field.name(), value);
+        }
+        if (!host && header.version() > 10) throw Refusal(400, "the header Host is missing");
+        // A proxy could see the end of such a body elsewhere [RFC 9112 6.1].
+        if (encoding && (!parser_.chunked() || header.version() == 10))
+            throw Refusal(400, "the length of the body is unclear");
+        if (encoding && !equals_in_any_case(*encoding, "chunked"))
+            throw Refusal(501, "the only Transfer-Encoding is chunked");
+        request.keeps_alive = parser_.keep_alive();
+        header.clear();
+    }
+
+    static void require_supported(Field name, std::string_view value) {
+        if (name == Field::expect && !equals_in_any_case(value, "100-continue"))
+            throw Refusal(417, "the only expectation is 100-continue");
+        if (name == Field::content_encoding && !equals_in_any_case(value, "identity"))
+            throw Refusal(415, "send the body without Content-Encoding",
+                          "Accept-Encoding: identity\r\n");
+        if (name == Field::if_match || (name == Field::if_none_match && value == "*"))
+            throw Refusal(412,
+                          "this service has no entity tags; put the condition into the command");
+    }
+
+    boost::beast::http::request_parser<boost::beast::http::string_body> parser_;
+    std::uint64_t body_bytes_max_;
+    std::size_t searched_ = 0, header_bytes_ = 0;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_REQUEST_READER_HPP

@@ -1,0 +1,124 @@
+// The responses of a service. Every failure has the fields `error`, `kind` and `reason`.
+#ifndef LITTLE_RAFT_NODE_SERVICE_RESPONSES_HPP
+#define LITTLE_RAFT_NODE_SERVICE_RESPONSES_HPP
+
+#include <boost/beast/http/status.hpp>
+
+#include "routes.hpp"
+
+namespace little_raft::node::detail::web {
+
+struct Response {
+    int status = 200;
+    std::string body = {};
+    std::string fields = {};  ///< Further lines of the header.
+};
+
+/// A request that is wrong, and has had no effect. Any other std::invalid_argument gives 400.
+struct Refusal : std::invalid_argument {
+    Refusal(int code, const std::string& why, std::string further = {})
+        : invalid_argument(why), status(code), fields(std::move(further)) {}
+
+    int status;
+    std::string fields;
+};
+
+inline std::string body_of(const json& value) {
+    return value.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
+}
+
+inline Response failure(int status, const NodeError& error, std::string fields = {}) {
+    constexpr std::size_t text_max = 1000;  // It may quote the request.
+    return {status,
+            body_of({{"error", std::string(error.what()).substr(0, text_max)},
+                     {"kind", error.kind_name()},
+                     {"reason", error.reason_name()}}),
+            std::move(fields)};
+}
+
+inline Response response_to(const NodeError& error) {
+    // Another replica may lead.
+    if (error.kind == NodeError::not_done || error.reason() == Reason::term_is_over)
+        return failure(503, error, "Retry-After: 1\r\n");
+    if (error.kind == NodeError::refused) return failure(400, error);
+    if (error.kind == NodeError::threw) return failure(422, error);
+    const bool is_final = error.is_answer_gone() || error.reason() == Reason::old_sequence ||
+                          error.reason() == Reason::forgotten_client;
+    return failure(is_final ? 409 : 504, error);
+}
+
+inline Response response_to(const Refusal& refusal) {
+    return failure(refusal.status, {NodeError::refused, refusal.what(), Reason::invalid},
+                   refusal.fields);
+}
+
+/// The kind "rejected" tells the machine's statuses from those of the protocol.
+inline Response response_to(const Reply& reply) {
+    if (reply.status == 204 || reply.status == 205) return {reply.status};
+    if (reply.status / 100 == 2) return {reply.status, body_of(reply.value)};
+    // Clients would retry after 503, and follow a redirection.
+    if (reply.status / 100 != 4)
+        throw std::logic_error(fmt::format("the http_status of {} is {}, and not 2xx or 4xx",
+                                           reply.type, reply.status));
+    const bool has_text = reply.value.contains("error") && reply.value["error"].is_string();
+    return {reply.status, body_of({{"error", has_text ? reply.value["error"] : json(reply.type)},
+                                   {"kind", "rejected"},
+                                   {"reason", reply.type},
+                                   {"answer", reply.value}})};
+}
+
+/// Called in a handler. After a command was submitted, no failure may look like wrong input.
+inline Response response_to_exception(bool was_submitted = false) {
+    std::string text = "an exception";
+    try {
+        throw;
+    } catch (const NodeError& error) {
+        return response_to(error);
+    } catch (const Refusal& refusal) {
+        return response_to(refusal);
+    } catch (const std::exception& thrown) {
+        text = thrown.what();
+        if (!was_submitted && dynamic_cast<const std::invalid_argument*>(&thrown))
+            return response_to(Refusal(400, text));
+        if (!was_submitted && dynamic_cast<const std::out_of_range*>(&thrown))
+            return response_to(Refusal(404, "nothing was found"));
+    } catch (...) {
+        text += " that is no std::exception";
+    }
+    return failure(500, {NodeError::unknown, text});
+}
+
+/// As in [RFC 9110 5.6.7]. strftime would follow the program's locale.
+inline std::string http_date(std::time_t time) {
+    std::tm at{};
+    gmtime_r(&time, &at);
+    const auto name = [](std::string_view names, int place) {
+        return names.substr(3 * static_cast<std::size_t>(place), 3);
+    };
+    return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
+                       name("SunMonTueWedThuFriSat", at.tm_wday), at.tm_mday,
+                       name("JanFebMarAprMayJunJulAugSepOctNovDec", at.tm_mon), at.tm_year + 1900,
+                       at.tm_hour, at.tm_min, at.tm_sec);
+}
+
+/// A cached read would not be linearizable.
+inline std::string header_of(const Response& response, std::string_view date, bool keeps_alive) {
+    namespace http = boost::beast::http;
+    const auto reason =
+        http::obsolete_reason(http::int_to_status(static_cast<unsigned>(response.status)));
+    std::string text;
+    text.reserve(256 + response.body.size());
+    text.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
+    text.append(reason.data(), reason.size()).append("\r\nDate: ").append(date);
+    text.append("\r\nCache-Control: no-store\r\nConnection: ")
+        .append(keeps_alive ? "keep-alive" : "close");
+    if (response.status != 204)
+        text.append("\r\nContent-Type: application/json\r\nContent-Length: ")
+            .append(std::to_string(response.body.size()));
+    text.append("\r\n").append(response.fields).append("\r\n");
+    return text;
+}
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_RESPONSES_HPP

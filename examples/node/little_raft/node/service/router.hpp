@@ -1,0 +1,166 @@
+// Finds the route of a request, and collects its arguments from the path, the query and the body.
+#ifndef LITTLE_RAFT_NODE_SERVICE_ROUTER_HPP
+#define LITTLE_RAFT_NODE_SERVICE_ROUTER_HPP
+
+#include <charconv>
+#include <set>
+
+#include "json_parser.hpp"
+#include "responses.hpp"
+
+namespace little_raft::node::detail::web {
+
+inline std::vector<std::string> split(std::string_view text, char separator) {
+    std::vector<std::string> parts;
+    for (std::size_t end = 0; end != text.npos; text.remove_prefix(std::min(end + 1, text.size())))
+        parts.emplace_back(text.substr(0, end = text.find(separator)));
+    return parts;
+}
+
+inline std::string decode_percents(std::string_view text) {
+    std::string decoded;
+    bool is_ascii = true;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        auto byte = static_cast<unsigned char>(text[at]);
+        if (byte == '%') {
+            const char* digits = text.data() + at + 1;
+            at += 2;
+            if (at >= text.size() ||
+                std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
+                throw Refusal(400, "a % in the URL lacks its two hexadecimal digits");
+        }
+        is_ascii &= byte < 0x80;
+        decoded += static_cast<char>(byte);
+    }
+    if (!is_ascii && JsonParser::parse(body_of(decoded)) != decoded)
+        throw Refusal(400, "the URL is no UTF-8");
+    return decoded;
+}
+
+/// The target of a request [RFC 9112 3.2].
+struct Target {
+    explicit Target(std::string_view text) {
+        if (text.find('#') != text.npos)
+            throw Refusal(400, "a # in the URL must be written as %23");
+        const std::size_t mark = text.find('?');
+        if (mark != text.npos) query = text.substr(mark + 1);
+        std::string_view path = text.substr(0, mark);
+        if (const std::size_t host = path.find("://");
+            !path.starts_with('/') && host != path.npos) {
+            const std::size_t slash = path.find('/', host + 3);
+            path = slash == path.npos ? "/" : path.substr(slash);
+        }
+        if (!path.starts_with('/')) throw Refusal(400, "the path must begin with /");
+        segments = split(path.substr(1), '/');
+        for (std::string& segment : segments) segment = decode_percents(segment);
+    }
+
+    std::vector<std::string> segments;  ///< They are decoded, and the query is not.
+    std::string query;
+};
+
+/// A Route with its pattern taken apart.
+class Endpoint : public Route {
+ public:
+    /// Throws std::invalid_argument.
+    explicit Endpoint(Route route)
+        : Route(std::move(route)), method(submit ? "POST" : "GET"), path(pattern) {
+        for (const std::string other : {"POST", "PUT", "PATCH", "DELETE"})
+            if (submit && pattern.starts_with(other + ' ')) {
+                method = other;
+                path.erase(0, other.size() + 1);
+            }
+        require(path.starts_with('/') && path.find_first_of(" \n\"\\?#%*([") == path.npos,
+                "is no path such as /jobs/{id}");
+        require(options.key.empty() && options.sequence == 0, "must get its key from each request");
+        for (const std::string& text : split(path.substr(1), '/')) add_segment(text);
+    }
+
+    bool matches(const Target& target) const {
+        return std::equal(segments_.begin(), segments_.end(), target.segments.begin(),
+                          target.segments.end(), [](const auto& fixed, const std::string& given) {
+                              return fixed ? fixed == given : !given.empty();
+                          });
+    }
+    /// A fixed segment goes before a parameter, so the order in which routes are added is no
+    /// matter.
+    bool operator<(const Endpoint& other) const {
+        return std::tie(other.segments_, method) < std::tie(segments_, other.method);
+    }
+
+    /// Throws std::invalid_argument.
+    json arguments(const Target& target, const std::string& body) const {
+        if (!submit && !body.empty())
+            throw Refusal(400, "a read takes its arguments from the URL, and has no body");
+        json all = body.empty() ? json::object() : JsonParser::parse(body);
+        const auto add = [&](const std::string& name, const std::string& text) {
+            if (!fields) throw Refusal(400, "this route takes no parameter " + name);
+            if (!all.is_object()) throw Refusal(400, "the body must be a JSON object");
+            if (!all.emplace(name, as_parameter(text)).second)
+                throw Refusal(400, "the field /" + name + " is given twice");
+        };
+        for (const auto& [name, place] : parameters_) add(name, target.segments[place]);
+        if (target.query.empty()) return all;
+        for (std::string& pair : split(target.query, '&')) {
+            std::replace(pair.begin(), pair.end(), '+', ' ');
+            const std::size_t sign = pair.find('=');
+            if (!pair.empty())
+                add(decode_percents(pair.substr(0, sign)),
+                    sign == pair.npos ? "" : decode_percents(pair.substr(sign + 1)));
+        }
+        return all;
+    }
+
+    std::string method, path;
+
+ private:
+    void require(bool holds, const std::string& mistake) const {
+        if (!holds) throw std::invalid_argument("the route '" + pattern + "' " + mistake);
+    }
+
+    void add_segment(const std::string& text) {
+        const bool is_fixed = text.find_first_of("{}") == text.npos;
+        segments_.push_back(is_fixed ? std::optional(text) : std::nullopt);
+        if (is_fixed) return;
+        const std::string name = text.substr(1, text.size() - 2);
+        require(text == '{' + name + '}' && fields &&
+                    std::count(fields->begin(), fields->end(), name) > 0,
+                "has " + text + ", which LITTLE_RAFT_JSON does not list for its arguments");
+        require(parameters_.emplace(name, segments_.size() - 1).second, "has " + text + " twice");
+    }
+
+    std::vector<std::optional<std::string>> segments_;  // A parameter is empty.
+    std::map<std::string, std::size_t> parameters_;     // With the places of their segments.
+};
+
+class Router {
+ public:
+    /// Throws std::invalid_argument.
+    const Endpoint& add(Route route) {
+        const auto [found, is_new] = endpoints_.emplace(std::move(route));
+        if (!is_new) throw std::invalid_argument("the route '" + found->pattern + "' exists twice");
+        return *found;
+    }
+
+    /// Throws Refusal.
+    const Endpoint& find(std::string_view method, const Target& target) const {
+        std::set<std::string> allowed;
+        for (const Endpoint& endpoint : endpoints_) {
+            if (!endpoint.matches(target)) continue;
+            if (endpoint.method == (method == "HEAD" ? "GET" : method)) return endpoint;
+            allowed.insert(endpoint.submit ? endpoint.method : "GET, HEAD");
+        }
+        std::string why = "there is no " + std::string(method) + ' ', methods;
+        for (const std::string& segment : target.segments) why += '/' + segment;
+        for (const std::string& other : allowed) methods += (methods.empty() ? "" : ", ") + other;
+        if (allowed.empty()) throw Refusal(404, why);
+        throw Refusal(405, why + ", only " + methods, "Allow: " + methods + "\r\n");
+    }
+
+ private:
+    std::set<Endpoint> endpoints_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_ROUTER_HPP

@@ -1,0 +1,90 @@
+// Times as RFC 3339 writes them, such as 2027-01-31T12:00:00.5Z.
+#ifndef LITTLE_RAFT_NODE_SERVICE_TIMESTAMPS_HPP
+#define LITTLE_RAFT_NODE_SERVICE_TIMESTAMPS_HPP
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <ctime>
+#include <optional>
+
+namespace little_raft::node::detail::web {
+
+/// Since 1970. It has a wider range than a time point in nanoseconds.
+struct Timestamp {
+    std::chrono::seconds seconds = {};
+    std::chrono::nanoseconds fraction = {};  ///< From 0 to below a second.
+
+    bool operator==(const Timestamp&) const = default;
+
+    /// A time outside the years 0 to 9999, such as time_point::max(), becomes the nearest time.
+    std::string text() const {
+        const auto whole = static_cast<std::time_t>(std::clamp(seconds, first, last).count());
+        std::tm at{};
+        gmtime_r(&whole, &at);
+        std::string digits = fmt::format(".{:09}", fraction.count());
+        while (digits.ends_with("000")) digits.resize(digits.size() - 3);
+        return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", at.tm_year + 1900,
+                           at.tm_mon + 1, at.tm_mday, at.tm_hour, at.tm_min, at.tm_sec,
+                           digits == "." ? "" : digits);
+    }
+
+    static std::optional<Timestamp> parse(std::string_view text) {
+        using namespace std::chrono;
+        Scanner in{text};
+        const year_month_day date{year(static_cast<int>(in.number("", 4, 9999))),
+                                  month(in.number("-", 2, 12)), day(in.number("-", 2, 31))};
+        if (!date.ok()) return std::nullopt;
+        Timestamp time{sys_days(date).time_since_epoch() + in.hours_and_minutes("Tt ")};
+        time.seconds += std::chrono::seconds(in.number(":", 2, 60));
+        if (in.take(".")) time.fraction = in.fraction();
+        if (in.take("-"))
+            time.seconds += in.hours_and_minutes("");
+        else if (!in.take("Zz"))
+            time.seconds -= in.hours_and_minutes("+ ");  // A query turns a plus into a blank.
+        if (in.has_failed || !in.rest.empty() || time.seconds < first || time.seconds > last)
+            return std::nullopt;
+        return time;
+    }
+
+ private:
+    static constexpr std::chrono::seconds first{-62'167'219'200}, last{253'402'300'799};
+
+    struct Scanner {
+        std::optional<char> take(std::string_view one_of) {
+            if (rest.find_first_of(one_of) != 0) return std::nullopt;
+            const char taken = rest.front();
+            rest.remove_prefix(1);
+            return taken;
+        }
+        unsigned number(std::string_view separators, int length, unsigned max) {
+            has_failed |= !separators.empty() && !take(separators);
+            unsigned value = 0;
+            for (; length > 0; --length) {
+                const std::optional<char> digit = take(digits);
+                value = 10 * value + static_cast<unsigned>(digit.value_or('0') - '0');
+                has_failed |= !digit || value > max;
+            }
+            return value;
+        }
+        std::chrono::minutes hours_and_minutes(std::string_view separators) {
+            const std::chrono::hours hours(number(separators, 2, 23));
+            return hours + std::chrono::minutes(number(":", 2, 59));
+        }
+        std::chrono::nanoseconds fraction() {
+            std::chrono::nanoseconds unit(100'000'000), sum = unit * number("", 1, 9);
+            while (const std::optional<char> digit = take(digits))
+                sum += (unit /= 10) * (*digit - '0');
+            return sum;
+        }
+
+        static constexpr std::string_view digits = "0123456789";
+        std::string_view rest;
+        bool has_failed = false;
+    };
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_TIMESTAMPS_HPP

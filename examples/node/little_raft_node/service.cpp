@@ -1,0 +1,108 @@
+// The HTTP server of a NodeService. Compile it once, and link it together with engine.cpp.
+#ifndef LITTLE_RAFT_NODE_COMPILED
+#define LITTLE_RAFT_NODE_COMPILED
+#endif
+#include "../little_raft_node_http.hpp"
+// The other includes must follow the checks of that header.
+#include "../little_raft/node/service/front.hpp"
+#include "../little_raft/node/service/server.hpp"
+
+namespace little_raft::node::detail::web {
+
+json value_of_parameter(const json& parameter, bool may_be_json) {
+    const std::string text(parameter.get_binary().begin(), parameter.get_binary().end());
+    return may_be_json && text.find('\0') == text.npos && json::accept(text)
+               ? JsonParser::parse(text)
+               : json(text);
+}
+
+struct Front::Parts {
+    /// Throws what prevents a start. It comes before the replica, which may take long to start.
+    void prepare() {
+        if (is_default_hook(options.on_event)) options.on_event = Engine::make_printing_hook();
+        log = {naming_cluster(options.on_event, options.cluster)};
+        token = settings.read_token();
+        const ClientTlsOptions files{settings.certificate, settings.key, {}};
+        certificates.emplace(CertificateWatcher::Options{
+            files.files(), ClientTlsOptions::make_context_without_files, false, log});
+        tls = files.make_context();
+        if (options.advertise.empty()) options.advertise = settings.url(options.address);
+        options.on_http = [this, respond = http_handler(node_metrics_prefix)](
+                              std::string_view request, Report report) {
+            report.own_metrics += metrics.text();
+            return respond(request, report);
+        };
+        if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+            limit.rlim_cur = limit.rlim_max;
+            ::setrlimit(RLIMIT_NOFILE, &limit);
+        }
+    }
+
+    int serve(const NodeCalls& node) {
+        dispatcher.emplace(io, node, routes, token, options.timeout);
+        if (tls) certificates->start(io.get_executor(), *tls);
+        server.emplace(io, ServerContext{settings, *dispatcher, metrics, tls}, *certificates, log);
+        std::thread thread = start_thread("raft service", [this] { io.run(); });
+        log.info("clients are served at {}",
+                 settings.url(Address{settings.host, settings.port}.text()));
+        const int status = node.wait();
+        asio::post(io, [this] { server->begin_to_stop(); });
+        thread.join();
+        return status;
+    }
+
+    int report(const std::exception& wrong) const {
+        fmt::print(stderr, "{}: {}\n", options.program, wrong.what());
+        return 1;
+    }
+
+    Settings settings;
+    NodeOptions options;
+    Logger log;
+    std::string token;
+    std::vector<Route> routes;
+    RequestMetrics metrics;  // The handlers in the context refer to it until they are destroyed.
+    std::optional<asio::ssl::context> tls;
+    asio::io_context io{1};
+    std::optional<CertificateWatcher> certificates;
+    std::optional<Dispatcher> dispatcher;
+    std::optional<Server> server;
+};
+
+Front::Front(int argc, const char* const* argv, NodeOptions defaults, NodeProgramOptions own,
+             LinkCheck) {
+    open_standard_streams();  // Otherwise the context's descriptors could take their numbers.
+    parts_ = std::make_unique<Parts>();
+    for (NodeProgramFlag& flag : parts_->settings.flags())
+        if (!has_flag(own, flag.name())) own.flags.push_back(std::move(flag));
+    parts_->options = node_options(argc, argv, std::move(defaults), own);
+    if (options().recovers()) return;
+    try {
+        parts_->settings.check();
+        parts_->prepare();
+    } catch (const std::exception& wrong) {
+        if (dynamic_cast<const std::invalid_argument*>(&wrong) && !is_about_unavailable_file(wrong))
+            exit_for_mistake(options().program, wrong.what());
+        std::exit(parts_->report(wrong));
+    }
+}
+
+Front::~Front() = default;
+
+const NodeOptions& Front::options() const { return parts_->options; }
+
+void Front::add(Route route) {
+    if (parts_->dispatcher) throw std::logic_error("little_raft: add all routes before run()");
+    parts_->routes.push_back(std::move(route));
+}
+
+int Front::run(const NodeCalls& node) {
+    if (parts_->dispatcher) throw std::logic_error("little_raft: a service runs only once");
+    try {
+        return parts_->serve(node);
+    } catch (const std::exception& wrong) {
+        return parts_->report(wrong);
+    }
+}
+
+}  // namespace little_raft::node::detail::web

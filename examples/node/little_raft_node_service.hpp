@@ -1,0 +1,132 @@
+// A state machine as a replicated service whose clients speak HTTP and JSON.
+//
+//     LITTLE_RAFT_JSON(Stock::Command, item, change)
+//
+//     little_raft::NodeService<Stock> service(argc, argv);
+//     service.command<Stock::Command>("/items/{item}");
+//     service.read("/items", [](const Stock& stock) { return stock.items; });
+//     return service.run();
+//
+// The guide is examples/guide/node_service.md. Link little_raft::node_service, or compile
+// little_raft_node/service.cpp. That file needs Boost.Beast, nlohmann-json and cpp-httplib.
+//
+// SPDX-License-Identifier: MIT
+#ifndef LITTLE_RAFT_NODE_SERVICE_PUBLIC_HPP
+#define LITTLE_RAFT_NODE_SERVICE_PUBLIC_HPP
+
+#include "little_raft_node.hpp"
+// The other includes must follow the checks of that header.
+#include "little_raft/node/service/front.hpp"
+
+/// Lists the fields of a struct that requests or responses contain. Write it in the namespace of
+/// the struct. A struct without fields needs no list.
+#define LITTLE_RAFT_JSON(Type, ...)                                                    \
+    void little_raft_json_fields(std::type_identity<Type>, auto& little_raft_value,    \
+                                 const auto& little_raft_use) {                        \
+        NLOHMANN_JSON_EXPAND(NLOHMANN_JSON_PASTE(LITTLE_RAFT_JSON_FIELD, __VA_ARGS__)) \
+    }
+/// A part of LITTLE_RAFT_JSON. Do not use it yourself.
+#define LITTLE_RAFT_JSON_FIELD(name) little_raft_use(#name, little_raft_value.name);
+
+namespace little_raft {
+
+/// One replica of the machine M, with a port for clients. Add the routes, and then call run().
+///
+/// The arguments of a route are a struct. Its fields come from the segments `{field}` of the path,
+/// from the query, and from a command's body. A result chooses its status by a member
+/// `http_status`, from 200 to 299 or from 400 to 499. For a variant, the held alternative chooses.
+template <class M>
+class NodeService {
+    using NoArguments = node::detail::web::NoArguments;
+    using NodeCalls = node::detail::web::NodeCalls;
+
+    node::detail::web::Front front_;  // The node's callbacks use it, so it comes first.
+
+ public:
+    /// Reads the command line as node_options() does, and starts the replica. Exits if that fails.
+    /// Further arguments, such as an initial state, go to the constructor of Node.
+    template <class... Further>
+    NodeService(int argc, const char* const* argv, NodeOptions defaults = {},
+                NodeProgramOptions own = {}, Further&&... further)
+        : front_(argc, argv, std::move(defaults), std::move(own)),
+          node(front_.options(), std::forward<Further>(further)...) {}
+
+    /// A POST to the path submits a Command, which is M::Command or an alternative of it. For
+    /// another method, begin the path with "PUT ", "PATCH " or "DELETE ". The key and the sequence
+    /// number come from the request's headers, and not from `options`.
+    template <class Command = typename M::Command>
+    void command(const std::string& path, const NodeSubmitOptions& options = {}) {
+        namespace web = little_raft::node::detail::web;
+        const auto on_request = [this](const web::json& given, const NodeSubmitOptions& how,
+                                       web::OnReply done) {
+            submit(web::arguments_as<Command>(given), how, std::move(done));
+        };
+        front_.add({path, web::field_names<Command>(), on_request, options});
+    }
+
+    /// A GET of the path returns `look(machine)` or `look(machine, arguments)`, as Node::read does.
+    /// An empty optional or std::out_of_range gives the status 404, and std::invalid_argument 400.
+    /// `look` must not wait for the node; use watch() to wait for a change.
+    template <class Arguments = NoArguments, class Read>
+    void read(const std::string& path, Read look) {
+        front_.add(
+            node::detail::web::make_read_route<M, Arguments>(path, &always, std::move(look), {}));
+    }
+
+    /// A long poll: a GET of the path returns the result of `look` once `holds` is true. Both
+    /// functions take what read()'s function takes. After `wait`, the status is 204 instead.
+    template <class Arguments = NoArguments, class Condition, class Read>
+    void watch(const std::string& path, Condition holds, Read look,
+               Duration wait = std::chrono::seconds(10)) {
+        front_.add(node::detail::web::make_read_route<M, Arguments>(path, std::move(holds),
+                                                                    std::move(look), wait));
+    }
+
+    /// Serves until SIGTERM, SIGINT, `node.stop()` or a fault. Returns the exit status.
+    int run() {
+        return front_.run({std::bind_front(&NodeService::read_machine, this),
+                           std::bind_front(&NodeService::await, this),
+                           [this] { return node.status(); }, [this] { return node.wait(); }});
+    }
+
+    /// The replica, for leader work, your own metrics and calls of your own.
+    Node<M> node;
+
+ private:
+    static bool always(const M&) { return true; }
+
+    void submit(const typename M::Command& held, const NodeSubmitOptions& how,
+                node::detail::web::OnReply done) {
+        auto on_result =
+            [done = std::move(done)](NodeResult<typename Node<M>::Answer> result) mutable {
+                done(node::detail::web::reply_to_command(std::move(result)));
+            };
+        node.submit_then(held, std::move(on_result), how);
+    }
+
+    void read_machine(std::function<void(const void*)> look, Duration timeout,
+                      NodeCalls::OnEnd done) {
+        node.read_then([look = std::move(look)](const M& machine) { look(&machine); },
+                       [done = std::move(done)](const NodeResult<void>& result) {
+                           done(result.has_value() ? nullptr : &result.error());
+                       },
+                       timeout);
+    }
+
+    void await(std::function<bool(const void*)> holds, Duration timeout, NodeCalls::OnEnd done) {
+        auto on_end = [done = std::move(done)](std::future<void> ended) {
+            try {
+                ended.get();
+            } catch (const NodeError& error) {
+                return done(&error);
+            }
+            done(nullptr);
+        };
+        node.read_when([holds = std::move(holds)](const M& machine) { return holds(&machine); },
+                       [](const M&) {}, std::move(on_end), timeout);
+    }
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_PUBLIC_HPP

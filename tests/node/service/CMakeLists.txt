@@ -1,0 +1,26 @@
+# Each test of a script in this folder is a CTest test node.service_NAME. It runs ledger.cpp in a process.
+add_executable(node_ledger ledger.cpp)
+target_link_libraries(node_ledger PRIVATE little_raft::node_service little_raft_test_settings)
+little_raft_order_exceptions(node_ledger)
+
+file(GLOB scripts CONFIGURE_DEPENDS *.py)
+foreach(script IN LISTS scripts)
+    little_raft_find_cases(cases "${script}")
+    foreach(name IN LISTS cases)
+        little_raft_add_test(node.service_${name} node node_ledger "${script}" Python3::Interpreter "${script}" ${name}
+                             $<TARGET_FILE:node_ledger>)
+        set_tests_properties(node.service_${name} PROPERTIES SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
+    endforeach()
+endforeach()
+
+add_executable(node_json json_types.cpp)
+target_link_libraries(node_json PRIVATE little_raft::node_service little_raft_test_main little_raft_test_settings)
+little_raft_add_test(node_parts.json_types node_parts node_json json_types.cpp node_json)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    add_executable(fuzz_service fuzz.cpp)
+    target_compile_options(fuzz_service PRIVATE -fsanitize=fuzzer)
+    target_link_options(fuzz_service PRIVATE -fsanitize=fuzzer)
+    target_link_libraries(fuzz_service PRIVATE little_raft::node_service little_raft_test_settings)
+    little_raft_add_test(node.fuzz_service fuzz fuzz_service fuzz.cpp fuzz_service -seed=1 -runs=100000 -max_len=600)
+endif()
