@@ -31,7 +31,7 @@ struct Ledger {
     using Answer = std::variant<long, Opened, Overdrawn, Chosen>;
 
     Answer apply(const Command& command) {
-        return std::visit([this](const auto& held) { return run(held); }, command);
+        return std::visit([&](const auto& held) { return run(held); }, command);
     }
     Answer run(const Open& open) {
         balances[open.account];

@@ -62,8 +62,10 @@ class RequestReader {
              rest.remove_prefix(used))
             used = put(rest.substr(0, header_bytes_max));
         input.erase(0, input.size() - rest.size());
-        if (parser_.get().begin() != parser_.get().end())
+        if (parser_.get().begin() != parser_.get().end()) {
+            request.keeps_alive = false;
             throw Refusal(400, "trailer fields are not supported");
+        }
         if (!is_done() && input.size() >= header_bytes_max)
             throw Refusal(400, "the line of a chunk is too long");
         if (is_done()) request.body = std::move(parser_.get().body());
