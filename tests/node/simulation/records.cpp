@@ -252,10 +252,10 @@ TEST_CASE("upgrade_with_changed_types") {
 
 TEST_CASE("answers_that_grow_at_their_end_gain_no_other_field") {
     const RecordFile file;
-    file.record<Till<Receipt>>(draw_number);
+    file.record<Growing<WithoutFee>>(draw_number);
     for (const bool compares : {true, false}) {
-        require_pass(check_node_upgrade<Till<FeeAppended>>(file.path, {compares}));
-        require_report(check_node_upgrade<Till<FeeInserted>>(file.path, {compares}),
+        require_pass(check_node_upgrade<Growing<FeeAppended>>(file.path, {compares}));
+        require_report(check_node_upgrade<Growing<FeeInserted>>(file.path, {compares}),
                        {"node_answers_grow_at_end", "Now it answers"});
     }
 }

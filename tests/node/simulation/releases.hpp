@@ -184,7 +184,7 @@ struct Adder {
     Total total = 0;
 };
 
-struct Receipt {
+struct WithoutFee {
     int total = 0;
 };
 struct FeeAppended {
@@ -194,7 +194,7 @@ struct FeeInserted {
     int fee = 0, total = 0;
 };
 template <class Answer>
-struct Till {
+struct Growing {
     static constexpr bool node_answers_grow_at_end = true;
     using Command = int;
     Answer apply(int more) { return {.total = total += more}; }
