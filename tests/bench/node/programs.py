@@ -43,18 +43,34 @@ def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = (), ma
     return build(folder / name, [HERE / f"{name}.cpp", engine], flags, [*NODE_LIBRARIES, *libraries])
 
 
+def threaded(checkout: Path) -> Path:
+    engine = node(checkout).with_name("engine.o")
+    flags = ["-DLITTLE_RAFT_NODE_COMPILED", "-DMACHINE_HAS_THREAD", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    return build(engine.parent / "threaded/node", [HERE / "node.cpp"], flags, [str(engine), *NODE_LIBRARIES])
+
+
 def large() -> Path:
     need("rocksdb", "deb:util-linux-extra")
     return node(ROOT, "large", ("-lrocksdb",))
 
 
-def service() -> Path:
-    need(*NODE_PACKAGES, "httplib", "pkgconf", "deb:nlohmann-json3-dev", "deb:wrk")
+def service(checkout: Path) -> Path:
+    need(*NODE_PACKAGES, "boost", "httplib", "pkgconf", "deb:iproute2", "deb:nlohmann-json3-dev", "deb:wrk")
     flags, libraries = (subprocess.check_output(["pkg-config", part, "cpp-httplib"], text=True).split()
                         for part in ("--cflags", "--libs"))
-    engine = node(ROOT).with_name("engine.o")
-    flags += ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{ROOT}", f"-I{ROOT}/examples/node"]
-    return build(OUT / "jobs", [ROOT / "examples/service_starter/main.cpp"], flags, [str(engine), *libraries, *NODE_LIBRARIES])
+    engine = node(checkout).with_name("engine.o")
+    flags += ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    sources = [checkout / "examples/service_starter/main.cpp", *checkout.glob("examples/node/little_raft_node/service.cpp")]
+    return build(engine.with_name("jobs"), sources, flags, [str(engine), *libraries, *NODE_LIBRARIES])
+
+
+def etcd() -> Path:
+    """The package is only unpacked, because installing it would start a server."""
+    program = OUT / "etcd/usr/bin/etcd"
+    if not program.exists():
+        subprocess.run(["apt-get", "download", "etcd-server"], cwd=OUT, stdout=sys.stderr, check=True)
+        subprocess.run(["dpkg-deb", "--extract", max(OUT.glob("etcd-server_*.deb")), OUT / "etcd"], check=True)
+    return program
 
 
 def canonical(name: str = "canonical") -> Path:
