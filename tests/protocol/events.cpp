@@ -206,8 +206,41 @@ TEST_CASE("a leader that a fault stops says so once, and knows no leader any mor
     node.machine.pending = {{1, 1}};
     CHECK((node.poll() == lr::never));
     node.advance(1h);
-    CHECK(told(node) == "stepped_down: a fault stopped this replica\n");
+    CHECK(told(node) ==
+          "replica_stopped: the storage failed to sync\n"
+          "stepped_down: a fault stopped this replica\n");
     CHECK((node.wire.leaders == std::vector<std::optional<ReplicaId>>{node.id, std::nullopt}));
+}
+
+TEST_CASE("a follower or candidate that a fault stops says so once") {
+    const std::string stopped = "replica_stopped: the storage failed to sync\n";
+    Watched node;
+    node.disk.sync_fails = true;
+    SUBCASE("follower") {
+        node.poll({node.from(2, 1, AppendEntries{})});
+        CHECK(told(node) == stopped);
+    }
+    SUBCASE("candidate") {
+        next_told(node);
+        node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+        CHECK(told(node) == "election_started: a majority would vote\n" + stopped +
+                                "election_lost: a fault stopped this replica\n");
+    }
+    node.advance(1h);
+    CHECK(told(node).empty());
+}
+
+TEST_CASE("the first poll reports a fault that the constructor found") {
+    Watched node;
+    SUBCASE("options") { node.options.inflight_bytes_max = 0; }
+    SUBCASE("stored log") { node.disk.written = {Term{2}, {}, {}, entries_of_terms({2, 1})}; }
+    SUBCASE("missing snapshot") { node.disk.written = {Term{1}, {}, {Term{1}, Index{4}}, {}}; }
+    const std::string fault(node.status().fault.value_or("none"));
+    CHECK(told(node).empty());
+    node.poll();
+    CHECK(told(node) == "replica_stopped: " + fault + '\n');
+    node.advance(1h);
+    CHECK(told(node).empty());
 }
 
 TEST_CASE("an event names the sender of a vote or a TimeoutNow that is of no use") {
