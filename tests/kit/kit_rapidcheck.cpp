@@ -38,11 +38,13 @@ enum class Mistake {
     coin,
     returns_current_state,
     nan,
+    slow_clock,
     filter,
     empty_range
 };
 Mistake mistake = Mistake::none;
 int calls_of_all_machines = 0;
+int slow_clock = 0;  // It ticks between two schedules.
 Random coins(1);
 
 struct Put {
@@ -68,6 +70,7 @@ struct Store {
                                      std::to_string(put.value));
         values[put.key] = mistake == Mistake::unsteady ? ++calls_of_all_machines : put.value;
         if (mistake == Mistake::coin && coins.one_in(4)) ++writes;
+        if (mistake == Mistake::slow_clock) values[put.key] = slow_clock;
         if (mistake == Mistake::nan) average = std::nan("");
         ++writes;
     }
@@ -103,6 +106,7 @@ struct Store {
 struct StoreTest : Subject<Store> {
     static rc::Gen<Put> generator(std::uint64_t id, const Store& store) {
         using namespace rc::gen;
+        if (id == 1) ++slow_clock;
         if (mistake == Mistake::large_overwrite && store.values.empty())
             return construct<Put>(just(id), just(12345), just(0));
         if (mistake == Mistake::large_overwrite)
@@ -416,4 +420,20 @@ TEST_CASE("state comes before an operator== that the machine happens to have") {
         static const void* state(const AlwaysEqual& store) { return &store; }
     };
     CHECK(!SubjectTraits<Test>::equal({}, {}));
+}
+
+TEST_CASE("a clock that ticks only between two cases is found at the end") {
+    mistake = Mistake::slow_clock;
+    const Result result = check_with_rapidcheck<StoreTest>(network, some(200));
+    mistake = Mistake::none;
+    CHECK_FALSE(result.passed);
+    CHECK(result.schedules == 200);
+    CHECK_MESSAGE(says(result, "Likely cause: apply_transition reads a clock"), result.text);
+}
+
+TEST_CASE("arbitrary steps make a schedule") {
+    mistake = Mistake::none;
+    CHECK(rc::check([](const Schedule& schedule) {
+        RC_ASSERT(Simulator<StoreTest>(Configuration{}).run(schedule));
+    }));
 }

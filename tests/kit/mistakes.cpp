@@ -2,6 +2,7 @@
 // and name its cause. tests/node/simulation/mistakes.cpp does the same for the node's kit.
 #include <doctest/doctest.h>
 
+#include <ctime>
 #include <map>
 #include <string>
 #include <variant>
@@ -24,7 +25,18 @@ enum class Mistake {
     release_keeps_count,
     test_guesses_ids,
     holds_pending_back,
+    clock_ticks_between_runs,
+    clock_ticks_in_first_run,
 } mistake = Mistake::none;
+
+int ticks = 0;
+
+/// A clock in whole seconds. The test decides when it first ticks.
+int seconds_now() {
+    if (mistake == Mistake::clock_ticks_between_runs) return ticks;
+    if (mistake != Mistake::clock_ticks_in_first_run) return 0;
+    return static_cast<int>(std::time(nullptr) % 1000) + std::exchange(ticks, 1);
+}
 
 struct Grant {
     int owner;
@@ -60,7 +72,7 @@ struct Leases {
         std::visit([this](const auto& held) { run(held); }, request.command);
     }
     void run(const Grant& grant) {
-        table.leases[table.next_id++] = {grant.owner, 10};
+        table.leases[table.next_id++] = {grant.owner, seconds_now() + 10};
         ++table.count;
     }
     void run(const Renew& renew) {
@@ -98,6 +110,7 @@ struct Leases {
 
 struct LeasesTest : Subject<Leases> {
     static Request transition(Random& random, std::uint64_t number, const Leases& machine) {
+        if (mistake == Mistake::clock_ticks_between_runs && number == 1) ++ticks;
         const auto& leases = machine.table.leases;
         if (leases.empty() || random.one_in(3)) return {number, Grant{1}};
         const std::uint64_t lease =
@@ -125,6 +138,7 @@ void require_parts(const std::string& text, std::initializer_list<std::string_vi
 
 Result finds(Mistake made, std::initializer_list<std::string_view> parts) {
     mistake = made;
+    ticks = 0;
     Result result = check<LeasesTest>(usual());
     CHECK_FALSE(result.passed);
     require_parts(result.text, parts);
@@ -146,18 +160,32 @@ TEST_CASE("a machine may hold its pending transitions back") {
 
 TEST_CASE("a snapshot without the next id is found") {
     finds(Mistake::snapshot_lacks_next_id,
-          {"Likely cause: create_snapshot omits a part of the state", "{{(1000, {1, "});
+          {"Likely cause: create_snapshot omits a part of the state", "{{(1000, {1, ", "clock"});
 }
 
 TEST_CASE("a snapshot that is merged into the old leases is found") {
     finds(Mistake::snapshot_is_merged,
-          {"Likely cause: set_snapshot keeps a part of the old state", "Release {100"});
+          {"Likely cause: set_snapshot keeps a part of the old state", "Release {100", "clock"});
 }
 
 TEST_CASE("a renewal that reads a clock is found") {
     finds(Mistake::renewal_reads_a_clock,
           {"Likely cause: apply_transition is not deterministic", "Renew {100"});
-    require_parts(check_machine<LeasesTest>().text, {"does not follow from the", "Renew {100"});
+    require_parts(check_machine<LeasesTest>().text,
+                  {"does not follow from the", "Renew {100", "clock"});
+}
+
+TEST_CASE("a clock that ticks only between two schedules is found at the end") {
+    mistake = Mistake::clock_ticks_between_runs;
+    const Result found = check<LeasesTest>({.schedules = 20});
+    CHECK_FALSE(found.passed);
+    CHECK(found.schedules == 20);
+    require_parts(found.text, {"Likely cause: apply_transition reads a clock"});
+}
+
+TEST_CASE("a clock in whole seconds is named although its failure does not repeat") {
+    finds(Mistake::clock_ticks_in_first_run,
+          {"State Machine Safety", "Likely cause: apply_transition reads a clock"});
 }
 
 TEST_CASE("a release that keeps the count is found, shrunk and replayed") {

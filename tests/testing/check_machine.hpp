@@ -87,7 +87,8 @@ Check check_machine(ContractSettings settings = {}) {
                 return !found.empty();
             });
             return {false, "The state does not follow from the transitions alone: " + what +
-                               ". The transitions:\n" + detail::show_transitions<S>(transitions)};
+                               ". The transitions:\n" + detail::show_transitions<S>(transitions) +
+                               detail::clock_hint + '\n'};
         }
         auto machine = detail::machine_after<S>(transitions);
         told_apart = told_apart || !Traits::equal(*machine, *detail::new_machine<S>());

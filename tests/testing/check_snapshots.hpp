@@ -251,7 +251,7 @@ Check check_snapshots(ContractSettings settings = {}) {
                 "before the snapshot: ", "after it: ", "before set_snapshot: "};
             text += std::string("    ") + names[step.part] + Traits::show(step.transition) + "\n";
         }
-        return {false, text + (steps.empty() ? "    (none)\n" : "")};
+        return {false, text + (steps.empty() ? "    (none)\n" : "") + detail::clock_hint + '\n'};
     }
     return {true, std::to_string(settings.rounds) + " snapshots"};
 }

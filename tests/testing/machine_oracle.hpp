@@ -52,7 +52,7 @@ class MachineOracle {
             s.ghost.require(Law::state_machine_safety,
                             machine.inside ||
                                 S::digest(*machine.machine) == model_.digests[as_size(index.value)],
-                            wrong_state, i);
+                            detail::wrong_state, i);
         } else {
             Shadow& shadow = shadows_[i];
             if (!shadow.machine || shadow.index > index) {
@@ -62,7 +62,7 @@ class MachineOracle {
             while (shadow.index < index) apply_to(s, *shadow.machine, ++shadow.index);
             s.ghost.require(Law::state_machine_safety,
                             machine.inside || Traits::equal(*machine.machine, *shadow.machine),
-                            wrong_state, i);
+                            detail::wrong_state, i);
         }
         if (s.recorder.is_on() && s.failure()) show_states(s, i, index);
         if constexpr (Traits::observes) check_answers(s, i);
@@ -105,8 +105,6 @@ class MachineOracle {
     std::vector<std::uint64_t> answered_now;  ///< The transitions that this poll has answered.
 
  private:
-    static constexpr const char* wrong_state = "a machine's state is not what its transitions make";
-
     /// One machine that applies everything that commits; its digests tell what each state should
     /// be.
     struct Model {
@@ -140,7 +138,7 @@ class MachineOracle {
                 "\nOne that applied the same: " + Traits::show_state(*diagnosis.correct_machine()) +
                 '\n';
         }
-        if (s.failure()->detail == wrong_state)
+        if (s.failure()->detail == detail::wrong_state)
             text += "Likely cause: " + diagnosis.likely_cause(s.nodes[i].machine.restored) + '\n';
         if (!text.empty()) s.ghost.explain(std::move(text));
     }

@@ -53,7 +53,7 @@ class RapidcheckSearch {
 
     rc::detail::TestResult run(const TrialSubject& subject, InjectedFaults faults) {
         auto property = rc::gen::map(generate_trials(subject, faults), [&](const Trial& trial) {
-            return judge(trial, subject.run(trial.what));
+            return judge(trial, subject.run(trial.what, &probe));
         });
         rc::detail::TestListenerAdapter silent;
         return rc::detail::checkProperty(property, {name_, name_}, configuration_.testParams,
@@ -74,6 +74,7 @@ class RapidcheckSearch {
     ChangeCounts changes;         ///< Of the same cases.
     std::uint64_t schedules = 0;  ///< How many cases were generated.
     std::size_t generated_steps = 0;
+    ClockProbe probe;
     Case found;            ///< The first case that failed.
     Case smallest;         ///< The last case that failed,
     TrialOutcome outcome;  ///< ... and how it failed.
@@ -168,6 +169,7 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
     } else {
         result.text = summary(search.schedules, search.coverage, search.changes,
                               SubjectTraits<S>::absent(), settings);
+        check_early_log(search.probe, result);
     }
     if (verdict.is<rc::detail::FailureResult>()) {
         result.text += "To reproduce it, run the test with RC_PARAMS=\"" +

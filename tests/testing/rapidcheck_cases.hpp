@@ -121,7 +121,8 @@ struct TrialOutcome {
 /// compiled once for all subjects of a file.
 struct TrialSubject {
     bool members_change = false;
-    TrialOutcome (*run)(const Case&) = nullptr;
+    /// Runs a case. If the case passes, its log is offered to the probe, which may be null.
+    TrialOutcome (*run)(const Case&, ClockProbe*) = nullptr;
     /// The same case, in steps that keep their meaning when other steps are deleted.
     Case (*exact)(const Case&) = nullptr;
     /// How many shrinks a transition of the case has.
@@ -241,7 +242,7 @@ class TrialShrinks {
     rc::Maybe<Trial> operator()() {
         Trial next = trial_;
         if (!trial_.is_shrunk) {
-            const TrialOutcome outcome = subject_.run(trial_.what);
+            const TrialOutcome outcome = subject_.run(trial_.what, nullptr);
             if (outcome.generator_failed) return rc::Nothing;
             trial_.is_shrunk = true;
             trial_.law = outcome.law();
@@ -313,13 +314,14 @@ inline std::string current_exception_text() {
 }
 
 template <class S>
-TrialOutcome run_trial(const Case& what) {
+TrialOutcome run_trial(const Case& what, ClockProbe* probe) {
     try {
         Simulator<S> simulator(what.configuration, nullptr, what.transitions);
         ChangeCounts changes;
         if (simulator.run(what.schedule))
             count_changes<S>(simulator.ghost(), simulator.shared_state().clients.transitions(),
                              changes);
+        if (probe && !simulator.failure()) probe->offer(simulator);
         return {simulator.failure(), std::nullopt, simulator.coverage(), false, changes};
     } catch (const rc::GenerationFailure& failure) {
         return {std::nullopt, failure.what(), {}, true};

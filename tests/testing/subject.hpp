@@ -89,6 +89,10 @@ struct Subject {
 namespace detail {
 template <class S>
 struct GeneratedTransition;
+
+/// For each report of a wrong state. No quick experiment can rule out a coarse clock.
+inline constexpr const char* clock_hint =
+    "A clock in apply_transition, such as time(nullptr), can also cause a wrong state.";
 }
 
 /// What a subject has, told by its members.

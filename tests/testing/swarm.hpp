@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <initializer_list>
 #include <optional>
 #include <stdexcept>
@@ -20,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "clock_probe.hpp"
 #include "committed_machine.hpp"
 #include "hand_over.hpp"
 #include "invariants.hpp"
@@ -565,8 +567,8 @@ namespace detail {
 /// may need several runs to fail again, or the unshrunk case. The result is a failure even if no
 /// run fails.
 template <class S>
-Result confirm(const Case& shortest, const Case& found, const Failure& failure,
-               const Settings& settings, std::uint64_t index) {
+Result reproduce(const Case& shortest, const Case& found, const Failure& failure,
+                 const Settings& settings, std::uint64_t index) {
     Result result = repeat<S>(shortest, settings, index);
     Simulator<S> again(shortest.configuration, nullptr, shortest.transitions);
     if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == failure.law)
@@ -587,6 +589,52 @@ Result confirm(const Case& shortest, const Case& found, const Failure& failure,
     }
     result.text += std::string("The same schedule does not break it each time. ") + unsteady;
     return result;
+}
+
+inline constexpr const char* clock_cause =
+    "Likely cause: apply_transition reads a clock, such as time(nullptr), or a global variable. "
+    "The same transitions gave another state when they were applied later. Put the time into the "
+    "transition instead.\n";
+
+/// Replaces the likely cause in a report by a clock, or appends that cause.
+inline void blame_clock(std::string& text) {
+    const std::size_t begin = (std::min)(text.find("Likely cause: "), text.size());
+    text.replace(begin, text.find('\n', begin) + 1 - begin, clock_cause);
+}
+
+/// Whether the log of a case produces another state after a second.
+template <class S>
+bool differs_a_second_later(const Case& what) {
+    Simulator<S> simulator(what.configuration, nullptr, what.transitions);
+    simulator.run(what.schedule);
+    ClockProbe probe;
+    probe.offer(simulator);
+    // time() may lag behind the real time by a tick of the kernel.
+    threading::sleep_for(std::chrono::milliseconds(1020));
+    return probe.differs_now();
+}
+
+/// Reports a failure as reproduce() does, and tests whether a clock has caused a wrong state.
+template <class S>
+Result confirm(const Case& shortest, const Case& found, const Failure& failure,
+               const Settings& settings, std::uint64_t index) {
+    Result result = reproduce<S>(shortest, found, failure, settings, index);
+    const bool is_explained = result.text.find(not_deterministic) != std::string::npos;
+    if (failure.detail != wrong_state || is_explained || !differs_a_second_later<S>(found))
+        return result;
+    blame_clock(result.text);
+    blame_clock(result.record.explanation);
+    if (result.failure) blame_clock(result.failure->explanation);
+    if (!result.timeline.empty()) std::ofstream(result.timeline) << to_html(result.record);
+    return result;
+}
+
+/// Ends a check whose schedules have all passed. It does not wait for a clock to tick.
+inline void check_early_log(const ClockProbe& probe, Result& result) {
+    if (!probe.differs_now()) return;
+    result.passed = false;
+    result.text = "The log of an early schedule gave another state at the end of the check.\n";
+    result.text += clock_cause;
 }
 
 /// "65 steps to 2.", and what the report shows beyond these steps.
@@ -671,6 +719,7 @@ struct Block {
     std::optional<std::uint64_t> failed;
     Failure failure;
     detail::ChangeCounts changes;
+    detail::ClockProbe probe;  ///< Only the first block uses its probe.
 };
 
 template <class S>
@@ -693,6 +742,7 @@ Block run_block(const Settings& settings, std::uint64_t first, std::uint64_t end
         bool passed = simulator.run(drawn.schedule);
         block.coverage.add(simulator.coverage());
         if (passed) {
+            if (first == settings.first) block.probe.offer(simulator);
             detail::count_changes<S>(simulator.ghost(),
                                      simulator.shared_state().clients.transitions(), block.changes);
             continue;
@@ -737,6 +787,7 @@ Result run_blocks(const Settings& settings) {
     }
     result.text = detail::summary(result.schedules, result.coverage, changes,
                                   SubjectTraits<S>::absent(), settings);
+    if (!blocks.empty()) detail::check_early_log(blocks.front().probe, result);
     if (!settings.wants_all_events || settings.schedules < 1'000) return result;
     for (const std::string& name : result.coverage.missing(impossible_for<S>())) {
         result.passed = false;

@@ -1,6 +1,7 @@
 // Threads, where the standard library has them. Elsewhere the calling thread does all the work.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <vector>
 #include <version>
@@ -19,6 +20,7 @@ inline constexpr bool is_available = true;
 using Mutex = std::mutex;
 using Lock = std::unique_lock<std::mutex>;
 using Condition = std::condition_variable;
+using std::this_thread::sleep_for;
 using std::this_thread::yield;
 
 /// Calls `work` on so many threads, this one among them, and waits for all.
@@ -45,6 +47,10 @@ struct Condition {
     void notify_all() {}
 };
 inline void yield() {}
+inline void sleep_for(std::chrono::milliseconds time) {
+    const auto end = std::chrono::steady_clock::now() + time;
+    while (std::chrono::steady_clock::now() < end) yield();
+}
 void run(std::uint64_t, const auto& work) { work(); }
 
 #endif
