@@ -332,7 +332,8 @@ class Finales {
         std::uint64_t read = s_.ghost.reads().size();
         Steps<S>(s_).read(leader, 1);
         Steps<S>(s_).read(follower, 1);
-        s_.recorder.begin_step("The lease has just ended, and the follower's question arrives.");
+        s_.recorder.begin_step(
+            "The lease has just ended, and the follower's read request arrives.");
         detail::poll_replica(s_, follower);
         for (auto& flying : s_.network.remove_all())
             if (flying.to == leader)
