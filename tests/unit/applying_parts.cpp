@@ -385,12 +385,12 @@ TEST_CASE(
     CHECK((waiting.open_request() == (has_begun ? parts::ReadId::none : request)));
 }
 
-TEST_CASE("Leading: a question counts from its own first arrival, for each follower by itself") {
+TEST_CASE("Leading: a ReadIndex request counts from its first arrival, for each follower") {
     parts::Leading<lr::Noop> leading;
     lr::Progress peer{}, other{};
-    const auto begins_round = [&](lr::Progress& asker, lr::Time question, lr::Duration at) {
-        leading.take_question(asker, question, now + at);
-        return std::exchange(leading.asks, false);
+    const auto begins_round = [&](lr::Progress& asker, lr::Time request, lr::Duration at) {
+        leading.on_read_request(asker, parts::to_read_id(request), now + at);
+        return std::exchange(leading.has_new_reads, false);
     };
     const lr::Time older{77ns}, newer{78ns};
     CHECK(begins_round(peer, older, 1ms));
