@@ -36,9 +36,10 @@ set(files_of_simulator kit kit_costs kit_laws kit_members)
 set(files_of_swarms metamorphic swarm swarm_members)
 set(files_of_watched disk_costs interruptions kept_entries kept_log large_database learners)
 
-file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp properties/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
-file(GLOB strays CONFIGURE_DEPENDS *.cpp addons/*/*.cpp kit/*/*.cpp protocol/*/*.cpp simulation/*/*.cpp unit/*/*.cpp)
+file(GLOB strays CONFIGURE_DEPENDS *.cpp addons/*/*.cpp kit/*/*.cpp properties/*/*.cpp protocol/*/*.cpp
+     simulation/*/*.cpp unit/*/*.cpp)
 if(strays)
     message(FATAL_ERROR "${strays} would not be run: a test belongs in the folder of its group")
 endif()

@@ -4,7 +4,7 @@
 # These choose the directory.
 compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 
-header_groups=(unit protocol simulation kit addons node_parts node_simulation) # These only compute.
+header_groups=(properties unit protocol simulation kit addons node_parts node_simulation) # These only compute.
 service_groups=(node kv)
 
 # The tests, groups and programs that take long for what they tell a newcomer. tests/run without arguments leaves them to the leg

@@ -282,6 +282,8 @@ many_schedules() { # NUMBER SEED
 
 leg_volume() {
     many_schedules 900000 3
+    build message_faults
+    RC_PARAMS=max_success=5000 run_directly message_faults
     build explore
     LITTLE_RAFT_EXPLORE='replicas=3 terms=2 transitions=0 crashes=0' run_directly explore
     compiler=clang++ sanitize=address,undefined stdlib=libc++ many_schedules 92000 2

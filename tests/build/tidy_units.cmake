@@ -31,7 +31,7 @@ read_together(node_benchmarks
               tests/bench/node/idle tests/bench/node/node tests/bench/node/overload_node tests/bench/node/large
               examples/rocks_store/main tests/examples/stores/rocks_store_check)
 read_together(kit
-              tests/simulation/soak tests/simulation/cluster_properties tests/simulation/determinism tests/simulation/explore
+              tests/simulation/soak tests/properties/message_faults tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability
               tests/kit/timeline tests/addons/file_storage tests/addons/sessions tests/mutants/hunt
               tests/build/consumers/testing examples/bring_your_own_test examples/starter/store_test
