@@ -14,8 +14,8 @@ source tests/build/building.sh
 # - The background takes the processor time that the foreground leaves. Its legs only compute, and have no timeouts.
 #   They must not configure a build directory while the foreground uses it.
 # - The last legs begin when the background has ended.
-ci_foreground=(format lint workflows budget tests slow examples node-consumers starter compat upgrade asan-services tsan
-    tsan-services)
+ci_foreground=(format lint workflows budget reference tests slow examples node-consumers starter compat upgrade asan-services
+    tsan tsan-services)
 ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
 ci_last=(asan) # It uses what the background has built.
 nightly_foreground=(services plain-cmake as-users older-upgrades stores clients packages other-compilers current playground
@@ -82,6 +82,7 @@ leg_stores() { build_and_test rocks_store sqlite_store full_volumes; }
 leg_targets() { tests/build/targets/run; }
 leg_lint() { tests/build/lint; }
 leg_workflows() { tests/build/workflows; }
+leg_reference() { tests/docs/api/run; }
 leg_tidy() { tests/build/tidy; }
 leg_current() { tests/build/current; }
 leg_traces() { tests/build/determinism; }

@@ -65,8 +65,8 @@ std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& tr
 
 }  // namespace detail
 
-/// Equal transitions must make equal machines, whatever else happens: to a leader's and to a
-/// follower's, with snapshots and without, at other addresses and at other times.
+/// Checks that the same transitions always give the same state. It compares a leader's machine with
+/// a follower's, and machines with and without snapshots.
 template <class S>
 Check check_machine(ContractSettings settings = {}) {
     using Traits = SubjectTraits<S>;

@@ -239,8 +239,9 @@ Check check_restarts(Open open, const StorageSettings& settings = {}) {
     return detail::check_restarts_in<detail::Buffered<S>>(medium, settings.contract);
 }
 
-/// The same for a machine that can be put on a MemoryDisk: `open(MemoryDisk&)`. It must use that
-/// disk only within the calls that it is given, and not from a thread.
+/// Like check_restarts, but also with power losses and crashes inside calls. `open(MemoryDisk&)`
+/// returns a std::unique_ptr to your machine. The machine must use that disk only while the kit
+/// calls it, and not from another thread.
 template <class S, class Open>
 Check check_restarts_on_memory_disk(Open open, ContractSettings settings = {.length = 12}) {
     SubjectTraits<S>::check();

@@ -61,9 +61,8 @@ inline std::string damage(std::string text, Random& random) {
 
 }  // namespace detail
 
-/// Each message that is encoded and decoded must be the same; and whatever else is decoded may give
-/// nothing or some message, but must do no harm. A crash ends the program: run it under a
-/// sanitizer, where a read past the end is one.
+/// Checks the subject's `encode` and `decode`. Each message must survive the round trip, and
+/// damaged input must not crash `decode`. Run it under a sanitizer, to find reads past the end.
 template <class S>
 Check check_serialization(ContractSettings settings = {}) {
     using Message = typename SubjectTraits<S>::Message;

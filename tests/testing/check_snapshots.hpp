@@ -217,8 +217,8 @@ std::string any_snapshot_fault(const std::vector<SnapshotStep<typename SubjectTr
 
 }  // namespace detail
 
-/// A snapshot must be the whole state: what is restored from it is equal, now and later; it
-/// replaces and does not merge; and it stays the same until the next one.
+/// Checks that a snapshot holds the whole state, that set_snapshot replaces the old state, and that
+/// a saved snapshot does not change afterwards.
 template <class S>
 Check check_snapshots(ContractSettings settings = {}) {
     using Traits = SubjectTraits<S>;

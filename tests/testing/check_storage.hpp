@@ -369,8 +369,8 @@ Check check_storage_in(Medium& medium, ContractSettings settings) {
 
 /// Where check_storage has its directories, which it removes, and how much it does there.
 struct StorageSettings {
-    ContractSettings contract = {.rounds = 30, .length = 8};
-    std::filesystem::path parent = default_parent();
+    ContractSettings contract = {.rounds = 30, .length = 8};  ///< The number and size of the cases.
+    std::filesystem::path parent = default_parent();  ///< Where the check creates its directories.
 };
 
 /// A Storage must keep its promises through crashes: nothing synced is lost; what is loaded is what
@@ -388,7 +388,7 @@ Check check_storage(Open open, StorageSettings settings = {}) {
     return detail::check_storage_in<S>(medium, settings.contract);
 }
 
-/// The same of a subject with `open`.
+/// Checks that a Storage keeps all synced writes through crashes. The subject's `open` creates it.
 template <class S>
 Check check_storage(StorageSettings settings = {}) {
     static_assert(SubjectTraits<S>::stores,
@@ -397,8 +397,9 @@ Check check_storage(StorageSettings settings = {}) {
                             settings);
 }
 
-/// The same for a storage that can be put on a MemoryDisk: `open(MemoryDisk&)`. It also finds syncs
-/// that are missing, and what happens when one fails.
+/// Checks that a Storage keeps all synced writes through crashes and power losses. It also finds
+/// missing syncs, and tests syncs that fail. `open(MemoryDisk&)` returns a std::unique_ptr to your
+/// Storage.
 template <class S, class Open>
 Check check_storage_on_memory_disk(Open open, ContractSettings settings = {.length = 8}) {
     detail::MemoryMedium<Open> medium(open);

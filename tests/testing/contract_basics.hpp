@@ -22,15 +22,17 @@
 
 namespace little_raft::testing {
 
+/// The result of a check of one type, such as check_machine or check_storage.
 struct Check {
-    bool passed = true;
+    bool passed = true;     ///< Whether the check found no mistake.
     std::string text = {};  ///< What is wrong; or, when it passed, how much was checked.
 };
 
+/// How much a check of one type tries.
 struct ContractSettings {
-    std::uint64_t seed = 1;
-    std::uint64_t rounds = 100;  ///< Cases to draw.
-    std::uint64_t length = 30;   ///< The most transitions, messages or writes in one.
+    std::uint64_t seed = 1;      ///< Selects the cases.
+    std::uint64_t rounds = 100;  ///< The number of cases.
+    std::uint64_t length = 30;   ///< The most transitions, messages or writes in a case.
 };
 
 namespace detail {

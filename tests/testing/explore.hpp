@@ -37,26 +37,28 @@
 
 namespace little_raft::testing {
 
-/// How far a walk goes. What is beyond is not walked; all that is within is.
+/// The limits within which an Explorer visits every state.
 struct Bounds {
-    std::uint64_t replicas = 2;
-    std::uint64_t terms = 2;  ///< The highest, counted on from where the walk begins; so are ...
-    std::uint64_t transitions = 2;  ///< ... what is proposed in all,
-    std::uint64_t crashes = 1;      ///< ... and the crashes of all replicas together.
-    std::uint64_t newcomers = 0;    ///< So many replicas, the last ones, begin as no members.
-    std::uint64_t changes = 0;      ///< Of the members, to any other set of voters.
+    std::uint64_t replicas = 2;     ///< The size of the cluster.
+    std::uint64_t terms = 2;        ///< The most terms that begin during the search.
+    std::uint64_t transitions = 2;  ///< The most transitions that are proposed.
+    std::uint64_t crashes = 1;      ///< The most crashes of all replicas together.
+    std::uint64_t newcomers = 0;    ///< How many of the last replicas begin as non-members.
+    std::uint64_t changes = 0;      ///< The most membership changes, to any set of voters.
     /// 1: PreVotes are walked too. 0: they count as won, which hides nothing that could break a law
     /// of safety, and leaves far fewer states.
     std::uint64_t prevote = 0;
-    std::uint64_t snapshot_delta = 0;
-    std::uint64_t harvest_steps = 0;  ///< Random ones, after which the walk begins.
-    std::uint64_t seed = 1;           ///< Of those.
-    std::uint64_t states_max = 0;     ///< The walk gives up after so many states; 0: never.
+    std::uint64_t snapshot_delta = 0;  ///< The replicas' Options::snapshot_delta.
+    std::uint64_t harvest_steps = 0;   ///< The number of random steps before the search begins.
+    std::uint64_t seed = 1;            ///< Selects the random steps before the search.
+    std::uint64_t states_max = 0;      ///< The walk gives up after so many states; 0: never.
 
+    /// A field of Bounds, for converting it to and from text.
     struct Field {
-        const char* name;
-        std::uint64_t Bounds::*value;
+        const char* name;              ///< The field's name in the text.
+        std::uint64_t Bounds::*value;  ///< The field itself.
     };
+    /// Lists all fields with their names.
     static constexpr std::array<Field, 11> fields() {
         return {{{"replicas", &Bounds::replicas},
                  {"terms", &Bounds::terms},
@@ -91,14 +93,16 @@ struct Bounds {
     }
 };
 
+/// The result of Explorer::run.
 struct Exploration {
-    bool complete = false;      ///< All states within the bounds were walked, and no law broke.
-    std::uint64_t states = 0;   ///< Distinct ones that were walked.
-    std::uint64_t maximal = 0;  ///< Those of them that lack no message that the same might have.
-    std::uint64_t transitions = 0;  ///< Steps from one to another, or to one that was seen.
-    std::uint64_t depth = 0;        ///< Steps in the longest path walked.
-    Coverage coverage;
-    std::optional<Failure> failure;
+    bool complete = false;     ///< All states within the bounds were walked, and no law broke.
+    std::uint64_t states = 0;  ///< The number of distinct states that were visited.
+    /// The number of visited states for which no otherwise equal state has more messages in flight.
+    std::uint64_t maximal = 0;
+    std::uint64_t transitions = 0;   ///< The number of steps between states that were tried.
+    std::uint64_t depth = 0;         ///< Steps in the longest path walked.
+    Coverage coverage;               ///< How often each kind of event happened.
+    std::optional<Failure> failure;  ///< The invariant that broke, if any.
     /// If a law broke: the shortest, unless it lies deeper than search_max states show.
     Case counterexample;
 };
@@ -146,9 +150,11 @@ class SeenStates {
     std::uint64_t size_ = 0;
 };
 
+/// Visits every state that a small cluster of the subject's machines can reach.
 template <class S>
 class Explorer {
  public:
+    /// Prepares a search within these bounds.
     explicit Explorer(const Bounds& bounds) : bounds_(bounds) {
         Configuration& c = start_.configuration;
         c.replicas = bounds.replicas;
@@ -163,7 +169,7 @@ class Explorer {
         if (bounds.harvest_steps > 0) harvest();
     }
 
-    /// Tells how it goes every hundred thousand states.
+    /// Searches like run(), and calls `tell` with the Exploration after every 100,000 states.
     template <class Tell>
     Exploration run(Tell tell, std::uint64_t threads = 1) {
         Exploration found = Walk{*this, false, bounds_.states_max}.run(tell, threads);
@@ -176,6 +182,8 @@ class Explorer {
         }
         return found;
     }
+    /// Searches until all states are visited, an invariant breaks, or Bounds::states_max is
+    /// reached.
     Exploration run() {
         return run([](const Exploration&) {});
     }

@@ -11,7 +11,7 @@
 
 namespace little_raft::testing {
 
-/// A fault that is false never happens. Messages and timers may be late in any case.
+/// The kinds of faults that a simulation injects. Messages and timers may be late in any case.
 struct InjectedFaults {
     bool drop = false;        ///< Messages are lost, or damaged so that the transport drops them.
     bool duplicate = false;   ///< Messages arrive more than once.
@@ -22,6 +22,7 @@ struct InjectedFaults {
     bool clock_skew = false;  ///< Clocks differ, drift and jump forward.
     bool slow_disk = false;   ///< Syncs are slow, and streamed chunks are late or need a retry.
 
+    /// Returns a value with every kind of fault turned on.
     static constexpr InjectedFaults all() { return except(0); }
 
     /// All faults but those in a bit set; see Configuration::spared.

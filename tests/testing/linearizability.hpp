@@ -49,22 +49,27 @@ namespace little_raft::testing {
 /// one was answered strictly before the other was invoked.
 template <class Model>
 struct Operation {
-    std::uint64_t client = 0;
-    typename Model::Input input;
-    /// Nothing: it is not known what the answer said. Without `answered` it says nothing either
-    /// way.
+    std::uint64_t client = 0;     ///< Identifies the caller in reports.
+    typename Model::Input input;  ///< What the client asked for.
+    /// The answer, or empty if its content is unknown. It counts only together with `answered`.
     std::optional<typename Model::Output> output = std::nullopt;
-    std::uint64_t invoked = 0;
-    /// Nothing: whether it took effect is not known, and it may still do so at any later time. That
-    /// is also what a timeout is, and an "unknown" that the server answered.
+    std::uint64_t invoked = 0;  ///< When the client made the call.
+    /// When the answer arrived. Leave it empty after a timeout or an unknown outcome: the operation
+    /// may then take effect at any later time, or never.
     std::optional<std::uint64_t> answered = std::nullopt;
 };
 
-enum class Verdict { linearizable, not_linearizable, undecided };
+/// What check_linearizability has found.
+enum class Verdict {
+    linearizable,      ///< An order of the operations explains all answers.
+    not_linearizable,  ///< No order explains all answers.
+    undecided,         ///< The search has reached its limit.
+};
 
+/// The result of check_linearizability.
 struct Linearizability {
-    Verdict verdict = Verdict::undecided;
-    std::string text = {};  ///< In words for people.
+    Verdict verdict = Verdict::undecided;  ///< Whether the history is linearizable.
+    std::string text = {};                 ///< The verdict and its reason, for people to read.
     /// Positions in the history. Linearizable: an order that explains everything, one key after
     /// another; operations without an answer that need not have happened are left out. Otherwise:
     /// an order that explains the longest prefix of the history of one key.
@@ -75,6 +80,7 @@ struct Linearizability {
     std::uint64_t steps = 0;  ///< Placements tried, the measure of work.
 };
 
+/// Limits the work of check_linearizability.
 struct LinearizabilityLimits {
     /// Placements to try, for all keys together; then the verdict is `undecided`. Each that leads
     /// somewhere new costs the memory of a state.

@@ -15,10 +15,12 @@ namespace little_raft::testing {
 /// memory, and so fits.
 constexpr std::size_t as_size(std::uint64_t number) { return static_cast<std::size_t>(number); }
 
-/// SplitMix64.
+/// A generator of random numbers (SplitMix64). A seed gives the same numbers on every platform.
 class Random {
  public:
+    /// Starts the sequence of this seed.
     explicit Random(std::uint64_t seed) : state_(seed) {}
+    /// Returns 64 random bits.
     std::uint64_t next() {
         std::uint64_t z = (state_ += 0x9e3779b97f4a7c15);
         z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
@@ -27,7 +29,7 @@ class Random {
     }
     /// One of 0 to bound - 1. Precondition: bound > 0.
     std::uint64_t below(std::uint64_t bound) { return next() % bound; }
-    /// The same, as a position in a container of this size.
+    /// Returns a position in a container of this size. Precondition: size > 0.
     std::size_t index(std::size_t size) { return as_size(below(size)); }
     /// An element of a container. Precondition: the container is not empty.
     template <class Container>

@@ -25,6 +25,7 @@
 
 namespace little_raft::testing {
 
+/// Prints a step in rapidcheck's counterexamples.
 inline void showValue(const Op& op, std::ostream& out) { out << to_text(op); }
 
 /// Prints the two arguments of `replay`.

@@ -30,21 +30,25 @@
 
 namespace little_raft::testing {
 
+/// A deterministic cluster of real replicas, with simulated clocks, network and disks. It checks
+/// all invariants after each step. `S` is your Subject. Replica `i` has the id `i + 1`.
 template <class S>
 class Simulator {
  public:
-    using Traits = SubjectTraits<S>;
-    using T = typename Traits::T;
-    using D = typename Traits::D;
-    using Config = typename Traits::Config;
-    using Entry = little_raft::Entry<T, Config>;
+    using Traits = SubjectTraits<S>;         ///< What the subject and its machine offer.
+    using T = typename Traits::T;            ///< The machine's Transition.
+    using D = typename Traits::D;            ///< The machine's SnapshotData, or Noop.
+    using Config = typename Traits::Config;  ///< Membership if the members change, or else Noop.
+    using Entry = little_raft::Entry<T, Config>;  ///< An entry of the replicas' logs.
+    /// The replicas' message with entries.
     using AppendEntries = little_raft::AppendEntries<T, Config>;
+    /// The replicas' message with a chunk of a snapshot.
     using InstallSnapshot = little_raft::InstallSnapshot<D, Config>;
-    using Machine = SimulatedMachine<S>;
-    using Cluster = SimulatedCluster<S>;
-    using Disk = SimulatedDisk<S>;
-    using Message = typename Traits::Message;
-    using Replica = little_raft::Replica<Cluster, Machine, Disk>;
+    using Machine = SimulatedMachine<S>;       ///< The wrapper that observes your machine.
+    using Cluster = SimulatedCluster<S>;       ///< A replica's simulated transport.
+    using Disk = SimulatedDisk<S>;             ///< A replica's simulated Storage.
+    using Message = typename Traits::Message;  ///< A message between the replicas.
+    using Replica = little_raft::Replica<Cluster, Machine, Disk>;  ///< The type of the replicas.
 
     /// Starts the replicas. `choices` selects the first transitions; the others follow from the
     /// seed.
@@ -78,21 +82,28 @@ class Simulator {
 
     /// The first law that broke.
     const std::optional<Failure>& failure() const { return s_.ghost.failure(); }
+    /// How often each kind of event has happened.
     Coverage& coverage() { return s_.ghost.coverage(); }
+    /// The observer that knows the committed log, and checks the invariants.
     const Ghost& ghost() const { return s_.ghost; }
+    /// The size and the limits of the cluster.
     const Configuration& configuration() const { return s_.configuration; }
-    /// Of all that was sent, applied and reported, in order.
+    /// A hash of everything that was sent, applied and reported, in order.
     std::uint64_t trace() const { return s_.recorder.trace(); }
     /// How many steps apply() took; where a run failed, the last one.
     std::uint64_t steps() const { return steps_; }
 
+    /// The number of replicas, including dead replicas.
     std::size_t replicas() const { return s_.nodes.size(); }
+    /// The number of messages that were sent, and are neither delivered nor lost.
     std::size_t messages_in_flight() const { return s_.network.flying().size(); }
+    /// Whether replica i has started, and has not crashed since.
     bool is_alive(std::size_t i) const { return s_.is_alive(i); }
+    /// Whether a step has paused replica i.
     bool is_paused(std::size_t i) const { return s_.nodes[i].paused; }
-    /// Precondition: is_alive(i).
+    /// The status of replica i. Precondition: is_alive(i).
     const Status& status(std::size_t i) const { return s_.status(i); }
-    /// Throws if the replica is dead. Without exceptions, it prints the message and aborts.
+    /// The machine of replica i. Throws if the replica is dead, or aborts without exceptions.
     const typename Traits::M& machine(std::size_t i) const {
         if (i < s_.nodes.size() && s_.nodes[i].machine.machine) return *s_.nodes[i].machine.machine;
         const std::string message = "little_raft: machine(" + std::to_string(i) +
@@ -104,9 +115,9 @@ class Simulator {
         std::abort();
 #endif
     }
-    /// By its own clock, until replica i wants its next poll. Precondition: is_alive(i).
+    /// The time until replica i wants its next poll, by its own clock. Precondition: is_alive(i).
     Duration until_poll(std::size_t i) const { return s_.nodes[i].deadline - s_.nodes[i].now; }
-    /// Until the sync that is running on its disk is due to end.
+    /// The time until the running sync of replica i ends, or empty if no sync runs.
     std::optional<Duration> until_synced(std::size_t i) const {
         const auto& begun = s_.nodes[i].disk.begun;
         return begun ? std::optional(begun->due - s_.time) : std::nullopt;
@@ -121,6 +132,7 @@ class Simulator {
     }
     /// What the clients of all transitions saw, in the order of their calls.
     std::vector<ClientCall<S>> history() const { return s_.clients.history(); }
+    /// The proposed transition with this number.
     const T& transition(std::uint64_t number) const { return s_.clients.transition(number); }
     /// Whether some order explains a history of this run, by the machine itself as the model.
     Linearizability explain(const std::vector<ClientCall<S>>& calls) const requires
@@ -128,10 +140,11 @@ class Simulator {
         return s_.clients.explain(calls);
     }
 
-    /// The same step, but in terms that do not depend on what else is there: a schedule of such
-    /// keeps its meaning where others of its steps are taken out.
+    /// Returns a step that names the exact message or replica which `op` selects at present. Such a
+    /// step keeps its meaning when other steps are removed from the schedule.
     Op resolve(const Op& op) const { return Targets<S>(s_).resolve(op); }
 
+    /// Performs one step, and checks the invariants. failure() tells whether an invariant broke.
     void apply(const Op& op) {
         ++steps_;
         ++coverage()[Event::step];
@@ -145,10 +158,8 @@ class Simulator {
         Finales<S>(s_).run();
     }
 
-    /// Of the complete state, less what is only history: equal for states from which the same can
-    /// follow, as far as who holds what and what is in flight goes. Of time it knows whether a
-    /// leader counts as heard and which timers are due, not how long ago. For machines of any kind,
-    /// since their states follow from what they applied.
+    /// A hash of the replicas' states and the messages in flight, without their history. It
+    /// includes which timers are due and whether a leader counts as heard, but no times.
     std::uint64_t fingerprint() const {
         std::vector<std::size_t> order(s_.nodes.size());
         for (std::size_t i = 0; i < order.size(); ++i) order[i] = i;
@@ -178,6 +189,7 @@ class Simulator {
 
     /// Programs may construct Steps, Targets, Healing, Finales and timed::World from a Simulator.
     operator detail::SimulationState<S>&() { return s_; }
+    /// Gives the kit's helpers read access to the simulation.
     operator const detail::SimulationState<S>&() const { return s_; }
 
  private:

@@ -81,9 +81,12 @@ const char* kind_of(const auto& message) {
     return names[message.body.index()];
 }
 
+/// The base of a subject: a struct that tells the kit how to test the machine `M`. Add a static
+/// `transition(random, number)` or `generator(number)` to make transitions, and a static
+/// `state(machine)` to compare machines. The top of subject.hpp lists the optional members.
 template <class M>
 struct Subject {
-    using Machine = M;
+    using Machine = M;  ///< The state machine under test.
 };
 
 namespace detail {

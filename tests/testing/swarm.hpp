@@ -171,9 +171,10 @@ inline Schedule draw_schedule(Random& random, std::size_t length,
 
 /// A cluster and what is done to it.
 struct Case {
-    Configuration configuration;
-    Schedule schedule;
-    std::vector<TransitionChoice> transitions = {};  ///< Empty: they follow from the seed.
+    Configuration configuration;  ///< The size and the limits of the cluster.
+    Schedule schedule;            ///< The steps to perform.
+    /// Selects the first transitions. The other transitions follow from the configuration's seed.
+    std::vector<TransitionChoice> transitions = {};
 };
 
 /// One in so many schedules ends with work that has costs, and another one with a scenario.
@@ -210,25 +211,28 @@ inline void add_steering(Random& random, Schedule& schedule) {
 
 // ----- Settings and results ----------------------------------------------------------------------
 
+/// The settings of check and check_with_rapidcheck.
 struct Settings {
-    std::uint64_t seed = 1;
-    std::uint64_t schedules = 2'000;
-    std::uint64_t first = 0;    ///< The number of the first schedule of this seed.
-    std::uint64_t threads = 1;  ///< They change how long it takes, and nothing else.
+    std::uint64_t seed = 1;           ///< Selects the schedules.
+    std::uint64_t schedules = 2'000;  ///< The number of schedules to run.
+    std::uint64_t first = 0;          ///< The number of the first schedule of this seed.
+    std::uint64_t threads = 1;        ///< The number of threads. It does not affect the result.
     /// Whether a run of 1,000 schedules and more fails if something was never seen.
     bool wants_all_events = true;
-    std::string title = {};               ///< Of the timeline.
-    std::string timeline_directory = {};  ///< Empty: the working directory.
+    std::string title = {};  ///< The title of a failure's timeline.
+    /// Where a failure's timeline is written. The default is the working directory.
+    std::string timeline_directory = {};
     bool shrinks = true;  ///< Whether a schedule that fails is made short, which takes a while.
     bool prints_counters = false;  ///< Whether the text of a passing check has all counters.
     /// Whether schedules also call campaign(), forget_leader(), yield_first_campaign() and
     /// drop_covered_entries().
     bool steers = false;
 
-    /// LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS, LITTLE_RAFT_TIMELINE_DIR and
-    /// LITTLE_RAFT_COUNTERS, where they are set. Throws std::invalid_argument where a number is
-    /// none, or 0 and not the seed. Without exceptions it prints the same and aborts.
+    /// Reads LITTLE_RAFT_SEED, LITTLE_RAFT_SCHEDULES, LITTLE_RAFT_THREADS, LITTLE_RAFT_TIMELINE_DIR
+    /// and LITTLE_RAFT_COUNTERS. Throws std::invalid_argument for a malformed number, and for a
+    /// count of 0. Without exceptions, it prints the message and aborts.
     static Settings from_environment() { return from_environment(Settings{}); }
+    /// Like from_environment(), but `otherwise` gives the values for variables that are not set.
     static Settings from_environment(Settings otherwise) {
         number_from("LITTLE_RAFT_SEED", otherwise.seed);
         number_from("LITTLE_RAFT_SCHEDULES", otherwise.schedules);
@@ -264,18 +268,19 @@ inline constexpr const char* unsteady =
     "Then something in the subject goes another way from run to run: a clock, a random number, an "
     "address, memory that was never set, or a thread.\n";
 
+/// The result of check, check_with_rapidcheck or replay.
 struct Result {
-    bool passed = true;
-    std::string text;  ///< For people: what was done and seen, or what went wrong.
-    Coverage coverage;
-    std::uint64_t schedules = 0;  ///< How many were run.
+    bool passed = true;           ///< Whether the check found no mistake.
+    std::string text;             ///< For people: what was done and seen, or what went wrong.
+    Coverage coverage;            ///< How often each kind of event happened.
+    std::uint64_t schedules = 0;  ///< How many schedules were run.
 
-    // Of the first schedule that failed, if any did.
-    std::optional<std::uint64_t> failed = std::nullopt;  ///< Its number.
-    std::optional<Failure> failure = std::nullopt;
-    Case shortest = {};
-    Record record = {};
-    std::string timeline = {};  ///< The path of a picture.
+    // These fields describe the first schedule that failed, if any did.
+    std::optional<std::uint64_t> failed = std::nullopt;  ///< The number of the failed schedule.
+    std::optional<Failure> failure = std::nullopt;       ///< The invariant that broke.
+    Case shortest = {};                                  ///< The failed case after shrinking.
+    Record record = {};                                  ///< The events of the case `shortest`.
+    std::string timeline = {};                           ///< The path of the failure's timeline.
 };
 
 /// What a subject can never show, as counts that are not 0.
@@ -471,7 +476,7 @@ class Shrinker {
 
 // ----- Running -----------------------------------------------------------------------------------
 
-/// Repeats a case and tells all about it. `passed` where nothing breaks.
+/// Runs one case. If an invariant breaks, the result has a report and a timeline.
 template <class S>
 Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 0) {
     Watch watch;
@@ -517,7 +522,7 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
     return result;
 }
 
-/// Repeats a failure from its texts.
+/// Runs a case from the two texts that a failure's report prints.
 template <class S>
 Result replay(const std::string& configuration_text, const std::string& schedule_text,
               const Settings& settings = Settings::from_environment()) {
@@ -689,8 +694,7 @@ Result check_hand_over([[maybe_unused]] const Settings& settings) {
 
 }  // namespace detail
 
-/// Makes a failing case short, then tells it. One that does not fail each time has failed all the
-/// same.
+/// Shrinks a failed case, and reports it. The result is a failure even if the case passes now.
 template <class S>
 Result explain(const Case& found, const Failure& failure, const Settings& settings,
                std::uint64_t index = 0) {

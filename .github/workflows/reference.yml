@@ -1,0 +1,43 @@
+# Publishes the API reference. Before the first run, choose "GitHub Actions" as the source of Pages in the repository's settings.
+name: Reference
+
+on:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: pages
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    container: debian:12
+    steps:
+      - name: Install what the actions need
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - name: Build the reference
+        run: tests/docs/api/run
+
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: .build/reference/html
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
