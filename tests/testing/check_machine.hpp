@@ -86,9 +86,9 @@ Check check_machine(ContractSettings settings = {}) {
                 if (!found.empty()) what = found;
                 return !found.empty();
             });
-            return {false, "The state does not follow from the transitions alone: " + what +
-                               ". The transitions:\n" + detail::show_transitions<S>(transitions) +
-                               detail::clock_hint + '\n'};
+            return {false, "The state does not follow from the transitions alone: " + what + ". " +
+                               detail::clock_hint + " The transitions:\n" +
+                               detail::show_transitions<S>(transitions)};
         }
         auto machine = detail::machine_after<S>(transitions);
         told_apart = told_apart || !Traits::equal(*machine, *detail::new_machine<S>());

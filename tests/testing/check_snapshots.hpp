@@ -245,13 +245,14 @@ Check check_snapshots(ContractSettings settings = {}) {
             if (!found.empty()) what = found;
             return !found.empty();
         });
-        std::string text = "A snapshot is not the state: " + what + ". The transitions:\n";
+        std::string text = "A snapshot is not the state: " + what + ". " + detail::clock_hint +
+                           " The transitions:\n";
         for (const SnapshotStep& step : steps) {
             static constexpr const char* names[] = {
                 "before the snapshot: ", "after it: ", "before set_snapshot: "};
             text += std::string("    ") + names[step.part] + Traits::show(step.transition) + "\n";
         }
-        return {false, text + (steps.empty() ? "    (none)\n" : "") + detail::clock_hint + '\n'};
+        return {false, text + (steps.empty() ? "    (none)\n" : "")};
     }
     return {true, std::to_string(settings.rounds) + " snapshots"};
 }
