@@ -82,10 +82,14 @@ class Node {
     using EmptyBraces = node::detail::EmptyBraces;
 
  public:
+    /// What submit() takes.
     using Command = typename M::Command;
+    /// What `apply` returns. It may be void.
     using Answer = node::AnswerOf<M>;
+    /// Gets a call's future when that future is ready.
     template <class T>
     using Callback = std::function<void(std::future<T>)>;
+    /// What a read function returns.
     template <class Read>
     using ResultOf = std::remove_cvref_t<std::invoke_result_t<Read&, const M&>>;
     using Timeout = std::optional<Duration>;  ///< Empty: as in the options.
@@ -97,63 +101,74 @@ class Node {
     /// returned.
     explicit Node(NodeOptions options, M initial)
         : Node(nullptr, std::move(options), std::make_shared<M>(std::move(initial))) {}
-    /// Without `initial` the state is never on a stack, however large it is.
+    /// Starts the replica with a default-constructed machine, which is never on a stack.
     template <class Blank = M>
     explicit Node(NodeOptions options)
         : Node(nullptr, std::move(options), std::make_shared<Blank>()) {}
 
-    /// On your context, which outlives this. Any number of threads may run it; the node uses one at
-    /// a time. The destructor does not wait for the context, so call stop() first for an orderly
-    /// end.
+    /// Starts the replica on your context, which outlives the node. Any number of threads may run
+    /// it; the node uses one at a time. The destructor does not wait for the context, so call
+    /// stop() first for an orderly end.
     Node(asio::io_context& io, NodeOptions options, M initial)
         : Node(&io, std::move(options), std::make_shared<M>(std::move(initial))) {}
+    /// Starts the replica on your context, with a default-constructed machine.
     template <class Blank = M>
     Node(asio::io_context& io, NodeOptions options)
         : Node(&io, std::move(options), std::make_shared<Blank>()) {}
 
-    /// For a machine that cannot be moved: it is made from the arguments.
+    /// Starts the replica with a machine that is made from the arguments, and is never moved.
     template <class... Arguments>
     Node(NodeOptions options, std::in_place_t, Arguments&&... arguments)
         : Node(nullptr, std::move(options), make_machine(std::forward<Arguments>(arguments)...)) {}
+    /// Starts the replica on your context, with a machine that is made from the arguments.
     template <class... Arguments>
     Node(asio::io_context& io, NodeOptions options, std::in_place_t, Arguments&&... arguments)
         : Node(&io, std::move(options), make_machine(std::forward<Arguments>(arguments)...)) {}
 
     Node(const Node&) = delete;
+    /// Stops the replica, and waits for its leader work.
     ~Node() {
         leader_work_->close([this] { return engine_.shut_down(); });
     }
 
-    /// The command takes effect once, and after those that were submitted here before.
+    /// Submits a command. It takes effect once, after the commands that were submitted here before.
     std::future<Answer> submit(const Command& command, Timeout timeout = {}) {
         return submit_to({}, command, timeout);
     }
+    /// Submits a command with a timeout, and passes its outcome to `done`.
     void submit(const Command& command, Callback<Answer> done, Timeout timeout) {
         submit_to(std::move(done), command, timeout);
     }
+    /// Submits a command, and passes its outcome to `done`.
     void submit(const Command& command, node::detail::GivenCallback<Callback<Answer>> done) {
         submit_to(std::move(done.callback), command, Timeout());
     }
+    /// Submits a command with the default timeout, for a call whose last argument is `{}`.
     std::future<Answer> submit(const Command& command, EmptyBraces) { return submit(command); }
     // These two are templates, so that a Timeout wins where both would match.
+    /// Submits a command with options, such as a key that makes a retry safe.
     template <class = void>
     std::future<Answer> submit(const Command& command, const NodeSubmitOptions& how) {
         return submit_to({}, command, how);
     }
+    /// Submits a command with options, and passes its outcome to `done`.
     template <class = void>
     void submit(const Command& command, Callback<Answer> done, const NodeSubmitOptions& how) {
         submit_to(std::move(done), command, how);
     }
-    /// The cheapest form: it calls `handler(NodeResult<Answer>)`, which may be move-only.
+    /// Submits a command in the cheapest way. It calls `handler(NodeResult<Answer>)`, which may be
+    /// move-only.
     template <class Handler>
     void submit_then(const Command& command, Handler handler) {
         submit_to_handler(std::move(handler), command, Timeout());
     }
+    /// Submits a command with a timeout, and calls `handler(NodeResult<Answer>)`.
     template <class Handler>
     void submit_then(const Command& command, Handler handler,
                      std::convertible_to<Timeout> auto timeout) {
         submit_to_handler(std::move(handler), command, Timeout(timeout));
     }
+    /// Submits a command with options, and calls `handler(NodeResult<Answer>)`.
     template <class Handler>
     void submit_then(const Command& command, Handler handler, const NodeSubmitOptions& how) {
         submit_to_handler(std::move(handler), command, how);
@@ -165,15 +180,19 @@ class Node {
     void read(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
         read_to(Call{Call::read}, std::move(done), std::move(look), timeout);
     }
+    /// Returns `look(const M&)` of a state that has every command that was answered before. The
+    /// result must not point into the state.
     template <class Read>
     std::future<ResultOf<Read>> read(Read look, Timeout timeout = {}) {
         return read_to(Call{Call::read}, {}, std::move(look), timeout);
     }
+    /// Reads linearizably with the default timeout, for a call whose last argument is `{}`.
     template <class Read>
     std::future<ResultOf<Read>> read(Read look, EmptyBraces) {
         return read(std::move(look));
     }
-    /// As submit_then. What `look` throws becomes a NodeError of the kind `threw`.
+    /// Reads linearizably, and calls `handler` with a NodeResult. What `look` throws becomes a
+    /// NodeError of the kind `threw`.
     template <class Read, class Handler>
     void read_then(Read look, Handler handler, Timeout timeout = {}) {
         Call call{Call::read};
@@ -189,10 +208,14 @@ class Node {
                    Timeout timeout = {}) {
         watch_to(std::move(done), std::move(holds), std::move(look), timeout);
     }
+    /// Returns `look(const M&)` once `holds(const M&)` is true, or ends as `not_done` at the
+    /// timeout.
     template <class Condition, class Read>
     std::future<ResultOf<Read>> read_when(Condition holds, Read look, Timeout timeout = {}) {
         return watch_to({}, std::move(holds), std::move(look), timeout);
     }
+    /// Reads once `holds` is true, with the default timeout, for a call whose last argument is
+    /// `{}`.
     template <class Condition, class Read>
     std::future<ResultOf<Read>> read_when(Condition holds, Read look, EmptyBraces) {
         return read_when(std::move(holds), std::move(look));
@@ -204,10 +227,13 @@ class Node {
     void read_local(Read look, Callback<ResultOf<Read>> done, Timeout timeout = {}) {
         read_to(Call{Call::read_local}, std::move(done), std::move(look), timeout);
     }
+    /// Returns `look(const M&)` of what this replica has applied, which may be stale by any time.
     template <class Read>
     std::future<ResultOf<Read>> read_local(Read look, Timeout timeout = {}) {
         return read_to(Call{Call::read_local}, {}, std::move(look), timeout);
     }
+    /// Reads this replica's own state with the default timeout, for a call whose last argument is
+    /// `{}`.
     template <class Read>
     std::future<ResultOf<Read>> read_local(Read look, EmptyBraces) {
         return read_local(std::move(look));
@@ -239,6 +265,7 @@ class Node {
     /// Compares the states of all members at one entry of the log. Each stops applying while it
     /// goes through its state.
     void verify(Callback<NodeVerification> done) { verify_to(std::move(done)); }
+    /// Compares the states of all members at one entry of the log.
     std::future<NodeVerification> verify() { return verify_to({}); }
 
     /// Adds a replica that was started with `join`. Unless it is a learner, it votes once it has
@@ -246,29 +273,34 @@ class Node {
     void add(const Member& member, Callback<void> done) {
         order({Call::add, {}, member}, std::move(done));
     }
+    /// Adds a replica that was started with `join`, as a voter unless `member.learner` is set.
     std::future<void> add(const Member& member) { return order({Call::add, {}, member}); }
 
     /// Removes a member, dead or alive. Its id can never be used again.
     void remove(ReplicaId id, Callback<void> done) {
         order({Call::remove, {}, {id}}, std::move(done));
     }
+    /// Removes a member, dead or alive. Its id can never be used again.
     std::future<void> remove(ReplicaId id) { return order({Call::remove, {}, {id}}); }
 
-    /// Ends when that member leads.
+    /// Transfers the leadership, and calls `done` when that member leads.
     void transfer(ReplicaId id, Callback<void> done) {
         order({Call::transfer, {}, {id}}, std::move(done));
     }
+    /// Transfers the leadership. The future is ready when that member leads.
     std::future<void> transfer(ReplicaId id) { return order({Call::transfer, {}, {id}}); }
 
     /// Raises the version of the machine to the highest that all members have, in spite of
     /// NodeOptions::hold_version. Ends when that version is in force on this replica.
     void release_version(Callback<void> done) { order({Call::release_version}, std::move(done)); }
+    /// Raises the version of the machine in spite of NodeOptions::hold_version.
     std::future<void> release_version() { return order({Call::release_version}); }
 
     /// Writes a file with every command that was answered before, for NodeOptions::restore.
     void backup(const std::string& file, Callback<void> done) {
         order({Call::backup, absolute(file)}, std::move(done));
     }
+    /// Writes a file with every command that was answered before, for NodeOptions::restore.
     std::future<void> backup(const std::string& file) {
         return order({Call::backup, absolute(file)});
     }
@@ -276,6 +308,7 @@ class Node {
     /// Saves this replica's state with every command that it has answered, and ends when that
     /// snapshot is durable. It is refused if NodeOptions::snapshot_every is 0.
     void snapshot(Callback<void> done) { order({Call::snapshot}, std::move(done)); }
+    /// Saves this replica's state. The future is ready when the snapshot is durable.
     std::future<void> snapshot() { return order({Call::snapshot}); }
 
     /// What this replica knew at the last turn of its loop.
@@ -294,6 +327,7 @@ class Node {
     static std::string recover(const NodeOptions& options, M initial) {
         return node::Engine::recover(options, node::service_of(initial));
     }
+    /// Carries out the recovery that the options name, with a default-constructed machine.
     template <class Blank = M>
     static std::string recover(const NodeOptions& options) {
         return node::Engine::recover(options, node::service_of(*std::make_unique<Blank>()));
@@ -308,6 +342,8 @@ class Node {
         return node::Engine::import_data(options, node::service_of(initial),
                                          [&] { fill(initial); });
     }
+    /// Begins a cluster of one replica from the data that `fill` writes to a default-constructed
+    /// machine.
     template <class Blank = M>
     static std::string import_data(const NodeOptions& options,
                                    const std::function<void(M&)>& fill) {

@@ -102,6 +102,7 @@ auto async_submit(Node<M>& node, typename M::Command command, NodeSubmitOptions 
             node.submit(command, std::move(done), options);
         });
 }
+/// Submits a command with default options, as an operation of Asio.
 template <class M, class Token>
 auto async_submit(Node<M>& node, typename M::Command command, Token&& token) {
     return little_raft::async_submit(node, std::move(command), {}, std::forward<Token>(token));
@@ -115,6 +116,7 @@ auto async_read(Node<M>& node, Read look, typename Node<M>::Timeout timeout, Tok
             node.read(std::move(look), std::move(done), timeout);
         });
 }
+/// Reads linearizably with the default timeout, as an operation of Asio.
 template <class M, class Read, class Token>
 auto async_read(Node<M>& node, Read look, Token&& token) {
     return little_raft::async_read(node, std::move(look), {}, std::forward<Token>(token));
@@ -130,6 +132,7 @@ auto async_read_when(Node<M>& node, Predicate holds, Read look, typename Node<M>
             node.read_when(std::move(holds), std::move(look), std::move(done), timeout);
         });
 }
+/// Reads once `holds` is true, with the default timeout, as an operation of Asio.
 template <class M, class Predicate, class Read, class Token>
 auto async_read_when(Node<M>& node, Predicate holds, Read look, Token&& token) {
     return little_raft::async_read_when(node, std::move(holds), std::move(look), {},

@@ -20,7 +20,7 @@
 
 namespace little_raft {
 
-/// The same options, with which a Node serves HTTP at `http` unless that is empty.
+/// Returns options with which a Node serves HTTP at `http` unless that is empty.
 inline NodeOptions with_node_http(NodeOptions options) {
     options.on_http = node::detail::http_handler(node::detail::node_metrics_prefix);
     return options;

@@ -111,12 +111,13 @@ class NodeTestCluster {
         log_fault(index, "isolated");
     }
 
-    /// Ends the isolation of one replica, or of all.
+    /// Ends the isolation of one replica.
     void heal(std::size_t index) {
         site_.check_index(index);
         if (site_.relay.is_isolated(index)) log_fault(index, "healed");
         site_.relay.set_isolated(index, false);
     }
+    /// Ends the isolation of all replicas.
     void heal() {
         for (std::size_t index = 0; index < size(); ++index) heal(index);
     }
@@ -132,6 +133,7 @@ class NodeTestCluster {
 
     /// Starts a new replica, and makes it a member. Returns its index.
     std::size_t add() { return add_member(false); }
+    /// Starts a new replica, and makes it a learner. Returns its index.
     std::size_t add_learner() { return add_member(true); }
 
     /// Starts a new replica that waits for the test's own call of Node::add. Returns its index.

@@ -131,6 +131,9 @@ class ChangeCounts {
         std::uint64_t applied = 0, changed = 0;
     };
     std::vector<Count> counts_;
+
+ public:
+    const std::vector<Count>& all() const { return counts_; }
 };
 
 }  // namespace little_raft::testing::value_detail

@@ -260,6 +260,25 @@ TEST_CASE("answers_that_grow_at_their_end_gain_no_other_field") {
     }
 }
 
+TEST_CASE("a_record_grows_until_the_timer_has_run") {
+    const auto draw = [](Random&) { return 1; };
+    const RecordFile brief, grown, limited;
+    require_pass(record_node<Kettle>(draw, brief.path, {.rounds = 4}), "on_timer never ran");
+    require_pass(check_node_upgrade<Kettle>(brief.path), "on_timer never ran");
+    require_pass(check_node<Kettle>(draw, {.schedules = 0, .rounds = 4}), "on_timer never ran");
+
+    grown.record<Kettle>(draw, {.rounds = 4, .changes_min = 5});
+    const NodeCheck check = check_node_upgrade<Kettle>(grown.path);
+    CHECK(check.text.find("Warning") == check.text.npos);
+    REQUIRE(check.coverage.size() == 2);
+    CHECK(check.coverage[1].name == "on_timer");
+    CHECK(check.coverage[1].changed >= 5);
+
+    require_pass(record_node<Kettle>(draw, limited.path, {.changes_min = 1000}),
+                 "on_timer changed the state less often");
+    CHECK(grown.read().size() < limited.read().size());
+}
+
 TEST_CASE("upgrade_that_drops_a_last_member") {
     const RecordFile used, unused;
     used.record<Till>([](Random& random) { return Payment{draw_number(random), "note"}; });

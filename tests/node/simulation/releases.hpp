@@ -184,6 +184,17 @@ struct Adder {
     Total total = 0;
 };
 
+/// Only a long list of commands sets its timer.
+struct Kettle {
+    using Command = int;
+    void apply(int more) { heat += more; }
+    std::optional<std::chrono::system_clock::time_point> next_timer() const {
+        return heat < 30 ? std::nullopt : std::optional(std::chrono::system_clock::time_point());
+    }
+    void on_timer(const little_raft::NodeApplyContext&) { heat = 0; }
+    int heat = 0;
+};
+
 struct WithoutFee {
     int total = 0;
 };

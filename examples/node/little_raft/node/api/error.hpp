@@ -8,6 +8,7 @@
 
 namespace little_raft {
 
+/// Why a call of a Node has no answer.
 struct NodeError : std::runtime_error {
     /// What has become of the call. These four stay.
     enum Kind {
@@ -15,19 +16,20 @@ struct NodeError : std::runtime_error {
         unknown,   ///< It may have had its effect, or may have it yet, once at most.
         refused,   ///< It had no effect, and it is no use to ask again.
         threw,     ///< Your apply threw. What it had changed until then stays, on all replicas.
-    } kind;
+    };
+    Kind kind;  ///< Whether the call has had an effect, and whether a retry is of use.
 
     /// The cause. Later versions may add reasons, so a switch needs a default.
     enum class Reason {
-        other,
-        timeout,
-        no_leader,
-        overloaded,
+        other,             ///< No other reason fits.
+        timeout,           ///< The call's time is over.
+        no_leader,         ///< The time is over, and this replica knows no leader.
+        overloaded,        ///< The cluster gets more calls than it can serve.
         stopping,          ///< This replica stops, or has stopped.
-        no_room,           ///< On the disks.
+        no_room,           ///< The disks or the logs are full.
         needs_version,     ///< Of the cluster or the machine, or a member's program is too old.
         takes_no_part,     ///< This replica is no member, has lost data, or awaits a first start.
-        invalid,           ///< The command or its options.
+        invalid,           ///< The command or its options are wrong.
         term_is_over,      ///< See NodeSubmitOptions::in_term.
         too_many_keys,     ///< The table of keys or of clients is full.
         answer_is_gone,    ///< The command was certainly applied.
@@ -35,22 +37,27 @@ struct NodeError : std::runtime_error {
         forgotten_client,  ///< The client must begin again, with a new key and the number 1.
     };
 
+    /// Makes an error whose what() is `why`.
     NodeError(Kind how, const std::string& why, Reason cause = Reason::other)
         : runtime_error(why), kind(how), reason_(cause) {}
+    /// Makes the error of a command that was applied, but whose answer is lost.
     static NodeError of_gone_answer() {
         return {unknown, "it was applied, but its answer is gone", Reason::answer_is_gone};
     }
 
+    /// Returns the cause of the error.
     Reason reason() const { return reason_; }
+    /// Whether the call may have changed the state.
     bool may_have_happened() const { return kind == unknown || kind == threw; }
     /// The kind is `unknown`, but the command was certainly applied. Only its answer is missing.
     bool is_answer_gone() const { return reason_ == Reason::answer_is_gone; }
 
-    /// The names of the enumerators, for logs and for clients.
+    /// Returns the name of the kind, for logs and for clients.
     const char* kind_name() const {
         constexpr const char* names[] = {"not_done", "unknown", "refused", "threw"};
         return names[kind];
     }
+    /// Returns the name of the reason, for logs and for clients.
     const char* reason_name() const {
         constexpr const char* names[] = {
             "other",         "timeout",        "no_leader",     "overloaded",      "stopping",

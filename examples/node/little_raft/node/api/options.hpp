@@ -19,6 +19,7 @@ namespace node::detail {
 struct Report;
 }
 
+/// How a Node is set up. node_options() fills it from a command line.
 struct NodeOptions {
     ReplicaId id = {};           ///< From 1 on.
     std::string directory = {};  ///< This replica's own. It is made if there is none.
@@ -33,14 +34,18 @@ struct NodeOptions {
     /// The key for TLS, of 16 random bytes or more. Beyond loopback, this or certificates are
     /// needed.
     std::string secret = {};
-    std::string tls_ca = {}, tls_certificate = {}, tls_key = {};  ///< PEM files; all or none.
+    std::string tls_ca = {};  ///< The authorities of the replicas' certificates, as a PEM file.
+    std::string tls_certificate = {};  ///< This replica's certificate, which `tls_ca` requires.
+    std::string tls_key = {};          ///< The private key of `tls_certificate`, as a PEM file.
 
     Duration timeout = std::chrono::seconds(10);         ///< Of submit, read and transfer.
     Duration change_timeout = std::chrono::seconds(60);  ///< Of add, remove and backup.
+    /// The time between two heartbeats of a leader.
     Duration heartbeat = std::chrono::milliseconds(50);
     Duration election_timeout = std::chrono::milliseconds(500);  ///< Drawn up to twice this.
     std::uint64_t snapshot_every = 10'000;                       ///< Entries of the log.
     std::size_t waiting_bytes_max = std::size_t{64} << 20;       ///< Of commands that wait here.
+    /// Gets each line of the log. The default writes to standard error.
     node::EventHook on_event = node::print_event;
 
     // For Node::recover, one of these three, or of the three further down.
@@ -103,6 +108,7 @@ struct NodeOptions {
     /// clients.
     std::string advertise = {};
 
+    /// Whether the options ask for Node::recover instead of a running replica.
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
     }

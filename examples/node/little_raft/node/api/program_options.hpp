@@ -18,12 +18,16 @@ struct NodeProgramFlag {
     std::variant<bool*, std::string*, std::uint16_t*, std::uint64_t*, Duration*,
                  std::vector<std::string>*>
         value;
+    /// The flag's description in --help.
     std::string help = {};
 
+    /// Returns the first word of `usage`.
     std::string name() const { return usage.substr(0, usage.find(' ')); }
 };
 
+/// What a program adds to the node's command line.
 struct NodeProgramOptions {
+    /// The program's own flags.
     std::vector<NodeProgramFlag> flags = {};
     /// With "LOCKS_", the variable LOCKS_SECRET_FILE stands for --secret-file, and so on. The
     /// command line comes first. Empty: the environment is not read.

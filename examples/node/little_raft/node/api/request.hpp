@@ -16,35 +16,51 @@ namespace little_raft {
 
 /// Work on a snapshot or backup that is under way on a replica.
 struct NodeSnapshotWork {
-    enum Kind { saving, receiving, loading, backup } kind = saving;
+    /// The kinds of work.
+    enum Kind {
+        saving,     ///< It writes its own snapshot.
+        receiving,  ///< It receives the leader's snapshot.
+        loading,    ///< It loads the leader's snapshot.
+        backup      ///< It writes a backup.
+    };
+    Kind kind = saving;  ///< What the replica does.
+                         /// The bytes that are written or read so far.
     std::uint64_t bytes_done = 0;
     std::uint64_t bytes_total = 0;  ///< 0: unknown.
 };
 
 /// Which version of the machine a member's program has, as far as this replica knows.
 struct NodeMemberVersion {
+    /// The member's id.
     ReplicaId id = {};
     /// M::node_version; for a member that is down, that of its last process. 0: unknown.
     std::uint64_t node_version = 0;
+    /// The member's NodeOptions::hold_version.
     std::optional<std::uint64_t> hold_version = {};
     /// Why this member keeps the next version from coming into force. Empty: it does not, or no
     /// member has a later version.
     std::string holds_back = {};
 
+    /// Compares all fields.
     friend bool operator==(const NodeMemberVersion&, const NodeMemberVersion&) = default;
 };
 
+/// What a replica knew at the last turn of its loop.
 struct NodeStatus {
     Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
+                  /// The members, by the latest configuration in this replica's log.
     Membership membership;
     std::string identity;  ///< The cluster's, in hex. Empty until it is known.
     /// False before a cluster begins, after a lost disk, and if it is contradicted.
     bool takes_part = false;
+    /// This replica's disk was lost or went back in time, so the replica must be replaced.
     bool lost_disk = false;
+    /// This replica has stopped, on request or after a fault.
     bool stopped = false;
     std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
     /// Rises once all members run a program that knows a later one.
     std::uint64_t cluster_version = node::detail::first_cluster_version;
+    /// The snapshots and backups that are under way.
     std::vector<NodeSnapshotWork> snapshot_work = {};
     /// Each stays until the other replica is removed, or verify() finds the two states equal.
     std::vector<NodeDivergence> divergences = {};
@@ -54,6 +70,7 @@ struct NodeStatus {
     Duration expected_wait = {};
     /// The version of the machine that is in force, by the entries that this replica has applied.
     std::uint64_t node_version = node::detail::first_node_version;
+    /// The versions of the machine in the members' programs.
     std::vector<NodeMemberVersion> member_versions = {};
     /// The cluster has lost entries that this replica knows as committed. It takes no part, and its
     /// directory may have the only copy.

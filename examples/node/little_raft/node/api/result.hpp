@@ -13,16 +13,21 @@ namespace little_raft {
 template <class T>
 class NodeResult {
  public:
+    /// Makes the result of a call that has failed.
     explicit NodeResult(NodeError error) : held_(std::in_place_index<1>, std::move(error)) {}
+    /// Makes the result of a call that has succeeded.
     template <class... Value>
     explicit NodeResult(std::in_place_t, Value&&... value)
         : held_(std::in_place_index<0>, std::forward<Value>(value)...) {}
 
+    /// Whether the call has succeeded.
     bool has_value() const { return held_.index() == 0; }
 
     /// Throws the error, if that is what it has.
     decltype(auto) value() & { return value_of(*this); }
+    /// Returns the answer, or throws the NodeError.
     decltype(auto) value() const& { return value_of(*this); }
+    /// Moves the answer out, or throws the NodeError.
     T value() && {
         if constexpr (std::is_void_v<T>)
             value_of(*this);

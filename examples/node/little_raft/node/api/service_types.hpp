@@ -13,12 +13,15 @@ namespace little_raft {
 /// One replica's time as the leader, and a fencing token: within a cluster, a later leader has a
 /// higher term. A recovery begins another cluster, in which terms may repeat.
 struct NodeLeadership {
+    /// The term in which the replica leads.
     Term term = {};
     std::string cluster = {};  ///< Its identity, in hex.
 
+    /// Compares all fields.
     friend bool operator==(const NodeLeadership&, const NodeLeadership&) = default;
 };
 
+/// The conditions and the timeout of one command.
 struct NodeSubmitOptions {
     /// Of at most 255 bytes. A later command with the same key, on any replica, is not applied and
     /// gets the first one's answer. Empty: there is none.
@@ -41,25 +44,33 @@ struct NodeSubmitOptions {
 
 /// This replica and another one have applied the same commands, and have come to different results.
 struct NodeDivergence {
+    /// The replica whose results differ.
     ReplicaId other = {};
-    /// It arose by the last of these, and showed between the two; see NodeApplyContext::number.
-    std::uint64_t first_command = 0, last_command = 0;
-    bool of_state = false;  ///< Found by verify(), not in the answers.
+    /// The difference showed at this command or later; see NodeApplyContext::number.
+    std::uint64_t first_command = 0;
+    std::uint64_t last_command = 0;  ///< The difference had arisen by this command.
+    bool of_state = false;           ///< Found by verify(), not in the answers.
 };
 
 /// How the members' states compare with that of the replica which was asked.
 struct NodeVerification {
+    /// A member that was not compared.
     struct Skipped {
+        /// The member's id.
         ReplicaId id = {};
+        /// Why it was not compared, for people.
         std::string reason = {};
     };
 
     Index index = {};                  ///< All were taken at this entry of the log.
-    std::vector<ReplicaId> same = {};  ///< With this replica.
+    std::vector<ReplicaId> same = {};  ///< The members with this replica's state, and itself.
+                                       /// The members whose state differs.
     std::vector<ReplicaId> different = {};
+    /// The members whose state could not be compared.
     std::vector<Skipped> not_compared = {};
     bool is_partial = false;  ///< Members that the user encodes were left out.
 
+    /// Whether every member was compared, and has the same state.
     bool all_agree() const { return different.empty() && not_compared.empty(); }
 };
 

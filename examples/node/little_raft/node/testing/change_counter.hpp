@@ -6,13 +6,26 @@
 
 namespace little_raft::node::detail::simulation {
 
+struct Changes {
+    ChangeCounts commands;
+    std::optional<testing::NodeCoverage> timer;  ///< Empty if no list has asked for the timer.
+
+    std::vector<testing::NodeCoverage> coverage() const {
+        std::vector<testing::NodeCoverage> all;
+        for (const auto& [name, applied, changed] : commands.all())
+            all.push_back({name, applied, changed});
+        if (timer) all.push_back(*timer);
+        return all;
+    }
+};
+
 /// The machine's operator== decides if the checks use it, and otherwise the saved bytes decide.
 /// Copy is MachineCopy or DatabaseCopy.
 template <class Copy>
 class ChangeCounter {
  public:
     /// `make` returns a Copy with the state in which the list begins.
-    ChangeCounter(const Subject& subject, const auto& make, ChangeCounts& counts)
+    ChangeCounter(const Subject& subject, const auto& make, Changes& counts)
         : subject_(subject), counts_(counts) {
         if (subject.is_on_disk && !subject.are_equal) return;
         copy_.emplace(make());
@@ -24,7 +37,7 @@ class ChangeCounter {
 
     void run(const MachineInput& input, const NodeApplyContext& context) {
         if (!copy_) return;
-        copy_->run(input, context);
+        const bool has_run = copy_->run(input, context).has_value();
         bool has_changed = false;
         if (behind_) {
             has_changed = !subject_.are_equal(copy_->instance, behind_->instance);
@@ -34,23 +47,43 @@ class ChangeCounter {
             has_changed = before != saved_;
         }
         if (input.kind == MachineInput::command)
-            counts_.count(subject_.alternative_of(input.bytes), has_changed);
+            counts_.commands.count(subject_.alternative_of(input.bytes), has_changed);
+        if (input.kind != MachineInput::timer) return;
+        if (!counts_.timer) counts_.timer = {"on_timer"};
+        counts_.timer->applied += has_run;
+        counts_.timer->changed += has_changed;
     }
 
  private:
     const Subject& subject_;
-    ChangeCounts& counts_;
+    Changes& counts_;
     std::optional<Copy> copy_, behind_;
     SnapshotFiles saved_;
 };
 
-/// The end of the text of a check that has passed. Like that text, it has no final line break.
-inline std::string describe_changes(const Subject& subject, const ChangeCounts& counts) {
+/// Test frameworks do not print the text of a check that passes.
+inline void add_warning(testing::NodeCheck& check, const std::string& warning) {
+    fmt::print(stderr, "little_raft: Warning: {}\n", warning);
+    check.text += "\nWarning: " + warning;
+}
+
+/// Neither text has a final line break.
+inline testing::NodeCheck passed_with(const std::string& text, const Subject& subject,
+                                      const Changes& counts) {
     if (subject.is_on_disk && !subject.are_equal)
-        return "\nChanges of an on-disk state are counted only if the machine has an operator==.";
-    std::string text = '\n' + counts.report();
-    text.pop_back();
-    return text;
+        return {
+            true,
+            text +
+                "\nChanges of an on-disk state are counted only if the machine has an operator==."};
+    testing::NodeCheck check{true, text + '\n' + counts.commands.report(), counts.coverage()};
+    check.text.pop_back();
+    if (counts.timer && counts.timer->changed == 0)
+        add_warning(
+            check,
+            counts.timer->applied == 0
+                ? "on_timer never ran. Let the generator return a command that sets the timer."
+                : "on_timer never changed the state.");
+    return check;
 }
 
 }  // namespace little_raft::node::detail::simulation

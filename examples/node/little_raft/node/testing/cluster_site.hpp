@@ -14,6 +14,7 @@
 
 namespace little_raft {
 
+/// How a NodeTestCluster is set up.
 struct NodeTestClusterSettings {
     std::size_t replicas = 3;  ///< The initial members.
     /// Called once for each replica, before its first start.

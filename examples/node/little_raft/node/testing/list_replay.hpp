@@ -47,7 +47,7 @@ class ListReplay {
     std::size_t count_snapshots() const { return snapshots_.size(); }
 
     /// For a list whose replay has passed.
-    void count_changes(ChangeCounts& counts) const {
+    void count_changes(Changes& counts) const {
         ChangeCounter<Copy> counter(
             subject_, [this] { return first_machine(); }, counts);
         for (const RecordedInput& input : std::span(inputs_).subspan(snapshots_.front().count))

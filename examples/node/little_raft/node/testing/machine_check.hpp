@@ -29,15 +29,15 @@ class MachineCheck {
     }
 
     /// After a run that has passed.
-    std::string describe_coverage() const {
-        ChangeCounts counts;
+    testing::NodeCheck with_coverage(const std::string& text) const {
+        Changes counts;
         for (const CommandList& commands : lists_) {
             ChangeCounter<Copy> counter(
                 subject_, [this] { return Copy(subject_); }, counts);
             const std::vector<NodeApplyContext> contexts = contexts_of(subject_, commands);
             for (std::size_t i = 0; i < commands.size(); ++i) counter.run(commands[i], contexts[i]);
         }
-        return describe_changes(subject_, counts);
+        return passed_with(text, subject_, counts);
     }
 
  private:

@@ -41,10 +41,13 @@ inline bool is_recorded_in(const std::string& contents, const ReleaseRecord& rec
     }
 }
 
-/// Returns what it has done, or throws why it has not written the file.
-inline std::string record_and_write(const Subject& subject, const std::filesystem::path& file,
-                                    const testing::NodeRecordSettings& settings) {
-    if (settings.rounds == 0) throw std::runtime_error("`rounds` must be at least 1");
+struct Recording {
+    std::string contents, summary;
+    Changes changes;
+};
+
+inline Recording record_and_replay(const Subject& subject, const std::filesystem::path& file,
+                                   const testing::NodeRecordSettings& settings) {
     const std::string text = RecordText::of(record_release(subject, settings));
     const ReleaseRecord record = RecordText::parse(text);
     UpgradeCheck check(subject, record, file.string(), {});
@@ -54,15 +57,47 @@ inline std::string record_and_write(const Subject& subject, const std::filesyste
             "the machine fails the replay of its own record. It is not deterministic, or does not "
             "load what it saves; check_node finds the cause. The replay says:\n" +
             replay.text);
-    if (!std::filesystem::exists(file)) {
-        create_file(file, text);
-        return "wrote " + replay.text + describe_changes(subject, check.changes);
+    if (subject.has_timers && !check.changes.timer) check.changes.timer = {"on_timer"};
+    return {text, replay.text, check.changes};
+}
+
+/// Later lists are longer, so they also reach states that take many commands.
+inline Recording record_enough(const Subject& subject, const std::filesystem::path& file,
+                               testing::NodeRecordSettings settings) {
+    constexpr std::uint64_t rounds_max = 64;
+    const auto is_rare = [&](const testing::NodeCoverage& one) {
+        return one.changed < settings.changes_min;
+    };
+    for (;; settings.rounds = std::min(settings.rounds * 3 / 2 + 1, rounds_max)) {
+        Recording recording = record_and_replay(subject, file, settings);
+        const auto coverage = recording.changes.coverage();
+        if (settings.rounds >= rounds_max ||
+            std::none_of(coverage.begin(), coverage.end(), is_rare))
+            return recording;
     }
-    if (is_recorded_in(read_whole_file(file), record))
-        return "already recorded in " + replay.text + describe_changes(subject, check.changes);
-    throw std::runtime_error(
-        "the file exists with other contents, and may be the record of an earlier release. Choose "
-        "a new name, or delete the file if that release was never deployed");
+}
+
+/// Returns what it has done, or throws why it has not written the file.
+inline testing::NodeCheck record_and_write(const Subject& subject,
+                                           const std::filesystem::path& file,
+                                           const testing::NodeRecordSettings& settings) {
+    if (settings.rounds == 0) throw std::runtime_error("`rounds` must be at least 1");
+    const auto [contents, summary, changes] = record_enough(subject, file, settings);
+    const bool is_new = !std::filesystem::exists(file);
+    if (is_new)
+        create_file(file, contents);
+    else if (!is_recorded_in(read_whole_file(file), RecordText::parse(contents)))
+        throw std::runtime_error(
+            "the file exists with other contents, and may be the record of an earlier release. "
+            "Choose a new name, or delete the file if that release was never deployed");
+    testing::NodeCheck check =
+        passed_with((is_new ? "wrote " : "already recorded in ") + summary, subject, changes);
+    for (const testing::NodeCoverage& one : check.coverage)
+        if (one.changed > 0 && one.changed < settings.changes_min)
+            add_warning(check, one.name +
+                                   " changed the state less often than changes_min. Let the "
+                                   "generator cause it more often.");
+    return check;
 }
 
 // NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
@@ -71,7 +106,7 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
     const testing::NodeRecordSettings& settings, SimulationLinkCheck) {
     if (!subject.can_be_compared()) return {false, cannot_be_compared};
     try {
-        return {true, record_and_write(subject, file, settings)};
+        return record_and_write(subject, file, settings);
     } catch (const std::exception& thrown) {
         return {false, fmt::format("Cannot record {}: {}", whole_path(file), thrown.what())};
     } catch (...) {
@@ -93,9 +128,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck check_record(
     }
     UpgradeCheck check(subject, record, file.string(), settings);
     testing::NodeCheck result = check.run();
-    check.changes.drop_unused_at_end();
-    if (result) result.text += describe_changes(subject, check.changes);
-    return result;
+    check.changes.commands.drop_unused_at_end();
+    return result ? passed_with(result.text, subject, check.changes) : result;
 }
 // NOLINTEND(misc-definitions-in-headers)
 

@@ -122,12 +122,10 @@ inline testing::NodeCheck check_database(const Subject& subject,
                                          const testing::NodeCheckSettings& settings) {
     if (!subject.can_be_compared()) return {false, cannot_be_compared};
     MachineCheck<DatabaseCheck> alone(subject, settings);
-    testing::NodeCheck check = alone.run();
-    if (check)
-        check.text = fmt::format(
-            "{} lists of commands from seed {}, with {} kills{}", settings.rounds, settings.seed,
-            settings.rounds * DatabaseCheck::kills_per_list, alone.describe_coverage());
-    return check;
+    if (testing::NodeCheck check = alone.run(); !check) return check;
+    return alone.with_coverage(fmt::format("{} lists of commands from seed {}, with {} kills",
+                                           settings.rounds, settings.seed,
+                                           settings.rounds * DatabaseCheck::kills_per_list));
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject,
@@ -156,10 +154,10 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
         answers += result.answers;
         recoveries += result.has_recovered;
     }
-    return {true, fmt::format("{} schedules from seed {}: {} commands were answered, and {} "
-                              "clusters had the disks to recover{}",
-                              settings.schedules, settings.seed, answers, recoveries,
-                              alone.describe_coverage())};
+    return alone.with_coverage(
+        fmt::format("{} schedules from seed {}: {} commands were answered, and {} clusters had the "
+                    "disks to recover",
+                    settings.schedules, settings.seed, answers, recoveries));
 }
 // NOLINTEND(misc-definitions-in-headers)
 

@@ -10,28 +10,49 @@
 
 namespace little_raft::testing {
 
+/// The settings of check_node.
 struct NodeCheckSettings {
     std::uint64_t seed = 1;  ///< Of the first schedule. The others have the next ones.
+                             /// The number of simulated clusters.
     std::uint64_t schedules = 20;
     std::uint64_t rounds = 50;  ///< Lists of commands with which the machine is tried alone.
     Duration shrink_time = std::chrono::seconds(20);  ///< At most, after a failure.
 };
 
+/// The settings of record_node.
 struct NodeRecordSettings {
+    /// The seed from which the commands are drawn.
     std::uint64_t seed = 1;
     std::uint64_t rounds = 20;  ///< Lists of commands, plus one for each upgrade.
+    /// The record gets further lists until each alternative of the command, and the timer, has
+    /// changed the state this often. It grows to 64 lists at most.
+    std::uint64_t changes_min = 0;
 };
 
+/// The settings of check_node_upgrade.
 struct NodeUpgradeCheckSettings {
     /// False accepts answers of another type. Exceptions, timers and states are still compared.
     bool compare_answers = true;
 };
 
+/// How well a check has covered one alternative of the command, or the timer.
+struct NodeCoverage {
+    std::string name = {};      ///< The name of the alternative, or "on_timer".
+    std::uint64_t applied = 0;  ///< How often it has run.
+    std::uint64_t changed = 0;  ///< How often it has changed the state.
+};
+
+/// The result of check_node, record_node or check_node_upgrade.
 struct NodeCheck {
+    /// Whether the check has found no mistake.
     bool passed = true;
     std::string text = {};  ///< What is wrong; or, when it passed, how much was checked.
+    /// Empty after a failure, and for an on-disk machine without an operator==.
+    std::vector<NodeCoverage> coverage = {};
 
+    /// Whether the check has passed.
     explicit operator bool() const { return passed; }
+    /// Writes the text of the check.
     friend std::ostream& operator<<(std::ostream& out, const NodeCheck& check) {
         return out << check.text;
     }

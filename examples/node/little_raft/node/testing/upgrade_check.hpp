@@ -14,7 +14,7 @@ class UpgradeCheck {
                  const testing::NodeUpgradeCheckSettings& settings)
         : subject_(subject), record_(record), name_(std::move(name)), settings_(settings) {}
 
-    ChangeCounts changes;  ///< Of the recorded commands, after a run that has passed.
+    Changes changes;  ///< Of the recorded commands, after a run that has passed.
 
     testing::NodeCheck run() {
         try {
