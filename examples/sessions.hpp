@@ -432,6 +432,12 @@ class Table {
         return &by_use_.back();
     }
 
+    /// Unlike use(), this changes nothing.
+    const Session<A>* find(ClientId client) const {
+        const auto place = places_.find(client.value);
+        return place == places_.end() ? nullptr : &*place->second;
+    }
+
     SessionState<A> save() const { return {opened_, {by_use_.begin(), by_use_.end()}}; }
 
     /// False, and empty, if no table can have been like that.

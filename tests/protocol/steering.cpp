@@ -253,3 +253,14 @@ TEST_CASE("drop_covered_entries: what it drops no longer counts towards log_byte
     write_and_save(10);
     CHECK(node.status().first_log_index.value == 9);
 }
+
+TEST_CASE("committed_entry returns only committed entries that the log still has") {
+    Leader leader;
+    leader.boot().drop_covered_entries();
+    leader.machine.pending.push_back({99, 0});
+    leader.poll();
+    REQUIRE(leader.status().last_log_index.value == 14);
+    for (std::uint64_t index = 0; index < 16; ++index)
+        CHECK((leader.boot().committed_entry({index}) != nullptr) == (index > 10 && index <= 13));
+    CHECK(std::get<1>(leader.boot().committed_entry({11})->command).get_id() == 3);
+}

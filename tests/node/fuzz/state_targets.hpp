@@ -41,7 +41,7 @@ inline Seeds program_seeds() {
     const internal::MemberProgram later{{1, 2}, shape_of_machine<Value>()};
     apply({{}, 1, 0, OpenSession{}});
     apply({client, 1, 1, internal::StampedBatch{SharedBytes(commands)}});
-    EXPECT(!state.runner().keys.empty());
+    EXPECT(!state.runner().tables.keys.empty());
     apply({{}, 0, 0, internal::RecordPrograms{{{ReplicaId{2}, later}}}});
     return seeds;
 }

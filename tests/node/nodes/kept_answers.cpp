@@ -9,7 +9,6 @@ namespace {
 using namespace node_tests;
 using node::detail::AnswerExchange;
 using node::detail::AnswerRequest;
-using node::detail::KeyTable;
 
 std::string retry(Node<Journal>& node, const std::string& key) {
     try {
@@ -24,15 +23,15 @@ NodeOptions without_snapshots(NodeOptions given) {
     return given;
 }
 
-struct Table : KeyTable {
+struct Table : node::detail::RetryTables {
     explicit Table(std::size_t keys_max = 10'000)
-        : KeyTable({.keys_max = keys_max, .key_age_min = 1s}) {}
+        : RetryTables({.keys_max = keys_max, .key_age_min = 1s}) {}
 
     /// Without bytes, the answer is gone.
     void put(const std::string& key, const std::string& bytes, std::chrono::seconds time = {}) {
-        REQUIRE(add_key(*this, key, {.bytes = bytes, .is_gone = bytes.empty()}, time));
+        REQUIRE(add_key(keys, key, {.bytes = bytes, .is_gone = bytes.empty()}, time));
     }
-    std::string get(const std::string& key) const { return (*this)[find(key)].answer.bytes; }
+    std::string get(const std::string& key) const { return keys[keys.find(key)].answer.bytes; }
 };
 
 /// Replica 1, which is connected to replica 2.
@@ -47,13 +46,12 @@ struct Asker {
     }
     void hear_from(Table& peer) {
         for (const AnswerRequest& request : std::exchange(sent, {}))
-            exchange.on({2}, AnswerExchange(peer, clients, {2}, 1s, {}).reply_to(request));
+            exchange.on({2}, AnswerExchange(peer, {2}, 1s, {}).reply_to(request));
     }
 
-    Table table, clients;
+    Table table;
     std::vector<AnswerRequest> sent;
-    AnswerExchange exchange{
-        table, clients, {1}, 1s, [this](ReplicaId, auto& one) { sent.push_back(one); }};
+    AnswerExchange exchange{table, {1}, 1s, [this](ReplicaId, auto& one) { sent.push_back(one); }};
     Time now = {};
 };
 
@@ -119,9 +117,9 @@ TEST_CASE("kept_answers_outlast_a_snapshot_without_them") {
     Table leader, follower;
     leader.put("key", "");
     follower.put("key", "answer");
-    const std::string snapshot = node::detail::bytes_of_table(leader.begin_save());
+    const std::string snapshot = node::detail::bytes_of_table(leader.keys.begin_save());
     std::string recorded;
-    follower.on_answer = [&](auto&, const node::Answer& answer) { recorded = answer.bytes; };
+    follower.keys.on_answer = [&](auto&, const node::Answer& answer) { recorded = answer.bytes; };
     node::Reader in(snapshot);
     follower.load(in);
     CHECK(follower.get("key") == "answer");
@@ -135,7 +133,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
     peer.put("key", "first");
     peer.put("other", "other", 1s);
     peer.put("key", "second", 2s);
-    const node::Answer gone = retry_key(asker.table, "key");
+    const node::Answer gone = retry_key(asker.table.keys, "key");
     CHECK(asker.exchange.ask_for(gone));
     CHECK(!asker.advance());
     asker.hear_from(peer);
@@ -146,7 +144,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
 TEST_CASE("kept_answers_are_awaited_once_from_a_silent_peer") {
     Asker asker;
     asker.table.put("key", "");
-    const node::Answer gone = retry_key(asker.table, "key");
+    const node::Answer gone = retry_key(asker.table.keys, "key");
     asker.exchange.ask_for(gone);
     CHECK(!asker.advance());
     CHECK(!asker.advance(999ms));
@@ -184,7 +182,7 @@ TEST_CASE("kept_answers_files_are_bounded_and_name_their_cluster") {
     Scratch scratch;
     const auto last_answers = [&](const char* cluster, bool is_first_time) {
         Table table(3);
-        node::detail::AnswerFile<DiskWithFewKeys> file(scratch.path, table, {});
+        node::detail::AnswerFile<DiskWithFewKeys> file(scratch.path, table.keys, {});
         file.begin(cluster, true);
         for (int i = 0; i < 97; ++i)
             table.put(std::to_string(i), is_first_time ? std::to_string(i) : "", i * 1s);

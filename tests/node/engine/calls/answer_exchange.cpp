@@ -52,13 +52,14 @@ struct Exchanging {
         return all;
     }
 
-    KeyTable keys{Tuning{}}, clients{Tuning{}};
+    RetryTables tables{Tuning{}};
+    KeyTable &keys = tables.keys, &clients = tables.clients;
     ScriptedView view;
     Time now = Time(1h);
     std::uint64_t connects = 0;
     std::string sent;
     AnswerRequest last;
-    AnswerExchange exchange{keys, clients, {1}, 1s, std::bind_front(&Exchanging::note_sent, this)};
+    AnswerExchange exchange{tables, {1}, 1s, std::bind_front(&Exchanging::note_sent, this)};
 };
 
 }  // namespace

@@ -264,7 +264,7 @@ TEST_CASE("calls_show_the_wait_of_commands") {
 
 TEST_CASE("calls_answer_a_member_that_lacks_an_answer") {
     Calling site;
-    add_key(site.replica.keeper.state().runner().keys, "key", {"answer"});
+    add_key(site.replica.keeper.state().runner().tables.keys, "key", {"answer"});
     site.hear(3, AnswerRequest{7, {{{}, "key"}}});
     REQUIRE(site.sent.size() == 1);
     CHECK(site.sent[0].first == ReplicaId{3});
@@ -277,7 +277,8 @@ TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
             if (has_database) add_empty_database(service);
         });
         site.view.disconnected = {3};
-        add_key(site.replica.keeper.state().runner().keys, "key", {.bytes = {}, .is_gone = true});
+        add_key(site.replica.keeper.state().runner().tables.keys, "key",
+                {.bytes = {}, .is_gone = true});
         site.router.look_up_answers(site.now);
         CHECK((site.router.next_deadline() == (has_database ? site.now + 250ms : never)));
         Ending retry;

@@ -79,7 +79,7 @@ struct Typed {
                                                 replica.keeper,
                                                 replica.log.logger(),
                                                 std::bind_front(&Typed::note_sent, this)};
-    CommandGate gate{replica.keeper.state().runner().keys, replica.keeper.state().runner().keys};
+    CommandGate gate{replica.keeper.state().runner().tables};
     MemberTypes<SimulatedEnvironment> types{context, gate};
 };
 
@@ -252,11 +252,11 @@ TEST_CASE("member_types_make_the_guard_watch_for_a_later_program") {
 }
 
 TEST_CASE("command_gate_lets_a_retry_pass") {
-    KeyTable keys({});
-    KeyTable clients({});
+    RetryTables tables(Tuning{});
+    auto& [keys, clients] = tables;
     add_key(keys, "used", {});
     add_key(clients, "client", {}, {}, 5);
-    CommandGate gate(keys, clients);
+    CommandGate gate(tables);
     gate.set_programs({earlier_program({2})});
     CHECK(refusal_by(gate, {.key = "used"}) == "");
     CHECK(refusal_by(gate, {.key = "client", .sequence = 5}) == "");
@@ -267,8 +267,8 @@ TEST_CASE("command_gate_lets_a_retry_pass") {
 }
 
 TEST_CASE("command_gate_leaves_an_early_command_to_the_log_if_all_can_read_it") {
-    const KeyTable keys({});
-    CommandGate gate(keys, keys);
+    const RetryTables tables(Tuning{});
+    CommandGate gate(tables);
     gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = true});
     gate.set_programs({earlier_program({})});
     CHECK(refusal_by(gate, {.needs_version = 3}) == "");

@@ -369,7 +369,7 @@ TEST_CASE("stored_database_has_the_answers_of_its_keys_after_a_start") {
     for (int starts = 0; starts < 2; ++starts) {
         replica.start_cluster("a");
         replica->apply(command_with_key("key"));
-        CHECK(retry_key(replica->state.runner().keys, "key").bytes == "ak");
+        CHECK(retry_key(replica->state.runner().tables.keys, "key").bytes == "ak");
     }
 }
 

@@ -76,7 +76,7 @@ TEST_CASE("runner_applies_a_command_only_if_its_conditions_hold") {
     }
     CHECK(contains(replica.answers.at(0).bytes, "needs version 3"));
     CHECK(contains(replica.answers.at(0).bytes, "version 2 is in force"));
-    CHECK(replica.state.runner().keys.empty());
+    CHECK(replica.state.runner().tables.keys.empty());
 }
 
 TEST_CASE("runner_answers_a_retry_as_the_first_time_whatever_its_conditions") {

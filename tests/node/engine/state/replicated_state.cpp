@@ -361,7 +361,7 @@ TEST_CASE("state_of_a_recovered_cluster_forgets_members_and_sessions") {
         ReplicatedState& state = replica.state;
         state.cluster.skipped_timers = {WallTime(1s)};
         const ClusterState old = state.cluster;
-        const bool has_keys = !state.runner().keys.empty();
+        const bool has_keys = !state.runner().tables.keys.empty();
         const std::string identity(identity_size, 'n');
         state.force_new_cluster(identity, {9});
         CHECK(state.runner().cluster() == to_hex(identity));
@@ -370,7 +370,7 @@ TEST_CASE("state_of_a_recovered_cluster_forgets_members_and_sessions") {
         CHECK(state.cluster.node_version == old.node_version);
         CHECK(state.cluster.shape_in_force == old.shape_in_force);
         CHECK((state.cluster.skipped_timers == old.skipped_timers));
-        CHECK(state.runner().keys.empty() != has_keys);
+        CHECK(state.runner().tables.keys.empty() != has_keys);
         CHECK(state.kept_answer_bytes() == 0);
     }
 }

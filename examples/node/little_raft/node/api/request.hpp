@@ -24,7 +24,8 @@ struct NodeSnapshotWork {
         backup      ///< It writes a backup.
     };
     Kind kind = saving;  ///< What the replica does.
-                         /// The bytes that are written or read so far.
+
+    /// The bytes that are written or read so far.
     std::uint64_t bytes_done = 0;
     std::uint64_t bytes_total = 0;  ///< 0: unknown.
 };
@@ -48,7 +49,8 @@ struct NodeMemberVersion {
 /// What a replica knew at the last turn of its loop.
 struct NodeStatus {
     Status raft;  ///< Role, term, leader, indexes, and on a leader how far the others are.
-                  /// The members, by the latest configuration in this replica's log.
+
+    /// The members, by the latest configuration in this replica's log.
     Membership membership;
     std::string identity;  ///< The cluster's, in hex. Empty until it is known.
     /// False before a cluster begins, after a lost disk, and if it is contradicted.

@@ -64,7 +64,8 @@ struct NodeVerification {
 
     Index index = {};                  ///< All were taken at this entry of the log.
     std::vector<ReplicaId> same = {};  ///< The members with this replica's state, and itself.
-                                       /// The members whose state differs.
+
+    /// The members whose state differs.
     std::vector<ReplicaId> different = {};
     /// The members whose state could not be compared.
     std::vector<Skipped> not_compared = {};

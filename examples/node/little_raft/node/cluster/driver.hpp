@@ -111,6 +111,7 @@ class Driver {
     SnapshotTurns& snapshot_turns() { return snapshot_schedule_.turns(); }
     SnapshotSchedule& snapshot_schedule() { return snapshot_schedule_; }
     const Status& status() const { return replica_.status(); }
+    const auto* committed_entry(Index index) const { return replica_.committed_entry(index); }
     RoomReport room_report() const {
         RoomReport report = room_.report();
         report.is_full |= lacks_room_to_receive_;

@@ -46,6 +46,7 @@ class BasicLoop {
         };
         keeper_.on_cluster_change = [this] { expire_at_ = {}; };
         machine_.time_to_stamp = [this] { return driver_.time_to_stamp(); };
+        keeper_.state().find_committed = [this](Index at) { return driver_.committed_entry(at); };
         upgrades_.advance(Env::now());
         driver_.start();
         types_->record();

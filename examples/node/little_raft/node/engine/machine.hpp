@@ -146,6 +146,8 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     void abandon_read(const Read&) { calls_.reads().abandon_round(); }
 
     bool is_raft_state_busy() const { return keeper_.jobs().is_busy(); }
+    /// Safety: the machine's thread may be ahead of the Replica; see BatchPlans.
+    bool defers_raft_snapshot() const { return state_.is_inside_entry(); }
 
  private:
     // ----- What the adapter calls ----------------------------------------------------------------
@@ -175,7 +177,7 @@ class BasicMachine : public SnapshotAdapter<BasicMachine<Env>, Proposal, typenam
     /// Answers usually cause further commands. If the turn ends after many answers, those commands
     /// travel and are synced while the remaining entries are applied.
     ///
-    /// Liveness: with a thread, the turn ends after each entry that has needed it. Otherwise the
+    /// Liveness: with a thread, the turn ends after each hand-over is applied. Otherwise the
     /// state would never be at rest, and reads, timers and backups would wait for ever.
     bool maybe_end_turn() {
         const bool has_enough =

@@ -13,7 +13,8 @@ namespace little_raft::testing {
 /// The settings of check_node.
 struct NodeCheckSettings {
     std::uint64_t seed = 1;  ///< Of the first schedule. The others have the next ones.
-                             /// The number of simulated clusters.
+
+    /// The number of simulated clusters.
     std::uint64_t schedules = 20;
     std::uint64_t rounds = 50;  ///< Lists of commands with which the machine is tried alone.
     Duration shrink_time = std::chrono::seconds(20);  ///< At most, after a failure.

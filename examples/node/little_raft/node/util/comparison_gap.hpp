@@ -12,7 +12,8 @@ namespace little_raft {
 /// This replica cannot compare all of its answers, or all of its state, with some members.
 struct NodeComparisonGap {
     bool of_state = false;  ///< It concerns verify(), not the answers.
-                            /// The members with which this replica cannot compare.
+
+    /// The members with which this replica cannot compare.
     std::vector<ReplicaId> others = {};
     /// Why it cannot compare, for people.
     std::string reason = {};

@@ -6,10 +6,10 @@
 #ifndef LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
 #define LITTLE_RAFT_NODE_ANSWER_EXCHANGE_HPP
 
-#include <array>
 #include <set>
 
 #include "../peer_messages.hpp"
+#include "../state/retry_tables.hpp"
 
 namespace little_raft::node::detail {
 
@@ -18,8 +18,8 @@ class AnswerExchange {
     using Send = std::function<void(ReplicaId, const AnswerRequest&)>;
 
     /// The tables outlive this. A member has `timeout` to reply.
-    AnswerExchange(KeyTable& keys, KeyTable& clients, ReplicaId own, Duration timeout, Send send)
-        : tables_{&keys, &clients}, own_(own), timeout_(timeout), send_(std::move(send)) {}
+    AnswerExchange(RetryTables& tables, ReplicaId own, Duration timeout, Send send)
+        : tables_(tables), own_(own), timeout_(timeout), send_(std::move(send)) {}
 
     /// What has become of a gone answer. Null: it is still gone.
     const Answer* find(const Answer& gone) const {
@@ -92,7 +92,7 @@ class AnswerExchange {
         bool has_more = false;
     };
 
-    KeyTable& table_of(const KeyUse& use) const { return *tables_[use.sequence > 0]; }
+    KeyTable& table_of(const KeyUse& use) const { return tables_.of(use.sequence); }
 
     void begin_round(std::vector<KeyUse> uses, bool is_for_retry, Time now, const auto& view) {
         round_.emplace(Round{{++requests_, std::move(uses)}, is_for_retry, now + timeout_});
@@ -119,7 +119,7 @@ class AnswerExchange {
 
     /// New gaps and new connections both begin the passes anew.
     void watch_for_gaps(Time now, std::uint64_t connects) {
-        const std::pair news(tables_[0]->losses() + tables_[1]->losses(), connects);
+        const std::pair news(tables_.losses(), connects);
         if (std::exchange(news_, news) == news) return;
         pause_ = first_pause;
         next_pass_ = std::min(next_pass_, now + first_pause);
@@ -127,14 +127,10 @@ class AnswerExchange {
 
     void continue_pass(Time now, const auto& view) {
         std::vector<KeyUse> gaps;
-        const bool begins = table_ == 0 && place_ == 0;
-        for (; table_ < tables_.size(); ++table_) {
-            const auto next = tables_[table_]->list_missing(place_, gaps_per_request, gaps);
-            place_ = next.value_or(0);
-            if (next) break;
-        }
-        if (table_ == tables_.size()) {
-            table_ = 0;
+        const bool begins = place_ == 0;
+        const auto next = tables_.list_missing(place_, gaps_per_request, gaps);
+        place_ = next.value_or(0);
+        if (!next) {
             const bool is_complete = begins && gaps.empty();
             next_pass_ = is_complete || pause_ > last_pause ? never : now + pause_;
             pause_ *= 2;
@@ -142,7 +138,7 @@ class AnswerExchange {
         if (!gaps.empty()) begin_round(std::move(gaps), false, now, view);
     }
 
-    std::array<KeyTable*, 2> tables_;
+    RetryTables& tables_;
     ReplicaId own_;
     Duration timeout_;
     Send send_;
@@ -154,8 +150,7 @@ class AnswerExchange {
     std::set<ReplicaId> silent_;
 
     std::pair<std::uint64_t, std::uint64_t> news_;
-    std::size_t table_ = 0;  // Of the pass that is under way, like the next.
-    std::uint64_t place_ = 0;
+    std::uint64_t place_ = 0;  // Of the pass that is under way.
     Time next_pass_ = never;
     Duration pause_ = first_pause;
 };

@@ -92,10 +92,10 @@ class CallRouter {
     Proposer& proposer_ = calls_.proposer();
     ReplicatedState& state_ = context_.keeper.state();
     const bool has_database_ = state_.service().database.has_value();
-    AnswerExchange answer_exchange_{state_.runner().keys, state_.runner().clients, status_.id,
+    AnswerExchange answer_exchange_{state_.runner().tables, status_.id,
                                     context_.options.election_timeout, context_.send};
     ApplyLags lags_{status_, context_.options.election_timeout};
-    CommandGate gate_{state_.runner().keys, state_.runner().clients};
+    CommandGate gate_{state_.runner().tables};
     MemberTypes<Env> member_types_{context_, gate_};
     std::pair<Term, std::uint64_t> way_;  // To the leader: its term, and the count of connects.
 };

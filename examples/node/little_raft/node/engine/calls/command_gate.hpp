@@ -27,7 +27,7 @@ class CommandGate {
     };
 
     /// The tables outlive this.
-    CommandGate(const KeyTable& keys, const KeyTable& clients) : keys_(keys), clients_(clients) {}
+    explicit CommandGate(const RetryTables& tables) : tables_(tables) {}
 
     void set_programs(std::vector<OtherProgram> programs) { programs_ = std::move(programs); }
     void set_versions(const Versions& versions) { versions_ = versions; }
@@ -41,7 +41,7 @@ class CommandGate {
         std::string_view command = item.bytes;
         if (item.has_conditions) conditions.take_from(command);
         // A retry gets the first answer, and nobody reads its command.
-        const KeyTable& table = conditions.sequence > 0 ? clients_ : keys_;
+        const KeyTable& table = tables_.of(conditions.sequence);
         if (table.has_seen(conditions.key, conditions.sequence)) return std::nullopt;
         const bool is_early = conditions.needs_version > versions_.in_force;
         std::vector<std::string> reasons;
@@ -70,7 +70,7 @@ class CommandGate {
                            program.is_presumed ? "presumably cannot" : "cannot");
     }
 
-    const KeyTable &keys_, &clients_;
+    const RetryTables& tables_;
     std::vector<OtherProgram> programs_;
     Versions versions_;
 };

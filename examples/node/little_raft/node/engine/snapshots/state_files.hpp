@@ -40,8 +40,8 @@ class StateFiles {
         if (!service_.database) return;
         database_.emplace(*service_.database, storage.directory() + "/state", log_);
         if (service_.on_timer) database_->track_timers();
-        answers_.emplace(storage.directory(), state.runner().keys, log_);
-        client_answers_.emplace(storage.directory(), state.runner().clients, log_,
+        answers_.emplace(storage.directory(), state.runner().tables.keys, log_);
+        client_answers_.emplace(storage.directory(), state.runner().tables.clients, log_,
                                 AnswersOf::clients);
         state.runner().call_timer = [this](const auto& context) { return run_timer(context); };
         state.runner().may_lack_room = std::bind_front(&StateFiles::may_lack_room, this);

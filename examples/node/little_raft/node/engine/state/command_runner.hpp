@@ -10,9 +10,9 @@
 #include "../../codec/answer_signature.hpp"
 #include "apply_times.hpp"
 #include "database.hpp"
-#include "key_table.hpp"
 #include "machine_executor.hpp"
 #include "proposal.hpp"
+#include "retry_tables.hpp"
 #include "shared_answers.hpp"
 #include "type_guard.hpp"
 
@@ -51,17 +51,14 @@ class CommandRunner {
  public:
     /// The service outlives this.
     CommandRunner(const Service& service, const Tuning& tuning, Logger log = {})
-        : keys(tuning),
-          clients(tuning),
+        : tables(tuning, [this](Answer& answer) { sign(answer); }),
           types(service, std::move(log)),
           call_timer(service.on_timer),
           service_(service),
-          version_(service.version_min) {
-        keys.sign = clients.sign = [this](Answer& answer) { sign(answer); };
-    }
+          version_(service.version_min) {}
     CommandRunner(const CommandRunner&) = delete;
 
-    KeyTable keys, clients;
+    RetryTables tables;
     TypeGuard types;
     AnswerHistory history;
     SharedAnswers shared_answers{types.own()};
@@ -120,11 +117,15 @@ class CommandRunner {
     const std::set<WallTime>& skipped_timers() const { return skipped_timers_; }
 
     void begin_entry(LogPosition position, std::chrono::microseconds time) {
-        position_ = position;
-        time_ = time;
         digest_ = Digest().add_number(position.index.value);
         shared_answers.begin_entry(position.index);
         has_skipped_ = false;
+        decide_for(position, time);
+    }
+    /// The next calls of decide() and context_of() are for this entry.
+    void decide_for(LogPosition position, std::chrono::microseconds time) {
+        position_ = position;
+        time_ = time;
         types.begin_entry(position.index);
         has_checks_ = before_command || service_.database || types.watches_commands();
     }
@@ -149,7 +150,7 @@ class CommandRunner {
         for (std::size_t i = 0; i < names.size() && !commands.empty(); ++i)
             if (const BatchItem item = BatchItem::take_first(commands); item.has_conditions)
                 names[count++] = ReadConditions::key_in(item.bytes);
-        clients.prefetch({names.data(), count});
+        tables.clients.prefetch({names.data(), count});
     }
 
     /// All three steps at once.
@@ -263,7 +264,7 @@ class CommandRunner {
         if (!conditions.take_from(command.bytes))
             throw std::runtime_error("this program cannot read the conditions of a command");
         const auto& [key, in_term, needs_version, sequence] = conditions;
-        KeyTable& table = sequence > 0 ? clients : keys;
+        KeyTable& table = tables.of(sequence);
         const KeyTable::Place place = key.empty() ? KeyTable::none : table.find(key);
         if (!key.empty() && !table.can_decide(place)) return false;
         if (auto answer = answer_by(conditions, table, place)) {

@@ -1,8 +1,5 @@
 // The idempotency keys of recent commands, with their answers. It is replicated state.
 //
-// A second table has the clients that number their commands [PhD 6.3]. A client's key is used again
-// with each higher sequence number. An idempotency key has the number 0, so it is used only once.
-//
 // Safety: which keys it has follows from the log alone. Which answers it has may differ between
 // replicas, because a database is not given its commands again after a restart. So nothing else
 // depends on the answers. A missing answer can be supplied later, from AnswerFile or by a peer.

@@ -8,8 +8,7 @@
 
 #include "../../api/declared_versions.hpp"
 #include "../../api/erased_machine.hpp"
-#include "command_runner.hpp"
-#include "session_table.hpp"
+#include "batch_plans.hpp"
 
 namespace little_raft::node::detail {
 
@@ -53,9 +52,9 @@ class ReplicatedState {
     /// Replaces the user's database with an empty database.
     std::function<void()> discard_database = [] {};
 
-    /// Called after each slice in the machine's thread, with the batch's session, the slice's
-    /// commands and their time.
-    std::function<void(ClientId, std::uint64_t, Duration)> on_thread_step = [](auto...) {};
+    /// These two are for a machine with a thread. The second is optional.
+    BatchPlans::OnStep on_thread_step = [](auto...) {};
+    BatchPlans::FindCommitted find_committed;
 
     MachineExecutor& executor() { return executor_; }
     const MachineExecutor& executor() const { return executor_; }
@@ -69,7 +68,7 @@ class ReplicatedState {
     std::size_t kept_answer_bytes() const {
         return sessions_.answer_bytes() + (batch_ ? bytes_in(batch_->answers) : 0);
     }
-    bool is_inside_entry() const { return batch_ || is_unfinished_; }
+    bool is_inside_entry() const { return has_begun_entry() || !plans_.empty(); }
     /// `cluster` has the new version already, but its migration has yet to return.
     bool is_migrating() const { return is_unfinished_ && upgraded_at_ == position_.index; }
 
@@ -81,19 +80,19 @@ class ReplicatedState {
     /// state. Without a thread, it asks `should_pause()` between two commands.
     bool apply(const Proposal& entry, const auto& should_pause) {
         LITTLE_RAFT_ASSERT(!executor_.is_changing(), "the last step has ended");
-        if (!is_inside_entry()) begin(entry);
+        if (!has_begun_entry()) begin(entry);
         if (batch_ && !executor_.is_changing())
             if (executor_.has_thread() ? apply_in_thread(entry) : apply_here(entry, should_pause))
                 end_batch(entry);
         is_unfinished_ = executor_.is_changing();
-        return !is_inside_entry();
+        return !has_begun_entry();
     }
 
     /// The lowest that can hold the state, so that a backup leads back to an earlier program.
     std::uint64_t version_after_recovery() const {
-        if (!runner_.clients.empty()) return version_of_sequences;
+        if (!runner_.tables.clients.empty()) return version_of_sequences;
         if (cluster.node_version > first_node_version) return version_of_programs;
-        return runner_.keys.empty() ? first_cluster_version : version_of_services;
+        return runner_.tables.keys.empty() ? first_cluster_version : version_of_services;
     }
     /// It becomes the state of another cluster, which has had this replica alone.
     void force_new_cluster(const std::string& identity, ReplicaId id) {
@@ -147,6 +146,7 @@ class ReplicatedState {
 
     void load_own(std::string_view own) {
         batch_.reset();
+        plans_.clear();
         is_unfinished_ = false;
         executor_.abandon_changes();
         if (!sessions_.load(own)) throw std::runtime_error("the snapshot is of another program");
@@ -156,8 +156,7 @@ class ReplicatedState {
         require_known(cluster.version);
         require_node_version(cluster.node_version, "the snapshot");
         runner_.set_version(cluster.node_version);
-        runner_.keys.load(in);
-        runner_.clients.load(in);
+        runner_.tables.load(in);
         if (!in.complete()) throw_unreadable("the snapshot");
         runner_.set_cluster(to_hex(cluster.identity));
         runner_.clear_histories();
@@ -165,18 +164,13 @@ class ReplicatedState {
     }
 
  private:
-    /// Commands that are decided, and go to the machine's thread in slices.
-    struct Plan {
-        Proposal entry;  // It keeps the bytes.
-        std::vector<PlannedCommand> commands = {};
-        std::size_t executed = 0, recorded = 0;
-    };
     struct BatchUnderWay {
         std::size_t bytes_decided = 0;
         Answers answers = {};
         std::size_t answer_bytes = 0;  // Since they were last dropped.
-        std::shared_ptr<Plan> plan = {};
     };
+
+    bool has_begun_entry() const { return batch_ || is_unfinished_; }
 
     /// True: all commands are applied, as for the next.
     bool apply_here(const Proposal& entry, const auto& should_pause) {
@@ -194,58 +188,11 @@ class ReplicatedState {
     }
 
     bool apply_in_thread(const Proposal& entry) {
-        std::shared_ptr<Plan>& plan = batch_->plan;
-        while (plan && plan->recorded < plan->executed) {
-            PlannedCommand& command = plan->commands[plan->recorded++];
-            runner_.record(command);
-            add_answer(entry, std::move(command.answer));
-        }
-        if (!plan || plan->recorded == plan->commands.size()) {
-            if (batch_->bytes_decided == entry.commands().size()) return true;
-            plan = decide_commands(entry);
-        }
-        executor_.change(
-            [this, plan, context = runner_.context_of(0), at = position_.index] {
-                return runner_.times.measure(at, executor_,
-                                             [&] { return execute_slice(*plan, context); });
-            },
-            [this, plan](Duration took) {
-                on_thread_step(plan->entry.client, plan->executed - plan->recorded, took);
-            });
-        return false;
-    }
-
-    std::shared_ptr<Plan> decide_commands(const Proposal& entry) {
-        auto plan = std::make_shared<Plan>(Plan{entry});
-        const std::string_view commands = plan->entry.commands();
-        std::string_view rest = commands.substr(batch_->bytes_decided);
-        plan->commands.reserve(estimate_count(rest));
-        while (!rest.empty()) {
-            const CommandId id{entry.client.value, entry.sequence,
-                               batch_->answers.size() + plan->commands.size() + 1};
-            if (entry.holds<SequencedBatch>()) runner_.look_ahead(id, rest);
-            const BatchItem item = BatchItem::take_first(rest);
-            PlannedCommand& command = plan->commands.emplace_back(id, item.bytes);
-            if (!runner_.decide(command, item.has_conditions)) {
-                plan->commands.pop_back();
-                break;
-            }
-            batch_->bytes_decided = commands.size() - rest.size();
-        }
-        return plan;
-    }
-
-    /// In the machine's thread. Returns how long it took.
-    Duration execute_slice(Plan& plan, const NodeApplyContext& context) {
-        std::size_t bytes = 0;
-        const auto has_more = [&] { return plan.executed < plan.commands.size(); };
-        if (!has_more()) return {};
-        return executor_.run_slice([&] {
-            PlannedCommand& command = plan.commands[plan.executed++];
-            runner_.execute(command, context);
-            bytes += command.answer.bytes.size();
-            return has_more() && bytes <= kept_answer_bytes_max_;
-        });
+        // A skipped timer must be looked up after each entry.
+        if (plans_.empty())
+            plans_.begin(entry, position_,
+                         cluster.skipped_timers.empty() ? find_committed : nullptr);
+        return plans_.advance([&](Answer&& answer) { add_answer(entry, std::move(answer)); });
     }
 
     void add_answer(const Proposal& entry, Answer&& answer) {
@@ -265,30 +212,16 @@ class ReplicatedState {
             throw std::runtime_error(explain_missing_version(service_.versions(), version, data));
     }
 
-    /// Empty tables at the end take no bytes, so that earlier programs can read the snapshot.
     SavedState save_with(const ClusterState& saved) const {
         LITTLE_RAFT_ASSERT(!is_inside_entry(), "a state is saved between two entries");
-        std::vector<decltype(runner_.keys.begin_save())> tables;
-        const bool has_clients = !runner_.clients.empty();
-        if (has_clients || !runner_.keys.empty()) tables.push_back(runner_.keys.begin_save());
-        if (has_clients) tables.push_back(runner_.clients.begin_save());
         std::string sessions;
         sessions_.save(sessions, [this](Answer& answer) { runner_.sign(answer); });
-        return [own = to_bytes(saved), tables = std::move(tables),
+        return [own = to_bytes(saved), tables = runner_.tables.begin_save(),
                 sessions = std::move(sessions)]() mutable {
             Writer out(own);
             for (const auto& save : std::exchange(tables, {})) save(out);
             return std::move(own.append(sessions));
         };
-    }
-
-    /// Exact if all commands are as large as the first.
-    static std::size_t estimate_count(std::string_view commands) {
-        constexpr std::size_t count_max = 4096;
-        if (commands.empty()) return 0;
-        std::string_view rest = commands;
-        BatchItem::take_first(rest);
-        return std::min(count_max, commands.size() / (commands.size() - rest.size()));
     }
 
     /// Does all but the entry's commands. If those are to be applied, it sets batch_.
@@ -311,6 +244,7 @@ class ReplicatedState {
         } else {
             batch_.emplace(BatchUnderWay{});
         }
+        LITTLE_RAFT_ASSERT(batch_ || plans_.empty(), "a planned batch is applied");
         if (!batch_) return;
         batch_->answers.reserve(estimate_count(entry.commands()));
         runner_.begin_entry(position_, entry.time());
@@ -425,6 +359,7 @@ class ReplicatedState {
     CommandRunner runner_;
     Logger log_;
     SessionTable sessions_;
+    BatchPlans plans_{executor_, runner_, sessions_, on_thread_step, kept_answer_bytes_max_};
     std::optional<BatchUnderWay> batch_;
     bool is_unfinished_ = false;  // The last step of the entry has gone to the thread.
     LogPosition position_;

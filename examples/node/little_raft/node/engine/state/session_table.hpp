@@ -63,6 +63,16 @@ class SessionTable {
         return reply(*session, batch, SessionOutcome::too_far_ahead);
     }
 
+    /// Of the ordered batch that applies next. Empty if there is no such session, or it has a gap.
+    std::optional<std::uint64_t> next_sequence(ClientId client) const {
+        const Session<Answers>* session = table_.find(client);
+        if (!session) return std::nullopt;
+        std::uint64_t next = session->first_unanswered;
+        for (const auto& kept : session->answers)
+            if (kept.sequence != next++) return std::nullopt;
+        return next;
+    }
+
     SessionReply record(const Proposal& batch, Answers answers) {
         Session<Answers>& session = *table_.use(batch.client);
         session.answers.push_back({batch.sequence, std::move(answers)});
