@@ -519,11 +519,11 @@ class Node {
 
     void ask_as_leader(Call& call, const Command& command, NodeSubmitOptions how) {
         const std::optional<NodeLeadership> own = leadership();
-        if (!own || how.in_term.value_or(*own) != *own)
+        if (!own && how.key.empty())
             return call.fail(NodeError::refused, {NodeError::Reason::term_is_over,
-                                                  own ? "the term of that leader is over"
-                                                      : "this replica does not lead"});
-        how.in_term = own;
+                                                  "this replica does not lead, or not yet"});
+        // No entry has the term 0. So the log refuses the command, but answers a retry.
+        how.in_term = own && how.in_term.value_or(*own) == *own ? *own : NodeLeadership{};
         how.only_while_leading = false;
         ask_with_command(call, command, how);
     }

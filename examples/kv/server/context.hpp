@@ -21,6 +21,7 @@ struct ServerContext {
     /// See node::detail::Vitals, also for the next.
     std::function<std::optional<std::chrono::system_clock::time_point>()> time_to_stamp;
     const node::detail::CommandRoom& disk_room;
+    std::function<bool()> is_left_out;  ///< See node::detail::Bootstrap.
     ServerFigures figures = {};
     bool needs_poll = false;  ///< The replica has new work, so the loop must not sleep.
 

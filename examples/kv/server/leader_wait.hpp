@@ -33,7 +33,7 @@ class LeaderWait {
 
     bool is_out_of_cluster() const {
         return server_.peer_info.introduction().disk == node::Introduction::lost ||
-               (!server_.view.leader() && server_.view.was_removed());
+               server_.is_left_out() || (!server_.view.leader() && server_.view.was_removed());
     }
 
  private:

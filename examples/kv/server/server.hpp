@@ -295,7 +295,8 @@ class Server {
                            driver_.status(),
                            [this] { return driver_.now(); },
                            [this] { return driver_.time_to_stamp(); },
-                           driver_.vitals().command_room()};
+                           driver_.vitals().command_room(),
+                           [this] { return driver_.is_left_out(); }};
     Connections connections_{io_, options_, context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);

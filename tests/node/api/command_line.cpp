@@ -130,3 +130,11 @@ TEST_CASE("lists_may_be_the_contents_of_a_file") {
         CHECK(options.members[0].address + options.members[1].address == "a:1b:2");
     }
 }
+
+TEST_CASE("lists_keep_the_brackets_of_addresses") {
+    for (const char* list : {"[::1]:1 [::2]:2", "[[::1]:1, [::2]:2]"}) {
+        NodeOptions options;
+        node::take_options(node::CommandLine({"--auto-join", list}), options);
+        CHECK(options.auto_join == Words{"[::1]:1", "[::2]:2"});
+    }
+}

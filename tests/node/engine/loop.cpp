@@ -574,6 +574,8 @@ TEST_CASE("replicas_that_are_listed_beside_imported_data_are_called_no_members")
         cluster[id].monitor.emplace("name");
         cluster.start(id);
     }
+    CHECK(cluster.wait_until([&] { return cluster[1].status().raft.leader.has_value(); }) <
+          cluster[1].options.election_timeout / 2);
     cluster.run_for(3s);
     const auto final_status_of = [&](std::uint64_t id) {
         cluster.end(id);
@@ -593,6 +595,10 @@ TEST_CASE("replicas_that_are_listed_beside_imported_data_are_called_no_members")
         cluster[2].options.join = true;
         cluster.start(2);
         CHECK(cluster.finish(1, {Call::add, {}, voter(2)}, 10s).kind == "done");
+        CHECK(cluster.finish(1, {Call::remove, {}, voter(2)}, 10s).kind == "done");
+        cluster.start(1);
+        cluster.run_for(3s);
+        CHECK(cluster[1].log.count("--members lists") == 1);
         CHECK(!contains(final_status_of(1), "--members"));
     }
 }

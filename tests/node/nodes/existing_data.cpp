@@ -121,7 +121,7 @@ TEST_CASE("subdirectories_get_their_cluster_version_when_the_log_is_full") {
     NodeTestCluster<Journal> nodes(cluster_of(3, configure),
                                    [](std::size_t) { return nested_journal(); });
     REQUIRE(eventually([&] {
-        return error_of(nodes[0].submit(std::string(10'000, 'a'), 1s)) &&
+        return error_of(nodes[0].submit(std::string(25'000, 'a'), 1s)) &&
                nodes[0].status().raft.log_bytes_since_snapshot > 20'000;
     }));
     nodes.stop(2);

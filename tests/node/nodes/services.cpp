@@ -176,7 +176,9 @@ TEST_CASE("services_submit_only_while_leading") {
     const std::size_t first = nodes.leader(), other = (first + 1) % 3;
     REQUIRE(eventually([&] { return nodes[first].leadership().has_value(); }));
     const NodeSubmitOptions fenced{.only_while_leading = true};
-    CHECK(nodes[first].submit("x", fenced).get() == 1);
+    for (const std::size_t each : {first, other})
+        CHECK(nodes[each].submit("x", {.key = "retried", .only_while_leading = true}).get() == 1);
+    CHECK(reason_of(nodes[other].submit("x", {.key = "new", .only_while_leading = true})) == over);
     CHECK(reason_of(nodes[other].submit("x", fenced)) == over);
     CHECK(reason_of(nodes[other].submit(
               "x", {.in_term = nodes[first].leadership(), .only_while_leading = true})) == over);

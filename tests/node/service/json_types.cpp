@@ -1,6 +1,8 @@
 // The user's types as JSON, and what a client is told about a wrong value.
 #include <doctest/doctest.h>
 
+#include <span>
+
 #include "little_raft/node/service/json_parser.hpp"
 #include "order.hpp"
 
@@ -22,6 +24,8 @@ std::string written_again(const std::string& text) {
     }
 }
 
+static_assert(web::PointsElsewhere<std::string_view> && web::PointsElsewhere<std::span<int>>);
+
 }  // namespace
 
 TEST_CASE("json_keeps_each_kind_of_field") {
@@ -32,6 +36,7 @@ TEST_CASE("json_keeps_each_kind_of_field") {
     for (const char* time :
          {"1970-01-01t01:29:59.25+01:30", "1969-12-31 22:59:59.2500000001-01:00"})
         CHECK(written_again(changed("1969-12-31T23:59:59.250Z", time)) == orders::sample);
+    CHECK(web::arguments_as<orders::Speed>(web::as_parameter("1")) == orders::Speed::slow);
     CHECK(web::write_json(std::chrono::sys_seconds::max()).dump() == R"("9999-12-31T23:59:59Z")");
 }
 

@@ -46,11 +46,12 @@ def test_too_many_connections():
 
 def test_sum_of_bodies():
     service = start()
+    ask("PUT /accounts/bob", {"note": "x" * 10_000})
     large = message(PAY, " " * 1_000_000 + "{}")
     links = [Link(large[:-1]) for _ in range(200)]
     assert links[-1].response()[0] == Link(message(PAY, "", "A: " + "b" * 10_000)[:-2]).response()[0] == 503
     assert Link(message(PAY, "", "Transfer-Encoding: chunked") + "8000\r\n" + " " * 20_000).response()[0] == 503
-    assert ask(PAY) == (200, 1)
+    assert ask(PAY) == (200, 1) and ask("GET /note")[0] == 200
     assert links[0].send("}").response() == (200, 2)
     require_memory_below(service, 150)
     for link in links:
@@ -71,6 +72,14 @@ def test_sum_of_responses():
     assert ask(PAY) == (200, 1)
     stalled[0].close()
     wait_until(lambda: ask("GET /note") == (200, note), "there is memory again")
+
+
+def test_many_large_reads():
+    service = start("--timeout", "60000")
+    ask("PUT /accounts/bob", {"note": "x" * 1_000_000})
+    links = [Link(message("HEAD /note")) for _ in range(20 if is_sanitized(service) else 100)]
+    assert {link.response(has_body=False)[0] for link in links} == {200}
+    require_memory_below(service, 80)
 
 
 def test_slow_clients():

@@ -6,7 +6,7 @@
 namespace orders {
 
 enum class Speed { slow, fast };
-NLOHMANN_JSON_SERIALIZE_ENUM(Speed, {{Speed::slow, "slow"}, {Speed::fast, "fast"}})
+NLOHMANN_JSON_SERIALIZE_ENUM(Speed, {{Speed::slow, "1"}, {Speed::fast, "fast"}})
 
 struct Foreign {
     std::uint64_t size = 0;

@@ -1,11 +1,13 @@
 """Routes, statuses, retries, and the rules of HTTP."""
 import email.utils
+import os
+import signal
 import socket
 import subprocess
 import time
 
-from harness import TIMEOUT, beside, wait_until
-from served import PROGRAM, Link, ask, main, message, metrics, start
+from harness import TIMEOUT, Process, beside, run, wait_until
+from served import HOST, PROGRAM, Link, ask, main, message, metrics, start
 
 PAY, ONE = "POST /accounts/ann", '{"amount": 1}'
 CHUNKED = "Transfer-Encoding: chunked"
@@ -18,7 +20,7 @@ def test_routes():
     assert ask("POST /accounts/7?amount=5") == ask("GET /accounts/7") == (200, 5)
     assert ask("GET /accounts/all") == (200, {"7": 5, "ann": 0, "é/+": 0})
     rejection = {"error": "Overdrawn", "kind": "rejected", "reason": "Overdrawn", "answer": {"balance": 5}}
-    assert ask("POST /accounts/7", {"amount": -6}) == (409, rejection)
+    assert ask("POST /accounts/7?amount=-6", {"account": "7", "amount": -6}) == (409, rejection)
     assert ask("POST /choose?status=204") == (204, None)
     for line, status, kind in [("POST /choose?status=503", 500, "unknown"), ("POST /accounts/bob?amount=1", 422, "threw"),
                                ("GET /accounts/bob", 404, "refused"), ("GET /accounts/wrong", 400, "refused"),
@@ -68,6 +70,7 @@ def test_bad_input():
             (400, "twice", PAY, ONE, "Idempotency-Key: a", "Idempotency-Key: b"), (412, "condition", PAY, ONE, 'If-Match: "a"'),
             (409, "forgotten", PAY, ONE, "Client-Id: a", "Sequence-Number: 2"), (415, "Encoding", PAY, ONE, "Content-Encoding: gzip"),
             (417, "100-continue", PAY, ONE, "Expect: more"), (413, "too large", PAY, " " * 2**23),
+            (403, "other sites", PAY, ONE, "Sec-Fetch-Site: cross-site"),
             (414, "URL", "GET /" + "x" * 20_000), (431, "header", PAY, ONE, *["A: b"] * 3000)]:
         got, body = ask(*parts)
         assert got == status and words in body["error"], (parts[0][:50], status, words, got, body)
@@ -109,12 +112,28 @@ def test_ordinary_requests():
 
 def test_long_polls():
     start()
-    waits, leaves = (Link(message("GET /changes/ann?above=1")) for _ in range(2))
+    waits, leaves = (Link(message("GET /changes/ann?above=1", "", "A: " + "b" * size)) for size in (1, 10_000))
     assert ask(PAY, ONE) == ask("GET /changes/ann?above=0") == (200, 1)
     assert ask("GET /changes/ann?above=1", "", "Prefer: respond-async, wait=1") == (204, None)
+    assert metrics()["http_buffered_bytes"] > 0
     leaves.close()
-    wait_until(lambda: metrics()["http_connections"] == 1, "only one client waits")
+    wait_until(lambda: metrics()["http_buffered_bytes"] == 0, "the poll of the client that has left is gone")
     assert ask(PAY, ONE) == waits.response() == (200, 2)
+
+
+def test_without_a_majority():
+    start("--election-timeout", "3000", "--timeout", "600000")
+    other = Process([PROGRAM[0], "--dir", "other", "--id", "2", "--join", "--address", f"{HOST}:7001", "--host", HOST, "--port", "8001"])
+    run([*PROGRAM, "--admin", "add", "2", f"{HOST}:7001"])
+    assert ask(PAY, ONE) == (200, 1)
+    other.send_signal(signal.SIGSTOP)
+    os.waitpid(other.pid, os.WUNTRACED)
+    status, body = ask(PAY, ONE, "Idempotency-Key: k", "Prefer: wait=1")
+    assert (status, body["kind"]) == (504, "unknown")
+    reads = [Link(message("GET /accounts/ann", "", "Prefer: wait=1")) for _ in range(300)]
+    assert {link.response()[0] for link in reads} == {503}
+    other.send_signal(signal.SIGCONT)
+    assert ask(PAY, ONE, "Idempotency-Key: k") == ask("GET /accounts/ann") == (200, 2)
 
 
 def test_stop_answers_the_requests_under_way():

@@ -317,6 +317,7 @@ class Bootstrap {
             "this replica takes no part: the cluster of replica {} runs without it. Start it with "
             "--join --address {} instead of {}, and add it. If it was removed, it needs a new id",
             witness.id.value, own, program_.members_option);
+        log_.critical("    {} --id {} --join --address {}", program_.name, id_.value, own);
         log_.critical("    {} add {} {}", program_.command_at(witness), id_.value, own);
     }
 

@@ -258,13 +258,15 @@ class Driver {
         for (Time at = began;; at = now()) {
             const bool campaigns = may_lead_at_once();
             if (campaigns) replica_.campaign();
-            const Time due = replica_.poll(at);
+            Time due = replica_.poll(at);
             rollback_.after_poll();
             if (snapshot_schedule_.follow_save(saves_.is_saving(), at)) watch_room(at);
             if (rollback_.keeps_replica_out()) return at;
             // The snapshot begins before further messages arrive, and so at the entry that is due.
             if (maybe_request_snapshot(at)) continue;
             if (!campaigns && may_lead_at_once()) continue;
+            // The Replica ignores a campaign while its vote is not synced.
+            if (campaigns) due = std::min(due, at + recheck_after);
             if (due > at || now() - began >= repeat_within) return due;
         }
     }
@@ -393,7 +395,12 @@ class Driver {
     /// A leader that removes itself is left to hand over, or it would never learn the outcome.
     bool may_lead_at_once() const {
         return is_on_loopback_ && status().role == Role::follower && !status().leader &&
-               view().votes_alone();
+               view().votes_alone() && has_listened();
+    }
+    /// An empty disk may have been wiped. So Bootstrap listens for at least an election timeout.
+    bool has_listened() const {
+        return storage_.has_log() || options_.test_hooks.is_new ||
+               now() >= storage_.opened() + options_.raft.election_timeout_range.min;
     }
 
     void wake_at(Time due) {

@@ -173,7 +173,7 @@ class MembershipChange {
         if (!member && kind_of_host(address.host) == HostKind::other_ip)
             for (const auto& [other, its] : view_.members())
                 if (kind_of_host(its.host) == HostKind::loopback)
-                    return "a member's address is on loopback, where the new replica cannot reach "
+                    return "a member's address is on loopback, where another host cannot reach "
                            "it: stop the members, and give them other addresses with --move";
         bool full = !member && view_.membership().members.size() >= members_max;
         return full ? "there are as many members as there can be" : "";

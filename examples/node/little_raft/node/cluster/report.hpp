@@ -132,7 +132,7 @@ inline constexpr const char* why_left_out =
 
 inline std::string describe_only_listed(const std::set<ReplicaId>& ids) {
     return fmt::format(
-        "--members lists {}, but this cluster has no such member. An import or a restore begins a "
+        "--members lists {}, but this cluster has no such member. An import or a recovery begins a "
         "cluster of one replica, so do it on one host only. Start the other replicas with --join "
         "and empty directories, and add them",
         name_replicas(ids));

@@ -55,8 +55,6 @@ class BasicLoop {
         const bool is_in_test_cluster = options_.test_hooks.redirect != nullptr;
         if (!options_.members.empty() && !is_in_test_cluster)
             warn_of_second_cluster(log_, options_.members.size(), "--members");
-        if (const auto ids = only_listed(); !ids.empty())
-            log_.error("{}", describe_only_listed(ids));
         published_.advertised = advertisements_.advance();
         publish();
     }
@@ -177,6 +175,7 @@ class BasicLoop {
             for_upgrades = upgrades_.advance(now);
             checks_.advance(now);
             hang_check_.advance(now);
+            check_listed_once();
             keeper_.jobs().maybe_remove_checkpoints();
             refuse_gated(now);
             expire(now, why_late());
@@ -348,12 +347,20 @@ class BasicLoop {
         checks_.verifications().expire(now, why);
     }
 
-    /// Only a replica with a mark has begun its cluster by --members.
+    /// The replicas in --members that this cluster has never had. The stored log may remove some.
     std::set<ReplicaId> only_listed() const {
         std::set<ReplicaId> ids;
+        if (!storage_.has_log() || status_.last_applied < stored_log_end_) return ids;
         for (const Member& listed : options_.members)
-            if (!storage_.is_marked() && !view_.find_member(listed.id)) ids.insert(listed.id);
+            if (!view_.find_member(listed.id) && !machine_.was_member(listed.id))
+                ids.insert(listed.id);
         return ids;
+    }
+    void check_listed_once() {
+        if (status_.last_applied < stored_log_end_ || std::exchange(has_checked_listed_, true))
+            return;
+        if (const auto ids = only_listed(); !ids.empty())
+            log_.error("{}", describe_only_listed(ids));
     }
 
     bool has_lost_disk() const { return peer_info_.introduction().disk == Introduction::lost; }
@@ -498,6 +505,8 @@ class BasicLoop {
     HangCheck<Env> hang_check_{context_};
     OverloadLog overload_log_{log_, [this] { return calls_.describe_load(); }};
 
+    const Index stored_log_end_ = status_.last_log_index;
+    bool has_checked_listed_ = false;
     Time expire_at_ = {}, leader_known_at_ = {};
     std::uint64_t published_changes_ = 0;  // Of the membership.
 

@@ -116,8 +116,9 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
             if (is_surplus_) throw overloaded("this replica has too many connections");
             if (!reader_->has_header() && reader_->read_header(input_, request))
                 server_.dispatcher.admit(*exchange_);
-            if (!exchange_->memory.grow_to(reader_->bytes() +
-                                           (reader_->is_done() ? 0 : input_.size())))
+            // The other half stays for responses, whose commands have been applied.
+            const std::size_t bytes = reader_->bytes() + (reader_->is_done() ? 0 : input_.size());
+            if (!exchange_->memory.grow_to(bytes, MemoryShare::total_max / 2))
                 throw overloaded("too many large requests and responses are under way");
             if (reader_->has_header() && reader_->read_body(input_, request)) {
                 enter(Phase::handling);

@@ -13,7 +13,7 @@ class Dispatcher {
     /// The context outlives this. An empty token admits everybody. Throws for a wrong route.
     Dispatcher(asio::io_context& io, NodeCalls node, const std::vector<Route>& routes,
                std::string token, Duration timeout)
-        : io_(io), node_(std::move(node)), token_(std::move(token)), reads_(io, node_, timeout) {
+        : io_(io), node_(std::move(node)), token_(std::move(token)), timeout_(timeout) {
         for (const Route& route : routes) router_.add(route);
     }
     Dispatcher(const Dispatcher&) = delete;
@@ -23,6 +23,8 @@ class Dispatcher {
         if (!token_.empty() && !has_token(exchange.request.authorization.value_or("")))
             throw Refusal(401, "the header Authorization: Bearer TOKEN is missing or wrong",
                           "WWW-Authenticate: Bearer\r\n");
+        if (token_.empty() && exchange.request.fetch_site == "cross-site")
+            throw Refusal(403, "without a token, pages of other sites may not use this service");
         exchange.endpoint = &router_.find(exchange.request.method, Target(exchange.request.target));
     }
 
@@ -32,15 +34,20 @@ class Dispatcher {
         Request& request = exchange->request;
         const Target target(request.target);
         const json arguments = endpoint.arguments(target, std::exchange(request.body, {}));
+        const Duration patience = patience_of(request);
+        const Duration timeout = std::min(endpoint.options.timeout.value_or(timeout_),
+                                          std::max<Duration>(patience, std::chrono::seconds(1)));
         if (&endpoint == &replicas_) {
             arguments_as<NoArguments>(arguments);
             exchange->respond(list_replicas());
         } else if (endpoint.submit) {
-            endpoint.submit(arguments, with_key(endpoint.options, request, target),
-                            responding_to(exchange));
+            NodeSubmitOptions how = with_key(endpoint.options, request, target);
+            how.timeout = timeout;
+            endpoint.submit(arguments, how, responding_to(exchange));
         } else {
-            reads_.add(exchange, endpoint.prepare(arguments),
-                       shortened(endpoint.wait.value_or(Duration{}), request));
+            Reads& reads = reads_.try_emplace(&endpoint, io_, node_).first->second;
+            reads.add(exchange, endpoint.prepare(arguments), timeout,
+                      std::min(endpoint.wait.value_or(Duration{}), patience));
         }
     }
 
@@ -80,17 +87,19 @@ class Dispatcher {
         return how;
     }
 
-    /// By `Prefer: wait=SECONDS` [RFC 7240 4.3].
-    static Duration shortened(Duration wait, const Request& request) {
+    /// By `Prefer: wait=SECONDS` [RFC 7240 4.3], which may have a fraction here.
+    static Duration patience_of(const Request& request) {
         std::string preferences = request.preferences;
         std::erase(preferences, ' ');
         constexpr std::string_view name = ",wait=";
         const std::size_t at = preferences.find(name);
-        if (at == preferences.npos) return wait;
-        std::uint32_t seconds = UINT32_MAX;
+        if (at == preferences.npos) return Duration::max();
+        double seconds = -1;
         std::from_chars(preferences.data() + at + name.size(),
                         preferences.data() + preferences.size(), seconds);
-        return std::min<Duration>(wait, std::chrono::seconds(seconds));
+        if (seconds >= 0 && seconds < 1e9)
+            return std::chrono::round<Duration>(std::chrono::duration<double>(seconds));
+        return Duration::max();
     }
 
     OnReply responding_to(std::shared_ptr<Exchange> exchange) {
@@ -114,7 +123,8 @@ class Dispatcher {
     const std::string token_;
     Router router_;
     const Endpoint& replicas_ = router_.add({"/replicas", field_names<NoArguments>()});
-    Reads reads_;
+    const Duration timeout_;
+    std::map<const Endpoint*, Reads> reads_;
 };
 
 }  // namespace little_raft::node::detail::web

@@ -22,9 +22,9 @@ class MemoryShare {
     ~MemoryShare() { total_ -= bytes_; }
 
     /// The last share may exceed the total, so that a response of any size can be sent.
-    bool grow_to(std::size_t bytes) {
+    bool grow_to(std::size_t bytes, std::size_t limit = total_max) {
         if (bytes <= std::max(bytes_, exempt_bytes)) return true;
-        if (total_ - bytes_ >= total_max) return false;
+        if (total_ - bytes_ >= limit) return false;
         total_ += bytes - bytes_;
         bytes_ = bytes;
         return true;

@@ -227,7 +227,14 @@ void read_json(const json& from, T& value, const Place& place) {
         value.reset();
         if (!from.is_null()) web::read_json(from, value.emplace(), place);
     } else if (from.is_binary()) {
-        web::read_value(value_of_parameter(from, !std::same_as<T, std::string>), value, place);
+        const json parsed = value_of_parameter(from, !std::same_as<T, std::string>);
+        try {
+            web::read_value(parsed, value, place);
+        } catch (const std::invalid_argument&) {
+            if (parsed.is_structured()) throw;
+            web::read_value(value_of_parameter(from, false), value,
+                            place);  // Such as the id "123".
+        }
     } else {
         web::read_value(from, value, place);
     }

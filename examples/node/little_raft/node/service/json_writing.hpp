@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SERVICE_JSON_WRITING_HPP
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "../codec/shape.hpp"
 #include "timestamps.hpp"
@@ -30,9 +31,8 @@ concept JsonList = !std::same_as<T, json> && !std::same_as<T, std::string> && co
 template <class T>
 concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::duration>>;
 template <class T>
-concept PointsElsewhere = std::is_pointer_v<T> || std::same_as<T, std::string_view> || requires {
-    T::extent;
-};
+concept PointsElsewhere = std::is_pointer_v<T> || is_a<T, std::reference_wrapper> ||
+    (std::ranges::view<T> && !is_a<T, std::optional>);
 
 /// Calls `use(name, field)`.
 template <class T>

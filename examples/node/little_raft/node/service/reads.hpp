@@ -1,7 +1,8 @@
-// Reads and long polls.
+// The reads and long polls of one route.
 //
-// A result is in memory before the server learns its size. So only a limited number of reads are
-// under way. A long poll waits without a result, and then takes its turn as another read.
+// A result is in memory before the server learns its size. So the route's recent responses decide
+// how many reads may be under way. A long poll waits without a result, and then takes its turn as
+// another read.
 #ifndef LITTLE_RAFT_NODE_SERVICE_READS_HPP
 #define LITTLE_RAFT_NODE_SERVICE_READS_HPP
 
@@ -17,21 +18,23 @@ namespace little_raft::node::detail::web {
 class Reads {
  public:
     /// The context and the node's calls outlive this.
-    Reads(asio::io_context& io, const NodeCalls& node, Duration timeout)
-        : io_(io), node_(node), timeout_(timeout) {}
+    Reads(asio::io_context& io, const NodeCalls& node) : io_(io), node_(node) {}
 
     /// `wait` counts only if the condition is false.
-    void add(std::shared_ptr<Exchange> exchange, Reading reading, Duration wait) {
+    void add(std::shared_ptr<Exchange> exchange, Reading reading, Duration timeout, Duration wait) {
         enqueue(std::make_shared<Read>(
-            Read{std::move(exchange), std::move(reading), deadline_after(wait)}));
+            Read{std::move(exchange), std::move(reading), timeout, deadline_after(wait)}));
     }
 
  private:
-    static constexpr std::size_t under_way_max = 256;
+    static constexpr std::size_t under_way_max = 256, under_way_bytes = 8 << 20;
+    /// The node cannot cancel a watch. So the poll of a client that has left ends after this time.
+    static constexpr Duration watch_time = std::chrono::seconds(5);
 
     struct Read {
         std::shared_ptr<Exchange> exchange;
         Reading reading;
+        Duration timeout;
         Time wait_ends, deadline = {};
         MakeReply reply = {};  ///< Empty: the condition was false.
         std::optional<Response> failure = {};
@@ -66,13 +69,15 @@ class Reads {
     }
 
     void enqueue(const Shared& read) {
-        read->deadline = deadline_after(timeout_);
+        read->deadline = deadline_after(read->timeout);
         waiting_.push_back(read);
         begin_waiting();
     }
 
     void begin_waiting() {
-        for (; under_way_ < under_way_max && !waiting_.empty(); waiting_.pop_front()) {
+        const std::size_t limit =
+            std::min(under_way_max, 1 + under_way_bytes / (1 + recent_bytes_));
+        for (; under_way_ < limit && !waiting_.empty(); waiting_.pop_front()) {
             const Shared& read = waiting_.front();
             ++under_way_;
             node_.read(std::bind_front(&Read::look, read), read->deadline - Clock::now(),
@@ -82,20 +87,29 @@ class Reads {
 
     void on_read(const Shared& read) {
         --under_way_;
-        if (read->failure || read->reply)
-            read->exchange->respond(take_response(*read));
-        else if (const Time now = Clock::now();
-                 now >= read->wait_ends || read->exchange->is_abandoned)
-            read->exchange->respond({204});
-        else
-            node_.await(std::bind_front(&Read::is_due, read), read->wait_ends - now,
-                        then(&Reads::on_waited, read));
+        recent_bytes_ -= recent_bytes_ / 16;
+        if (read->failure || read->reply) {
+            Response response = take_response(*read);
+            recent_bytes_ = std::max(recent_bytes_, response.body.size());
+            read->exchange->respond(std::move(response));
+        } else {
+            wait_for_condition(read);
+        }
         begin_waiting();
     }
 
-    void on_waited(const Shared& read) {
-        if (read->has_timed_out || read->exchange->is_abandoned)
+    void wait_for_condition(const Shared& read) {
+        read->failure.reset();
+        const Duration left = read->wait_ends - Clock::now();
+        if (left <= Duration{} || read->exchange->is_abandoned)
             return read->exchange->respond({204});
+        // A busy node would refuse a last watch that is very short.
+        node_.await(std::bind_front(&Read::is_due, read),
+                    left < watch_time * 3 / 2 ? left : watch_time, then(&Reads::on_waited, read));
+    }
+
+    void on_waited(const Shared& read) {
+        if (read->has_timed_out || read->exchange->is_abandoned) return wait_for_condition(read);
         if (read->failure) return read->exchange->respond(take_response(*read));
         enqueue(read);
     }
@@ -111,9 +125,8 @@ class Reads {
 
     asio::io_context& io_;
     const NodeCalls& node_;
-    Duration timeout_;
     std::deque<Shared> waiting_;
-    std::size_t under_way_ = 0;
+    std::size_t under_way_ = 0, recent_bytes_ = 1 << 20;
 };
 
 }  // namespace little_raft::node::detail::web

@@ -14,7 +14,8 @@ namespace little_raft::node::detail::web {
 
 struct Request {
     std::string method, target, body;
-    std::optional<std::string> authorization, idempotency_key, client_id, sequence_number;
+    std::optional<std::string> authorization, idempotency_key, client_id, sequence_number,
+        fetch_site;
     std::string preferences;  ///< The values of Prefer.
     bool keeps_alive = false, expects_continue = false;
 };
@@ -118,6 +119,7 @@ class RequestReader {
             take("Transfer-Encoding", encoding);
             take("Authorization", request.authorization);
             take("Idempotency-Key", request.idempotency_key);
+            take("Sec-Fetch-Site", request.fetch_site);
             take("Client-Id", request.client_id);
             take("Sequence-Number", request.sequence_number);
             if (field.name() == Field::prefer) request.preferences.append(",").append(value);

@@ -96,7 +96,9 @@ class Endpoint : public Route {
         const auto add = [&](const std::string& name, const std::string& text) {
             if (!fields) throw Refusal(400, "this route takes no parameter " + name);
             if (!all.is_object()) throw Refusal(400, "the body must be a JSON object");
-            if (!all.emplace(name, as_parameter(text)).second)
+            // The body may repeat a parameter, as when a client puts back what it has read.
+            const auto [found, is_new] = all.emplace(name, as_parameter(text));
+            if (!is_new && *found != text && found->dump() != text)
                 throw Refusal(400, "the field /" + name + " is given twice");
         };
         for (const auto& [name, place] : parameters_) add(name, target.segments[place]);

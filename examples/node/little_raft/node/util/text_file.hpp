@@ -124,9 +124,12 @@ inline std::vector<std::string> to_words(std::string_view text) {
         else if (!words.back().empty())
             words.emplace_back();
     }
-    for (std::string& word : words) {  // An address may begin with [, but no word here does.
-        if (word.starts_with('[')) word.erase(0, 1);
+    for (std::string& word : words) {  // The brackets of [IPv6]:PORT stay.
         if (word.ends_with(']')) word.pop_back();
+        const auto count = [&](char bracket) {
+            return std::count(word.begin(), word.end(), bracket);
+        };
+        if (word.starts_with('[') && count('[') > count(']')) word.erase(0, 1);
     }
     std::erase(words, "");
     return words;
