@@ -205,7 +205,7 @@ TEST_CASE("absent_member") {
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     cluster.set_replicas(3);
     cluster.start(2);
-    CHECK_MESSAGE(has_disk(cluster, 2, "lost"), cluster.logs());
+    CHECK_MESSAGE(log_says(cluster, 2, "takes no part: the cluster of replica"), cluster.logs());
     replace_as_told(cluster, 2);
     CHECK(ask(cluster, 2, {"GET", "kept"}).is("$1"));
     check_one_identity(cluster);

@@ -99,6 +99,7 @@ class Bootstrap {
     void tell_commands(const Peer& witness, bool needs_removal) const {
         std::uint64_t free_id = std::max(next_id(witness), id_.value + 1);
         for (const auto& member : bootstrap_) free_id = std::max(free_id, member.id.value + 1);
+        if (is_left_out_ && id_.value >= next_id(witness)) free_id = id_.value;
         const std::string own = transport_.address().text();
         const std::string raft = program_.command_at(witness);
         if (needs_removal) log_.critical("    {} remove {}", raft, id_.value);
@@ -312,13 +313,11 @@ class Bootstrap {
     }
 
     void tell_how_to_join(const Peer& witness) const {
-        const std::string own = transport_.address().text();
         log_.critical(
-            "this replica takes no part: the cluster of replica {} runs without it. Start it with "
-            "--join --address {} instead of {}, and add it. If it was removed, it needs a new id",
-            witness.id.value, own, program_.members_option);
-        log_.critical("    {} --id {} --join --address {}", program_.name, id_.value, own);
-        log_.critical("    {} add {} {}", program_.command_at(witness), id_.value, own);
+            "this replica takes no part: the cluster of replica {} runs without it. Stop it, start "
+            "it with --join instead of {}, and add it:",
+            witness.id.value, program_.members_option);
+        tell_commands(witness, /*needs_removal=*/false);
     }
 
     /// Says for whom it waits, when that changes.

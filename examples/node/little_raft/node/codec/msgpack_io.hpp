@@ -174,6 +174,7 @@ class Reader {
     /// The first part of bytes(): how many follow.
     std::uint64_t begin_bytes() {
         const std::uint64_t tag = next_byte();
+        if (tag == detail::bin8_tag) return next_byte();  // The usual case.
         return detail::is_bin(tag) ? big_endian(1U << (tag - detail::bin8_tag)) : fail();
     }
 

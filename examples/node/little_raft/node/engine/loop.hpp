@@ -7,7 +7,7 @@
 #include "advertisements.hpp"
 #include "backups.hpp"
 #include "calls/call_router.hpp"
-#include "calls/inbox.hpp"
+#include "calls/gathering.hpp"
 #include "checks/checks.hpp"
 #include "hang_check.hpp"
 #include "leadership.hpp"
@@ -154,13 +154,17 @@ class BasicLoop {
         machine_.advance();
         announce_save(now);
         calls_.proposer().set_disk_room(driver_.vitals().command_room(), view_.members().size());
-        inbox_.take_each(
-            [&](PendingCommand& command, std::string_view bytes) { take(command, bytes, now); },
-            [&](Call& call) { take(std::move(call), now); });
+        if (!gathering_.waits(inbox_, now))
+            inbox_.take_each(
+                [&](PendingCommand& command, std::string_view bytes) { take(command, bytes, now); },
+                [&](Call& call) { take(std::move(call), now); });
         ask_leader(now);
+        in_flight_before_poll_ = calls_.proposer().commands_in_flight();
     }
 
     Time after_poll(Time now) {
+        const Time for_inbox = gathering_.after_poll(in_flight_before_poll_,
+                                                     calls_.proposer().commands_in_flight(), now);
         backups_.advance(now);
         if (!snapshot_calls_.is_idle()) snapshot_calls_.advance();
         if (driver_.is_stopping()) calls_.refuse_watches(stops());
@@ -187,7 +191,7 @@ class BasicLoop {
         const bool for_admin = admin_requests_.advance(now);
         const bool for_clients = ask_leader(now);
         if (for_admin || for_clients || for_upgrades) return now;
-        return std::min({for_watches, for_timers, next_tick(now)});
+        return std::min({for_inbox, for_watches, for_timers, next_tick(now)});
     }
 
     Time next_tick(Time now) {
@@ -460,6 +464,8 @@ class BasicLoop {
     // Handlers watch it, because a user's loop may call them when this is gone.
     const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
     Inbox inbox_{call_bytes_max(options_.waiting_bytes_max), [this] { driver_.wake(); }};
+    Gathering gathering_;
+    std::size_t in_flight_before_poll_ = 0;
     std::atomic<std::uint64_t> inbox_refusals_ = 0;  // They happen in the callers' threads.
 
     Service service_;  // Until the machine takes it.

@@ -25,14 +25,16 @@ class Dispatcher {
                           "WWW-Authenticate: Bearer\r\n");
         if (token_.empty() && exchange.request.fetch_site == "cross-site")
             throw Refusal(403, "without a token, pages of other sites may not use this service");
-        exchange.endpoint = &router_.find(exchange.request.method, Target(exchange.request.target));
+        Target target(exchange.request.target);
+        exchange.endpoint = &router_.find(exchange.request.method, target);
+        exchange.target = std::move(target);
     }
 
     /// Throws only if the request has had no effect. Otherwise it responds, now or later.
     void handle(const std::shared_ptr<Exchange>& exchange) {
         const Endpoint& endpoint = *exchange->endpoint;
         Request& request = exchange->request;
-        const Target target(request.target);
+        const Target& target = *exchange->target;
         const json arguments = endpoint.arguments(target, std::exchange(request.body, {}));
         const Duration patience = patience_of(request);
         const Duration timeout = std::min(endpoint.options.timeout.value_or(timeout_),

@@ -42,7 +42,8 @@ struct Exchange {
     const Time began = Clock::now();
     MemoryShare memory;
     Request request;
-    const Endpoint* endpoint = nullptr;  ///< Once the header is admitted.
+    const Endpoint* endpoint = nullptr;  ///< Once the header is admitted, like the next.
+    std::optional<Target> target;
     /// In the server's thread. It does nothing if the connection is closed.
     std::function<void(Response)> respond;
     std::atomic<bool> is_abandoned = false;  ///< The connection is closed.

@@ -21,7 +21,8 @@ struct Request {
 };
 
 inline bool equals_in_any_case(std::string_view a, std::string_view b) {
-    return boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
+    return a.size() == b.size() &&
+           boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
 }
 
 /// Its functions remove what they have read from the input, and throw Refusal.

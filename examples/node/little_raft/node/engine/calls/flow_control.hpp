@@ -36,6 +36,7 @@ class FlowControl {
 
     /// The commands that were refused for their load, since the start.
     std::uint64_t refusals() const { return refusals_; }
+    std::size_t commands_in_flight() const { return in_flight_commands_; }
     /// For how long a new command would wait before it is proposed. Zero if that is short or
     /// unknown.
     Duration expected_wait() const { return admission_.time_for(waiting.work()); }

@@ -32,8 +32,21 @@ class Inbox {
             put_command(call);
         else
             waiting_.others.emplace_back(std::move(call), waiting_.commands.size());
-        if (was_empty) wake_();
+        if (was_empty || (awaited_ > 0 && !lacks_commands())) {
+            awaited_ = 0;
+            wake_();
+        }
         return Put::taken;
+    }
+
+    /// On the loop. Returns the number of small commands that wait here, if they are fewer than
+    /// `count` and nothing else waits. `wake` is then called when that changes. Otherwise returns
+    /// 0.
+    std::size_t await_commands(std::size_t count) {
+        std::lock_guard lock(mutex_);
+        awaited_ = count;
+        if (lacks_commands()) return waiting_.commands.size();
+        return awaited_ = 0;
     }
 
     /// On the loop. In the order in which they were put, it calls `on_command(command, bytes)`, as
@@ -43,7 +56,7 @@ class Inbox {
         {
             std::lock_guard lock(mutex_);
             std::swap(taken, waiting_);
-            bytes_ = 0;
+            bytes_ = awaited_ = 0;
         }
         std::string_view small = taken.small_commands;
         std::size_t next = 0;
@@ -90,6 +103,11 @@ class Inbox {
                kind == Call::log_error;
     }
 
+    /// Beyond that size, a larger batch saves little.
+    bool lacks_commands() const {
+        return waiting_.commands.size() < awaited_ && waiting_.others.empty() && bytes_ < 64 << 10;
+    }
+
     void put_command(Call& call) {
         // Safety: if emplace_back threw, the bytes left behind would be taken for the next
         // command's.
@@ -112,7 +130,7 @@ class Inbox {
 
     std::mutex mutex_;  // Of those below.
     Contents waiting_;
-    std::size_t bytes_ = 0;
+    std::size_t bytes_ = 0, awaited_ = 0;
     bool is_closed_ = false;
 };
 

@@ -48,6 +48,7 @@ class Proposer {
     std::uint64_t refusals() const { return flow_.refusals(); }
     Duration expected_wait() const { return flow_.expected_wait(); }
     Duration latency() const { return flow_.window.latency(); }
+    std::size_t commands_in_flight() const { return flow_.commands_in_flight(); }
     std::size_t waiting_count() const { return flow_.waiting.count(); }
 
     /// Asked for each answer that another program may have stored.

@@ -143,14 +143,14 @@ class CommandRunner {
 
     /// Called before each command of a SequencedBatch, with the rest of the batch. See
     /// KeyRows::prefetch.
-    void look_ahead(const CommandId& id, std::string_view commands) const {
+    void look_ahead(const CommandId& id, std::string_view commands) {
         if (id.offset % KeyRows::prefetched_max != 1) return;
         std::array<std::string_view, KeyRows::prefetched_max> names;
         std::size_t count = 0;
-        for (std::size_t i = 0; i < names.size() && !commands.empty(); ++i)
+        for (; count < names.size() && !commands.empty(); ++count)
             if (const BatchItem item = BatchItem::take_first(commands); item.has_conditions)
-                names[count++] = ReadConditions::key_in(item.bytes);
-        tables.clients.prefetch({names.data(), count});
+                names[count] = ReadConditions::key_in(item.bytes);
+        guesses_ = tables.clients.prefetch({names.data(), count});
     }
 
     /// All three steps at once.
@@ -265,7 +265,8 @@ class CommandRunner {
             throw std::runtime_error("this program cannot read the conditions of a command");
         const auto& [key, in_term, needs_version, sequence] = conditions;
         KeyTable& table = tables.of(sequence);
-        const KeyTable::Place place = key.empty() ? KeyTable::none : table.find(key);
+        const KeyTable::Place guess = guesses_[(command.id.offset - 1) % KeyRows::prefetched_max];
+        const KeyTable::Place place = key.empty() ? KeyTable::none : table.find(key, guess);
         if (!key.empty() && !table.can_decide(place)) return false;
         if (auto answer = answer_by(conditions, table, place)) {
             command.end_with(std::move(*answer));
@@ -423,6 +424,7 @@ class CommandRunner {
     LogPosition position_;
     std::chrono::microseconds time_ = {};
     Digest digest_;
+    KeyRows::Guesses guesses_ = {};  // From look_ahead().
     bool has_skipped_ = false;
     bool has_checks_ = false;  // False: each command goes straight to the machine.
 };

@@ -24,6 +24,8 @@ class KeyRows {
     static constexpr Place none = UINT32_MAX;
     static constexpr std::size_t prefetched_max = 32;
 
+    using Guesses = std::array<Place, prefetched_max>;
+
     struct Neighbours {
         Place older = none, newer = none;
     };
@@ -55,7 +57,9 @@ class KeyRows {
     Place oldest() const { return oldest_; }
     Place next_newer(Place place) const { return neighbours_[place].newer; }
 
-    Place find(std::string_view key) const {
+    /// A right guess saves the hash. A wrong guess does no harm.
+    Place find(std::string_view key, Place guess = none) const {
+        if (guess < size() && rows_[guess].key == key) return guess;
         const std::uint32_t hash = hash_of(key);
         for (std::size_t cell = wrap(hash);; cell = wrap(cell + 1)) {
             const auto [its_hash, place] = index_[cell];
@@ -64,8 +68,8 @@ class KeyRows {
     }
 
     /// Brings what these keys need into the cache. One after the other, their cache misses would
-    /// cost more than all else that a small command does.
-    void prefetch(std::span<const std::string_view> keys) const {
+    /// cost more than all else that a small command does. Returns their likely places.
+    Guesses prefetch(std::span<const std::string_view> keys) const {
         std::array<Cell, prefetched_max> room;
         const std::span cells(room.data(), std::min(keys.size(), room.size()));
         for (std::size_t i = 0; i < cells.size(); ++i) {
@@ -92,6 +96,9 @@ class KeyRows {
             if (older != none) __builtin_prefetch(&neighbours_[older]);
             if (newer != none) __builtin_prefetch(&neighbours_[newer]);
         }
+        Guesses guesses;
+        for (std::size_t i = 0; i < room.size(); ++i) guesses[i] = room[i].place;
+        return guesses;
     }
 
     /// These three make a row the newest.

@@ -57,8 +57,10 @@ class KeyTable {
     std::uint64_t losses() const { return losses_; }
 
     /// `none` if the key is new.
-    Place find(std::string_view key) const { return rows_.find(key); }
-    void prefetch(std::span<const std::string_view> keys) const { rows_.prefetch(keys); }
+    Place find(std::string_view key, Place guess = none) const { return rows_.find(key, guess); }
+    KeyRows::Guesses prefetch(std::span<const std::string_view> keys) const {
+        return rows_.prefetch(keys);
+    }
     const KeyRow& operator[](Place place) const { return rows_[place]; }
     KeyUse use_at(Place place) const {
         return {rows_[place].added, rows_[place].key, rows_[place].sequence};
@@ -241,8 +243,8 @@ class KeyTable {
         if (place == first_kept_) first_kept_ = rows_.next_newer(place);
         Answer& answer = rows_.change(place).answer;
         answer_bytes_ -= answer.bytes.size();
-        const std::string freed = std::move(answer.bytes);
-        answer = {.bytes = {}, .is_gone = true};
+        std::destroy_at(&answer);  // An assignment would keep the memory of its bytes.
+        std::construct_at(&answer)->is_gone = true;
     }
 
     std::size_t keys_max_;
