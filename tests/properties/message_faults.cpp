@@ -83,6 +83,7 @@ Coverage check_clusters_with(InjectedFaults faults) {
     Coverage seen;
     REQUIRE(rc::check(faults.to_text(), [&](std::uint32_t seed) {
         const auto replicas = *rc::gen::element<std::uint64_t>(3, 5);
+        // The simulator causes none of the faults that are spared.
         Replicas cluster({.replicas = replicas, .seed = seed, .spared = faults.spared()});
         check_properties(cluster, *any_schedule(faults));
         seen.add(cluster.coverage());
@@ -110,7 +111,7 @@ TEST_CASE("duplicated messages") {
 
 TEST_CASE("reordered messages") {
     const Coverage seen = check_clusters_with({.reorder = true});
-    CHECK(seen[Event::overtaken] > 0);
+    CHECK(seen[Event::overtaken] > 0);  // A later message has arrived first.
     CHECK(seen[Event::drop] + seen[Event::duplicate] == 0);
 }
 

@@ -36,6 +36,8 @@ struct Replay {
                 state.executor().advance();
             CHECK((state.is_inside_entry() ||
                    replica.context.number / numbers_per_entry <= replica.index.value));
+            stretch = state.is_inside_entry() ? stretch + 1 : 0;
+            ahead_max = std::max(ahead_max, stretch);
             results += to_hex(to_bytes(replica.answers));
         }
         const AnswerHistory& history = state.runner().history;
@@ -55,6 +57,8 @@ struct Replay {
 
     static inline Duration time_per_command;
     std::size_t hand_overs = 0;
+    std::size_t stretch = 0,
+                ahead_max = 0;  // Entries in a row after which the state was not at rest.
     ScriptedState replica;
 };
 
@@ -83,6 +87,14 @@ Entries draw_entries(Random random) {
     return entries;
 }
 
+Entries plain_entries(std::uint64_t first, std::uint64_t last) {
+    Entries entries;
+    for (std::uint64_t sequence = first; sequence <= last; ++sequence)
+        entries.push_back(
+            {{1}, Proposal{{1}, sequence, sequence, StampedBatch{scripted_batch({{"x"}})}}});
+    return entries;
+}
+
 }  // namespace
 
 TEST_CASE("a_thread_changes_no_result") {
@@ -97,16 +109,31 @@ TEST_CASE("a_thread_changes_no_result") {
 }
 
 TEST_CASE("only_quick_entries_share_a_hand_over") {
-    Entries entries;
-    for (std::uint64_t sequence = 1; sequence <= 1000; ++sequence)
-        entries.push_back(
-            {{1}, Proposal{{1}, sequence, sequence, StampedBatch{scripted_batch({{"x"}})}}});
-    const auto hand_overs = [&](Duration command_time, std::uint64_t in_database) {
-        Replay replay(true, command_time, in_database);
-        replay.run(entries);
-        return replay.hand_overs;
+    const Entries entries = plain_entries(1, 1000);
+    Replay quick(true, 1us);
+    quick.run(entries);
+    CHECK(quick.hand_overs < 50);
+    CHECK(quick.ahead_max < 50);
+    Replay slow(true, 1s);
+    slow.run(entries);
+    CHECK(slow.ahead_max == 0);
+    Replay in_database(true, 1s, 2000 * numbers_per_entry);
+    in_database.run(entries);
+    CHECK(in_database.hand_overs == 0);
+}
+
+TEST_CASE("a_snapshot_ends_the_plans") {
+    const auto results = [](bool has_thread) {
+        Replay replay(has_thread, 1us, 1);
+        ReplicatedState& state = replay.replica.state;
+        replay.run(plain_entries(1, 3));
+        const std::string snapshot = state.begin_save()();
+        state.find_committed = nullptr;
+        state.apply({{2}, 1, 1, StampedBatch{scripted_batch({{"interrupted"}})}},
+                    [] { return false; });
+        state.load_own(snapshot);
+        replay.replica.set_database_at((replay.replica.index.value + 3) * numbers_per_entry + 1);
+        return replay.run(plain_entries(4, 9));
     };
-    CHECK(hand_overs(1us, 0) < 10);
-    CHECK(hand_overs(1s, 0) == 1000);
-    CHECK(hand_overs(1s, 2000 * numbers_per_entry) == 0);
+    CHECK(results(true) == results(false));
 }

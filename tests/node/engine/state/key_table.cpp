@@ -154,3 +154,12 @@ TEST_CASE("key_table_finds_exactly_the_latest_of_many_keys") {
     for (int key = 0; key < 5 * count; ++key)
         REQUIRE(table.has_seen(std::to_string(key), 0) == (key >= 4 * count));
 }
+
+TEST_CASE("a_wrong_guess_finds_no_other_key") {
+    KeyTable table({});
+    for (const char* key : {"a", "b"}) add_key(table, key, {key});
+    for (const KeyTable::Place guess : {0U, 1U, 2U}) {
+        CHECK(table[table.find("b", guess)].key == "b");
+        CHECK(table.find("c", guess) == KeyTable::none);
+    }
+}

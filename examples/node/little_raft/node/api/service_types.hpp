@@ -38,7 +38,8 @@ struct NodeSubmitOptions {
     /// its commands from 1 on. Only a retry with the client's last number gets the first answer.
     std::uint64_t sequence = 0;
     /// The command is refused unless this replica leads now, and puts the command into the log in
-    /// the same term. The reason of that refusal is term_is_over.
+    /// the same term. The reason of that refusal is term_is_over. With a key, the refusal needs a
+    /// majority, because a retry gets its first answer instead.
     bool only_while_leading = false;
 };
 

@@ -23,7 +23,8 @@ class Dispatcher {
         if (!token_.empty() && !has_token(exchange.request.authorization.value_or("")))
             throw Refusal(401, "the header Authorization: Bearer TOKEN is missing or wrong",
                           "WWW-Authenticate: Bearer\r\n");
-        if (token_.empty() && exchange.request.fetch_site == "cross-site")
+        const std::optional<std::string>& site = exchange.request.fetch_site;
+        if (token_.empty() && (site == "cross-site" || site == "same-site"))
             throw Refusal(403, "without a token, pages of other sites may not use this service");
         Target target(exchange.request.target);
         exchange.endpoint = &router_.find(exchange.request.method, target);

@@ -92,6 +92,8 @@ inline testing::NodeCheck record_and_write(const Subject& subject,
             "Choose a new name, or delete the file if that release was never deployed");
     testing::NodeCheck check =
         passed_with((is_new ? "wrote " : "already recorded in ") + summary, subject, changes);
+    if (check.coverage.empty() && settings.changes_min > 0)
+        add_warning(check, "changes_min cannot be checked, because the machine has no operator==.");
     for (const testing::NodeCoverage& one : check.coverage)
         if (one.changed > 0 && one.changed < settings.changes_min)
             add_warning(check, one.name +

@@ -66,9 +66,10 @@ class BatchPlans {
     }
 
  private:
-    /// Timers, watches and snapshots wait until all planned batches are applied.
+    /// Timers, watches and snapshots wait until all planned batches are applied. The time is only
+    /// an estimate, so the counts bound that wait when commands suddenly become costly.
     static constexpr std::chrono::milliseconds planned_time_max{5};
-    static constexpr std::size_t planned_commands_max = 4096;
+    static constexpr std::size_t planned_batches_max = 32, planned_commands_max = 4096;
 
     struct Plan {
         Proposal entry;  // It keeps the bytes.
@@ -101,7 +102,8 @@ class BatchPlans {
         if (!first.is_ordered() || sessions_.next_sequence(first.client) != first.sequence) return;
         std::map<std::uint64_t, std::optional<std::uint64_t>> next{
             {first.client.value, first.sequence + 1}};
-        for (std::size_t count = 0; plans_.back()->undecided.empty();) {
+        for (std::size_t count = 0;
+             plans_.size() < planned_batches_max && plans_.back()->undecided.empty();) {
             count += std::max<std::size_t>(plans_.back()->commands.size(), 1);
             const Index index = plans_.back()->index + 1;
             const auto* entry = count < commands_in_time_ ? find(index) : nullptr;
