@@ -228,7 +228,8 @@ def main():
         enter_copy(STARTER, home, "clang++")
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
-        checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls, the_client_works_behind_a_proxy]
+        checks = [builds_and_passes_its_tests, one_command_starts_three_replicas, runs_as_a_pod_with_tls,
+                  the_client_works_behind_a_proxy]
         on_hosts = [serves_through_kills_and_a_replacement, an_unfinished_job_returns, answers_a_retry_as_the_first_time,
                     forked_clients_get_their_own_answers]
         for check in checks:

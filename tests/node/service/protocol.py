@@ -60,15 +60,19 @@ def test_bad_input():
     for status, words, *parts in [
             (400, "parse error", PAY, "{\xff"), (400, "JSON object", PAY, "[]"), (400, "/amount is missing", PAY),
             (400, "zero byte", PAY, ONE + "\0x"), (400, "nested", PAY, "[" * 100_000), (400, "/x is unknown", PAY + "?x", ONE),
-            (400, "twice", PAY + "?amount=2", ONE), (400, "twice", PAY + "?amount=1&amount=2"), (400, "whole", PAY + "?amount=1%00x"),
+            (400, "twice", PAY + "?amount=2", ONE), (400, "twice", PAY + "?amount=1&amount=2"),
+            (400, "whole", PAY + "?amount=1%00x"),
             (400, "hexadecimal", "GET /accounts/%4"), (400, "UTF-8", "PUT /accounts/%ff"), (400, "no body", "GET /note", "{}"),
             (400, "unknown", "GET /note?x=1"), (400, "unknown", "GET /replicas?x=1"), (404, "POST /accounts/", "POST /accounts/"),
             (400, "needs_version", "POST /later?account=ann", ONE), (405, "GET, HEAD, POST, PUT", "DELETE /accounts/ann"),
-            (400, "Sequence-Number", PAY, ONE, "Client-Id: a", "Sequence-Number: 1x"), (400, "Client-Id", PAY, ONE, "Sequence-Number: 1"),
-            (400, "255 bytes", PAY, ONE, "Client-Id: " + "a" * 256, "Sequence-Number: 1"), (400, "empty", PAY, ONE, "Idempotency-Key:"),
+            (400, "Sequence-Number", PAY, ONE, "Client-Id: a", "Sequence-Number: 1x"),
+            (400, "Client-Id", PAY, ONE, "Sequence-Number: 1"),
+            (400, "255 bytes", PAY, ONE, "Client-Id: " + "a" * 256, "Sequence-Number: 1"),
+            (400, "empty", PAY, ONE, "Idempotency-Key:"),
             (400, "exclude", PAY, ONE, "Client-Id: a", "Sequence-Number: 1", "Idempotency-Key: k"),
             (400, "twice", PAY, ONE, "Idempotency-Key: a", "Idempotency-Key: b"), (412, "condition", PAY, ONE, 'If-Match: "a"'),
-            (409, "forgotten", PAY, ONE, "Client-Id: a", "Sequence-Number: 2"), (415, "Encoding", PAY, ONE, "Content-Encoding: gzip"),
+            (409, "forgotten", PAY, ONE, "Client-Id: a", "Sequence-Number: 2"),
+            (415, "Encoding", PAY, ONE, "Content-Encoding: gzip"),
             (417, "100-continue", PAY, ONE, "Expect: more"), (413, "too large", PAY, " " * 2**23),
             (403, "other sites", PAY, ONE, "Sec-Fetch-Site: cross-site"),
             (414, "URL", "GET /" + "x" * 20_000), (431, "header", PAY, ONE, *["A: b"] * 3000)]:
@@ -85,7 +89,8 @@ def test_unclear_framing_ends_the_connection():
             (400, message(PAY, ONE, "Content-Length: 1")), (400, message(PAY, "", "Transfer-Encoding: gzip")),
             (501, message(PAY, "", "Transfer-Encoding: gzip, chunked")), (400, chunks.replace("1.1", "1.0") + "0\r\n\r\n"),
             (400, f"{chunks}d\r\n{ONE}\r\n0\r\nIdempotency-Key: k\r\n\r\n"), (413, chunks + f"1000\r\n{' ' * 4096}\r\n" * 300),
-            (400, chunks + "1;" + "x" * 20_000), (400, "GET /note HTTP/1.1\r\n\r\n"), (400, "GET /note HTTP/1.1\n\n"), (400, "\x16\x03"),
+            (400, chunks + "1;" + "x" * 20_000), (400, "GET /note HTTP/1.1\r\n\r\n"), (400, "GET /note HTTP/1.1\n\n"),
+            (400, "\x16\x03"),
             (404, message("POST /nothing", hidden))]:
         link = Link(text + hidden)
         assert link.response()[0] == status and link.has_ended(), text[:150]
@@ -123,7 +128,8 @@ def test_long_polls():
 
 def test_without_a_majority():
     start("--election-timeout", "3000", "--timeout", "600000")
-    other = Process([PROGRAM[0], "--dir", "other", "--id", "2", "--join", "--address", f"{HOST}:7001", "--host", HOST, "--port", "8001"])
+    other = Process([PROGRAM[0], "--dir", "other", "--id", "2", "--join", "--address", f"{HOST}:7001",
+                     "--host", HOST, "--port", "8001"])
     run([*PROGRAM, "--admin", "add", "2", f"{HOST}:7001"])
     assert ask(PAY, ONE) == (200, 1)
     other.send_signal(signal.SIGSTOP)
