@@ -4,10 +4,17 @@ target_link_libraries(node_ledger PRIVATE little_raft::node_service little_raft_
 little_raft_order_exceptions(node_ledger)
 
 file(GLOB scripts CONFIGURE_DEPENDS *.py)
+if(NOT LITTLE_RAFT_EXTENDED_TESTS)
+    list(FILTER scripts EXCLUDE REGEX "/dashboard.py$") # It needs Prometheus.
+endif()
 foreach(script IN LISTS scripts)
+    set(group node)
+    if(script MATCHES "/dashboard.py$")
+        set(group monitoring)
+    endif()
     little_raft_find_cases(cases "${script}")
     foreach(name IN LISTS cases)
-        little_raft_add_test(node.service_${name} node node_ledger "${script}" Python3::Interpreter "${script}" ${name}
+        little_raft_add_test(node.service_${name} ${group} node_ledger "${script}" Python3::Interpreter "${script}" ${name}
                              $<TARGET_FILE:node_ledger>)
         set_tests_properties(node.service_${name} PROPERTIES SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
