@@ -1,5 +1,5 @@
 # Each Markdown page is a CTest test docs.PATH.
-add_custom_target(little_raft_documented DEPENDS little_raft_kv_server little_raft_task_queue little_raft_registry
+add_custom_target(little_raft_documented DEPENDS little_raft_kv_server little_raft_task_queue little_raft_node_service
                   little_raft_sqlite_store little_raft_sqlite_store_v2 little_raft_node_testing
                   little_raft_example_bring_your_own_test)
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"

@@ -36,6 +36,7 @@ def files_of(packages: set[str]) -> set[str]:
 
 def system_files_for(build: str) -> set[str]:
     """The headers and libraries that this g++ command reads."""
+    build = re.sub(r"\$\((pkg-config [^)]*)\)", lambda call: run(call[1].split()), build)
     words = shlex.split(re.sub(r" -o \S+", "", build))
     files = run([*(word for word in words if not word.startswith("-l") and not word.endswith(".o")), "-M"]).split()
     files += [run(["g++", f"-print-file-name=lib{word[2:]}.so"]).strip() for word in words if word.startswith("-l")]

@@ -22,7 +22,7 @@ MARKUP = "<img src=x onerror=alert(1)>\"&amp;</title>"
 
 def test_promtool(c):
     start_all(c)
-    assert "words_stored" in user_metrics(c, "words", is_up=1)  # The guide's example.
+    assert "words_stored" in user_metrics(c, "words", is_up=1)  # Like the guide's example.
     with Workload(c):
         for i in c:
             subprocess.run(["promtool", "check", "metrics"], input=get(c, i, "/metrics")[1].encode(), check=True, timeout=TIMEOUT)
