@@ -33,7 +33,8 @@ CLIENT_EXPIRY = "little_raft_client_certificate_expiry_timestamp_seconds"
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
            "disk_free_bytes": "900x20", "disk_wanted_bytes": "100x20", "disk_full": "0x20", "member_clock_lead_seconds": "0x20",
-           "disk_size_bytes": "1000x20", "contradicted": "0x20", "overload_refusals_total": "0x20", CLIENT_EXPIRY: f"{8 * 86400}x20"}
+           "disk_size_bytes": "1000x20", "contradicted": "0x20", "overload_refusals_total": "0x20",
+           CLIENT_EXPIRY: f"{8 * 86400}x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
 # What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
