@@ -75,6 +75,7 @@ class NodeService {
 
     /// A long poll: a GET of the path returns the result of `look` once `holds` is true. Both
     /// functions take what read()'s function takes. After `wait`, the status is 204 instead.
+    /// The poll may miss a condition that is true only for a moment.
     template <class Arguments = NoArguments, class Condition, class Read>
     void watch(const std::string& path, Condition holds, Read look,
                Duration wait = std::chrono::seconds(10)) {

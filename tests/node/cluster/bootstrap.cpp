@@ -481,3 +481,13 @@ TEST_CASE("cluster_identity_is_proposed_only_by_a_leader_that_has_none") {
     SUBCASE("it has one") { around.stored_identity = "stored"; }
     CHECK(proposed() == "nothing");
 }
+
+TEST_CASE("first_start_corrects_the_advice_of_a_witness_that_lags") {
+    Newcomer one(three_voters);
+    one.around.heard = {with_log(2, "", false, 3)};
+    one.turn();
+    CHECK(!contains(one.commands(), "remove"));
+    one.around.heard.push_back(with_log(3, "", true, 4));
+    one.turn();
+    CHECK(contains(one.commands(), "at 3: remove 1"));
+}

@@ -124,7 +124,8 @@ class Bootstrap {
 
     void decide(Time now) {
         if (listens_until_ == Time{}) listens_until_ = now + listening_time;
-        if (is_lost_ || is_left_out_) return;
+        if (is_left_out_) return check_left_out();
+        if (is_lost_) return;
         mark_ = read_mark();
         const std::vector<Peer> peers = transport_.peers();
         const Peer* witness = find_witness(peers);
@@ -224,6 +225,12 @@ class Bootstrap {
         takes_part_ = false;
         save_mark(std::nullopt);
         is_lost_ ? tell_how_to_replace(witness) : tell_how_to_join(witness);
+    }
+
+    /// The first witness may have missed the entry that made this replica a voter.
+    void check_left_out() {
+        for (const Peer& peer : transport_.peers())
+            if (is_witness(peer) && peer.said && peer.said->you_vote) return stay_out(peer);
     }
 
     /// A replica that shows that the cluster has begun; of those the one that knows most.
