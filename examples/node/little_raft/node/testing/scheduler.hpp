@@ -142,11 +142,17 @@ class Scheduler {
     /// Within an event: the others that come due in this time run before it goes on. What they
     /// throw does not pass through it.
     void run_inside(Duration time) {
+        const Time end = now_ + time;
+        // The jobs of all processes wait on one stack. So this wait also stalls the jobs below it.
+        for (auto& [process, its_end] : waits_)
+            if (end > its_end) process->time_off_loop += end - std::exchange(its_end, end);
+        waits_.emplace_back(Process::current, end);
         try {
-            for (const Time end = now_ + time; now_ < end && run_one(end);) continue;
+            while (now_ < end && run_one(end)) continue;
         } catch (...) {
             thrown_inside_ = std::current_exception();
         }
+        waits_.pop_back();
     }
 
     /// Called when no process is alive.
@@ -211,6 +217,7 @@ class Scheduler {
     std::map<Place, Event> events_;
     std::uint64_t places_ = 0;
     std::uint64_t trace_ = 0;
+    std::vector<std::pair<Process*, Time>> waits_;  // In run_inside().
     std::exception_ptr thrown_inside_;
 };
 
