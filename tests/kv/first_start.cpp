@@ -206,6 +206,7 @@ TEST_CASE("absent_member") {
     cluster.set_replicas(3);
     cluster.start(2);
     CHECK_MESSAGE(log_says(cluster, 2, "takes no part: the cluster of replica"), cluster.logs());
+    REQUIRE(log_says(cluster, 2, "raft add 3"));
     replace_as_told(cluster, 2);
     CHECK(ask(cluster, 2, {"GET", "kept"}).is("$1"));
     check_one_identity(cluster);

@@ -128,7 +128,17 @@ TEST_CASE("subdirectories_get_their_cluster_version_when_the_log_is_full") {
     nodes.options(2).cluster_version_max = NodeOptions().cluster_version_max;
     nodes.restart(2);
     REQUIRE(eventually([&] { return nodes[0].status().raft.snapshot.index > Index{}; }));
-    CHECK_NOTHROW(nodes[0].submit("b").get());
+    // Commands are refused until this replica has heard that a majority has saved.
+    const auto has_room = [&] {
+        try {
+            nodes[0].submit("b").get();
+            return true;
+        } catch (const NodeError& error) {
+            REQUIRE(error.reason() == NodeError::Reason::no_room);
+            return false;
+        }
+    };
+    CHECK(eventually(has_room));
 }
 
 TEST_CASE("subdirectories_must_have_no_symbolic_links") {
