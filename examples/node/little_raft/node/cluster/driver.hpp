@@ -82,7 +82,6 @@ class Driver {
         if (std::string why = fault(); !why.empty()) throw std::runtime_error(why);
         join_requester_.check_own_address(storage_.has_log());
         machine_.started();
-        if (options_.raft.incremental_snapshots) room_.next_snapshot().watch_database();
         peer_info().require_cluster_version(storage_.cluster_version());
         view().set_former_members([this](ReplicaId id) { return machine_.was_member(id); });
         // Followers have the longer way, so they get new entries before this disk does.

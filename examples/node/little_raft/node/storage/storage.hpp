@@ -248,6 +248,14 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         manages_room_ = true;
         return room_;
     }
+    /// Called before load(), if the machine has a database. The entries after `applied` will need
+    /// room in that database.
+    void watch_database(Index applied) {
+        room_.next_snapshot().watch_database();
+        Index index = stored_.last_included.index;
+        for (const auto& entry : stored_.entries)
+            if (++index > applied) room_.next_snapshot().on_append(index, bytes_of(entry));
+    }
     /// For any thread. See NextSnapshot::committed_backlog.
     std::uint64_t room_for_backlog() { return room_.next_snapshot().committed_backlog(); }
     /// Called in each turn of the loop. The thread also measures the room before each batch.

@@ -147,7 +147,15 @@ class StateFiles {
 
     /// At the start, all in this thread. The snapshot may be null.
     void load(const OpenSnapshot& snapshot, const OnBytes& on_bytes) {
-        if (!snapshot) return database_ ? open_database() : void();
+        if (snapshot)
+            load_stored_snapshot(snapshot, on_bytes);
+        else if (database_)
+            open_database();
+        if (database_) storage_.watch_database(last_entry_in_database());
+    }
+
+ private:
+    void load_stored_snapshot(const OpenSnapshot& snapshot, const OnBytes& on_bytes) {
         SnapshotReader<Membership, Disk> reader(snapshot);
         StreamReader in = reader.stream(0);
         const CheckpointFront checkpoint = load_own(in.bytes());
@@ -166,7 +174,10 @@ class StateFiles {
         }
     }
 
- private:
+    Index last_entry_in_database() const {
+        return {database_->position().number / numbers_per_entry};
+    }
+
     struct UsersPart {
         bool needs_machine;
         UniqueFunction<void(const WriteAt&, const Release&)> write;
@@ -382,7 +393,7 @@ class StateFiles {
     /// stopped among the migrations that lead to the founder's version.
     bool may_lack_migrations(const OpenSnapshot& snapshot,
                              const CheckpointFront& checkpoint) const {
-        const Index entry{database_->position().number / numbers_per_entry};
+        const Index entry = last_entry_in_database();
         return checkpoint.position.number == 0 && entry > Index{} &&
                entry <= snapshot->head().last_included.index;
     }
