@@ -73,12 +73,6 @@ class AnswerSignature {
             add(in, ShapeChange::child(part, i), depth);
     }
 
-    /// Without scopes and template arguments, which compilers spell differently.
-    static std::string_view short_name(std::string_view name) {
-        if (name.ends_with('>')) name = name.substr(0, name.find('<'));
-        return name.substr(name.rfind(':') + 1);
-    }
-
     const DescribedType& type_;
     bool may_lack_last_fields_;
     Digest digest_;

@@ -88,6 +88,13 @@ auto type_name() {
     return signature.substr(begin, signature.size() - begin - 1);
 }
 
+/// Without scopes and template arguments, which compilers spell differently. The signatures of
+/// stored answers depend on the result.
+inline std::string_view short_name(std::string_view name) {
+    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
+    return name.substr(name.rfind(':') + 1);
+}
+
 class ShapeBuilder {
  public:
     template <class T>

@@ -42,12 +42,9 @@ void for_each_field([[maybe_unused]] T& value, [[maybe_unused]] const auto& use)
         little_raft_json_fields(std::type_identity<Plain>(), value, use);
 }
 
-/// Without scopes and template arguments.
 template <class T>
 std::string name_of() {
-    std::string_view name = type_name<T>();
-    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
-    return std::string(name.substr(name.rfind(':') + 1));
+    return std::string(short_name(type_name<T>()));
 }
 
 template <class T>
