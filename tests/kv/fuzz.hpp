@@ -5,7 +5,18 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <string>
 #include <string_view>
+#include <vector>
+
+/// For LLVMFuzzerInitialize. The words must outlive the run.
+inline void replace_arguments(int* count, char*** arguments, std::vector<std::string>& words) {
+    static std::vector<char*> pointers;
+    for (std::string& word : words) pointers.push_back(word.data());
+    pointers.push_back(nullptr);
+    *count = static_cast<int>(words.size());
+    *arguments = pointers.data();
+}
 
 /// What must hold whatever the bytes were; the fuzzer keeps those for which it does not.
 #define EXPECT(condition)                                                                \

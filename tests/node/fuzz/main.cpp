@@ -86,12 +86,7 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** arguments) {
     }
     const std::vector<std::string> options = default_options(name);
     words.insert(words.begin() + 2, options.begin(), options.end());
-
-    static std::vector<char*> pointers;
-    for (std::string& word : words) pointers.push_back(word.data());
-    pointers.push_back(nullptr);
-    *count = static_cast<int>(words.size());
-    *arguments = pointers.data();
+    replace_arguments(count, arguments, words);
     return 0;
 }
 

@@ -46,6 +46,17 @@ std::string valid_request(bool is_chunked) {
 // NOLINTBEGIN(readability-identifier-naming): these are libFuzzer's names.
 extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, std::size_t size_max);
 
+/// The nightly run chooses the seed and the time, as for the fuzzers in tests/node/fuzz.
+extern "C" int LLVMFuzzerInitialize(int* count, char*** arguments) {
+    static std::vector<std::string> words(*arguments, *arguments + *count);
+    if (const char* seed = std::getenv("LITTLE_RAFT_SEED"))
+        words.push_back("-seed=" + std::string(seed));
+    if (const char* seconds = std::getenv("LITTLE_RAFT_FUZZ_SECONDS"))
+        words.insert(words.end(), {"-runs=-1", "-max_total_time=" + std::string(seconds)});
+    replace_arguments(count, arguments, words);
+    return 0;
+}
+
 /// Some inputs begin as a valid request, so the fuzzer needs no corpus.
 extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size,
                                                std::size_t size_max, unsigned seed) {
