@@ -62,9 +62,9 @@ class RequestReader {
         std::string_view rest = input;
         for (std::size_t used = 1; !is_done() && used > 0 && !rest.empty();
              rest.remove_prefix(used))
-            used = put(rest.substr(0, header_bytes_max));
+            used = put_body(rest.substr(0, header_bytes_max));
         input.erase(0, input.size() - rest.size());
-        if (parser_.get().begin() != parser_.get().end()) {
+        if (has_trailer()) {
             request.keeps_alive = false;
             throw Refusal(400, "trailer fields are not supported");
         }
@@ -102,6 +102,20 @@ class RequestReader {
             throw Refusal(400, "the request is malformed: " + error.message());
         return used;
     }
+
+    /// The parser takes either data or the lines between chunks in a call.
+    std::size_t put_body(std::string_view bytes) {
+        const std::size_t size = parser_.get().body().size(), used = put(bytes);
+        if (parser_.get().body().size() > size)
+            lines_after_data_ = 0;
+        else
+            lines_after_data_ += std::count(bytes.data(), bytes.data() + used, '\n');
+        return used;
+    }
+
+    /// Newer versions of the parser drop trailer fields in silence. Without such fields, only the
+    /// end of the data's line, the last chunk and an empty line follow the data.
+    bool has_trailer() const { return lines_after_data_ > (parser_.get().body().empty() ? 2 : 3); }
 
     void take_header(Request& request) {
         auto& header = parser_.get();
@@ -151,6 +165,7 @@ class RequestReader {
     boost::beast::http::request_parser<boost::beast::http::string_body> parser_;
     std::uint64_t body_bytes_max_;
     std::size_t searched_ = 0, header_bytes_ = 0;
+    std::ptrdiff_t lines_after_data_ = 0;
 };
 
 }  // namespace little_raft::node::detail::web
