@@ -92,6 +92,16 @@ def run(command: Command, **options: Any) -> str:
     return printed
 
 
+def has_own_mounts(flags: str = "-rm") -> bool:
+    """Restarts the script in a namespace where it may mount small disks. Returns False if the system does not allow that."""
+    if "OWN_MOUNTS" in os.environ:
+        return True
+    if subprocess.run(["unshare", flags, "true"], timeout=TIMEOUT).returncode == 0:
+        os.execvpe("unshare", ["unshare", flags, sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+    print("skipped: there are no namespaces of users, to mount a small disk")
+    return False
+
+
 @contextlib.contextmanager
 def scratch_directory() -> Iterator[pathlib.Path]:
     """The working directory of a test. After a failure it shows the ends of the files *.log there."""

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from harness import PORT, TIMEOUT, Process, reserve_network, scratch_directory, wait_until
+from harness import PORT, TIMEOUT, Process, has_own_mounts, reserve_network, scratch_directory, wait_until
 from store_cluster import IDS, Cluster
 
 PROGRAM = os.path.abspath(sys.argv[1])
@@ -126,11 +126,8 @@ def test_full_disks():
 
 
 if __name__ == "__main__":
-    if sys.argv[2] == "full_disks" and "OWN_MOUNTS" not in os.environ:
-        if subprocess.run(["unshare", "-rm", "true"], timeout=TIMEOUT).returncode != 0:
-            print("This test needs namespaces of users, to mount a small disk.")
-            sys.exit(SKIPPED)
-        os.execvpe("unshare", ["unshare", "-rm", sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+    if sys.argv[2] == "full_disks" and not has_own_mounts():
+        sys.exit(SKIPPED)
     random.seed(os.environ.get("LITTLE_RAFT_SEED", "1"))
     with scratch_directory():
         globals()["test_" + sys.argv[2]]()

@@ -9,12 +9,11 @@ import os
 import pathlib
 import random
 import socket
-import subprocess
 import sys
 import threading
 import time
 
-from harness import PORT, TIMEOUT, Process, beside, reserve_network, run, scratch_directory, wait_until
+from harness import PORT, TIMEOUT, Process, beside, has_own_mounts, reserve_network, run, scratch_directory, wait_until
 
 PROGRAM, ON_EXT4 = os.path.abspath(sys.argv[1]), sys.argv[2:] == ["ext4"]
 SKIPPED = 77
@@ -109,12 +108,8 @@ def check(replicas):
 
 
 if __name__ == "__main__":
-    if "OWN_MOUNTS" not in os.environ:
-        unshare = ["unshare", "-m" if ON_EXT4 else "-rm"]
-        if subprocess.run([*unshare, "true"], timeout=TIMEOUT).returncode != 0:
-            print("This test needs a namespace of its own, to mount small disks.")
-            sys.exit(SKIPPED)
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+    if not has_own_mounts("-m" if ON_EXT4 else "-rm"):
+        sys.exit(SKIPPED)
     with scratch_directory(), volume("volume1"), volume("volume2"), volume("volume3"):
         pathlib.Path("secret").write_text("only for a test on loopback")
         own_network = reserve_network()

@@ -4,10 +4,9 @@ import contextlib
 import os
 import shutil
 import subprocess
-import sys
 
 from cluster import Replica, admin, status_of
-from harness import TIMEOUT, wait_until
+from harness import has_own_mounts, wait_until
 from processes import main
 
 MIB = 1 << 20
@@ -82,11 +81,8 @@ def test_inodes_run_out(c):
 
 
 def main_with_own_mounts(tests):
-    if "OWN_MOUNTS" in os.environ:
-        return main(tests)
-    if subprocess.run(["unshare", "-rm", "true"], timeout=TIMEOUT).returncode != 0:
-        return print("skipped: there are no namespaces of users, to mount a small disk")
-    os.execvpe("unshare", ["unshare", "-rm", sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
+    if has_own_mounts():
+        main(tests)
 
 
 if __name__ == "__main__":

@@ -69,6 +69,7 @@ int main(int argc, char** argv) {
                                              Ledger{{{"ann", 0}}, ""});
     service.command<Open>("PUT /accounts/{account}");
     service.command<Pay>("/accounts/{account}");
+    service.command<Open>("DELETE /accounts/{account}/note", {.frees_room = true});
     service.command<Chosen>("/choose");
     service.command<Pay>("/later", {.needs_version = 2});
     service.read<Query>("/accounts/{account}", &Ledger::find);

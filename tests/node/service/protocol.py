@@ -1,12 +1,14 @@
 """Routes, statuses, retries, and the rules of HTTP."""
 import email.utils
 import os
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 
-from harness import TIMEOUT, Process, beside, run, wait_until
+from harness import TIMEOUT, Process, beside, has_own_mounts, run, wait_until
 from served import HOST, PROGRAM, Link, ask, main, message, metrics, start
 
 PAY, ONE = "POST /accounts/ann", '{"amount": 1}'
@@ -90,7 +92,7 @@ def test_unclear_framing_ends_the_connection():
             (501, message(PAY, "", "Transfer-Encoding: gzip, chunked")), (400, chunks.replace("1.1", "1.0") + "0\r\n\r\n"),
             (400, f"{chunks}d\r\n{ONE}\r\n0\r\nIdempotency-Key: k\r\n\r\n"), (413, chunks + f"1000\r\n{' ' * 4096}\r\n" * 300),
             (400, chunks + "1;" + "x" * 20_000), (400, "GET /note HTTP/1.1\r\n\r\n"), (400, "GET /note HTTP/1.1\n\n"),
-            (400, "\x16\x03"),
+            (400, "\x16\x03"), (400, message(PAY + "?amount=1", "", CHUNKED) + "0\r\nA: b\r\n\r\n"),
             (404, message("POST /nothing", hidden))]:
         link = Link(text + hidden)
         assert link.response()[0] == status and link.has_ended(), text[:150]
@@ -138,8 +140,30 @@ def test_without_a_majority():
     assert (status, body["kind"]) == (504, "unknown")
     reads = [Link(message("GET /accounts/ann", "", "Prefer: wait=1")) for _ in range(300)]
     assert {link.response()[0] for link in reads} == {503}
+    patient = [Link(message("GET /accounts/ann")) for _ in range(300)]
+    assert ask("GET /replicas")[0] == 200
+    assert ask("GET /accounts/ann", "", "Prefer: wait=1")[0] == 503
     other.send_signal(signal.SIGCONT)
+    assert {link.response()[0] for link in patient} == {200}
     assert ask(PAY, ONE, "Idempotency-Key: k") == ask("GET /accounts/ann") == (200, 2)
+
+
+def test_route_that_frees_room():
+    os.mkdir("data")
+    run(["mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", "data"])
+    try:
+        start()
+        assert ask("PUT /accounts/ann?note=long")[0] == 201
+
+        def is_full():
+            with open("data/filler", "ab") as filler:
+                filler.write(bytes(max(0, shutil.disk_usage("data").free - (6 << 20))))
+            return "no_room" in str(ask(PAY, ONE))
+
+        wait_until(is_full, "ordinary commands are refused")
+        assert ask("DELETE /accounts/ann/note")[0] == 201 and ask("GET /note") == (200, "")
+    finally:
+        run(["umount", "--lazy", "data"])
 
 
 def test_stop_answers_the_requests_under_way():
@@ -166,4 +190,5 @@ def test_stop_answers_the_requests_under_way():
 
 
 if __name__ == "__main__":
-    main(globals())
+    if sys.argv[1] != "route_that_frees_room" or has_own_mounts():
+        main(globals())

@@ -54,6 +54,10 @@ class Dispatcher {
         }
     }
 
+    void expire_reads(Time now) {
+        for (auto& [endpoint, reads] : reads_) reads.expire(now);
+    }
+
  private:
     bool has_token(std::string_view header) const {
         constexpr std::string_view scheme = "Bearer ";

@@ -26,6 +26,18 @@ class Reads {
             Read{std::move(exchange), std::move(reading), timeout, deadline_after(wait)}));
     }
 
+    /// Ends the queued reads whose time is over. The reads under way may have longer timeouts.
+    void expire(Time now) {
+        const auto has_time = [&](const Shared& read) { return now < read->deadline; };
+        const auto first = std::stable_partition(waiting_.begin(), waiting_.end(), has_time);
+        const std::vector expired(first, waiting_.end());
+        waiting_.erase(first, waiting_.end());
+        for (const Shared& read : expired)
+            read->exchange->respond(response_to(
+                NodeError(NodeError::not_done, "not done: the time ran out behind other reads",
+                          Reason::timeout)));
+    }
+
  private:
     static constexpr std::size_t under_way_max = 256, under_way_bytes = 8 << 20;
     /// The node cannot cancel a watch. So the poll of a client that has left ends after this time.

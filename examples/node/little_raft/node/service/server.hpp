@@ -102,6 +102,7 @@ class Server {
         const Time now = Clock::now();
         context_.date = http_date(std::time(nullptr));
         context_.metrics.certificate_expiry = certificates_.valid_until().value_or(0);
+        context_.dispatcher.expire_reads(now);
         for (const auto& connection :
              std::vector(context_.connections.begin(), context_.connections.end()))
             now < stop_at_ ? connection->check_time(now) : connection->close();
