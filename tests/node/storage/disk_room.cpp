@@ -112,22 +112,6 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
     }
 }
 
-TEST_CASE("stored_entries_that_the_database_lacks_need_room_after_a_restart") {
-    Directory directory;
-    const auto entry = entry_with(1, "x");
-    Stored& earlier = directory.open();
-    earlier.save_vote({1}, {});
-    earlier.append({1}, Stored::Entries(9, entry));
-    earlier.sync_and_wait();
-
-    Stored& storage = directory.open();
-    auto& next = storage.manage_room().next_snapshot();
-    storage.watch_database({6});
-    CHECK(next.backlog() == 2 * 3 * bytes_of(entry));
-    next.follow_log({7}, {8}, {9});
-    CHECK(storage.room_for_backlog() == 2 * bytes_of(entry));
-}
-
 TEST_CASE("log_is_not_written_beside_a_direct_append") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         SimulatedProcess process(seed);

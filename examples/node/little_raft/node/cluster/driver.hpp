@@ -490,7 +490,7 @@ class Driver {
 
     Storage storage_;
     KeptLog<typename Env::Disk>& kept_log_ = storage_.begin_keeping();
-    DiskRoom<typename Env::Disk>& room_ = storage_.manage_room();
+    DiskRoom<typename Env::Disk>& room_ = storage_.manage_room(options_.raft.incremental_snapshots);
     AppendWatcher<typename Env::Disk::DirectWriter> append_watcher_;
     const std::vector<Member> initial_members_ =
         storage_.start().members.value_or(std::vector<Member>());

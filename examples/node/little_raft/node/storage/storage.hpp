@@ -239,22 +239,22 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         });
     }
 
-    /// Called before the first sync. From now on a sync waits for room instead of failing, and
+    /// Called before load(). From now on a sync waits for room instead of failing, and
     /// frees segments before the replica compacts its log.
-    detail::DiskRoom<Disk>& manage_room() {
+    detail::DiskRoom<Disk>& manage_room(bool has_database = false) {
         if (const OpenSnapshot found = snapshots_.latest())
             room_.next_snapshot().on_found(found->size());
         make_room(/*may_free_segments=*/false);
+        if (has_database) room_.next_snapshot().watch_database();
+        Index index = stored_.last_included.index;
+        for (const auto& entry : stored_.entries)
+            room_.next_snapshot().on_append(++index, bytes_of(entry));
         manages_room_ = true;
         return room_;
     }
-    /// Called before load(), if the machine has a database. The entries after `applied` will need
-    /// room in that database.
-    void watch_database(Index applied) {
-        room_.next_snapshot().watch_database();
-        Index index = stored_.last_included.index;
-        for (const auto& entry : stored_.entries)
-            if (++index > applied) room_.next_snapshot().on_append(index, bytes_of(entry));
+    /// Called at the start. The entries up to this index need no more room in the database.
+    void on_database_opened(Index applied) {
+        room_.next_snapshot().follow_log(applied, applied, Index{UINT64_MAX});
     }
     /// For any thread. See NextSnapshot::committed_backlog.
     std::uint64_t room_for_backlog() { return room_.next_snapshot().committed_backlog(); }

@@ -151,7 +151,7 @@ class StateFiles {
             load_stored_snapshot(snapshot, on_bytes);
         else if (database_)
             open_database();
-        if (database_) storage_.watch_database(last_entry_in_database());
+        if (database_) storage_.on_database_opened(last_entry_in_database());
     }
 
  private:
