@@ -112,6 +112,21 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
     }
 }
 
+TEST_CASE("overruled_entries_need_no_room_in_the_database") {
+    Directory directory;
+    directory.open();
+    directory.write_log({1, 1, 1, 1, 1});
+    Stored& storage = directory.open();
+    const auto& next = storage.manage_room(/*has_database=*/true).next_snapshot();
+    const std::uint64_t of_five = next.backlog();
+    REQUIRE(of_five > 0);
+    storage.load();
+    storage.save_vote({2}, {});
+    storage.append({2}, {entry_with(2, "2")});
+    storage.sync_and_wait();
+    CHECK(next.backlog() == of_five / 5 * 2);
+}
+
 TEST_CASE("log_is_not_written_beside_a_direct_append") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         SimulatedProcess process(seed);

@@ -56,9 +56,11 @@ class NextSnapshot {
     void on_append(Index last, std::uint64_t size) {
         if (has_database_) uncommitted_.push({last, size});
     }
+    /// A new batch replaces the entries after this index.
+    void on_truncate(Index kept) { uncommitted_.drop_after(kept); }
     /// Entries beyond `log_end` have been overruled.
     void follow_log(Index applied, Index committed, Index log_end) {
-        while (!uncommitted_.is_empty() && uncommitted_.oldest() > log_end) uncommitted_.pop();
+        uncommitted_.drop_after(log_end);
         while (!uncommitted_.is_empty() && uncommitted_.oldest() <= committed)
             committed_.push(uncommitted_.pop());
         while (!committed_.is_empty() && committed_.oldest() <= applied) committed_.pop();
@@ -118,6 +120,10 @@ class NextSnapshot {
             queue.pop_front();
             bytes -= batch.bytes;
             return batch;
+        }
+        void drop_after(Index kept) {
+            for (; !is_empty() && queue.back().last > kept; queue.pop_back())
+                bytes -= queue.back().bytes;
         }
 
         std::deque<Batch> queue;

@@ -350,8 +350,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void begin() {
         before_sync();
         job_ = std::exchange(next_, {});
-        if (job_.first)
+        if (job_.first) {
+            room_.next_snapshot().on_truncate(*job_.first - 1);
             room_.next_snapshot().on_append(*job_.first + job_.entries.size() - 1, bytes_of_job());
+        }
         // Safety: the job that records the version precedes this job.
         job_.uses_log_blocks = this->cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;
