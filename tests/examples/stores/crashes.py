@@ -91,24 +91,22 @@ def test_entries_that_the_database_lacks_need_room_after_a_restart():
         return Process([PROGRAM, f"--id={i}", f"--dir=data{i}", "--timeout=30000",
                         "--members", f"1={network}.1:{PORT}", f"2={network}.2:{PORT}"])
 
-    def stop(process):
-        process.terminate()
-        process.wait(TIMEOUT)
-
     def wanted_megabytes():
         alone = start(1)  # Without a majority, it applies nothing.
         status = [PROGRAM, "--dir=data1", "--admin", "status"]
         found = wait_until(lambda: re.search(rb"(\S+) MB are wanted", subprocess.run(status, capture_output=True).stdout),
                            "it has a status")
-        stop(alone)
+        alone.kill_group()
         return float(found[1])
 
     first, second = start(1), start(2)
     for _ in range(50):
         first.write_line("put key " + "x" * 100_000)
         assert first.read_line() == "100000"
-    stop(first)
-    stop(second)
+    first.write_line("backup saved")  # RocksDB flushes for its checkpoint.
+    assert first.read_line() == "ok"
+    first.kill_group()
+    second.kill_group()
     with_database = wanted_megabytes()
     shutil.rmtree("data1/state")
     assert wanted_megabytes() > with_database + 5
