@@ -117,6 +117,29 @@ TEST_CASE("a follower that waits gets the snapshot when the entries are no longe
     CHECK(cluster[3].machine.snapshots_set == 1);
 }
 
+TEST_CASE("a dead follower is sent no snapshot when its entries are no longer kept") {
+    for (const bool goes_in_steps : {false, true}) {
+        KeepingCluster<PlainMachine> cluster;
+        cluster.reads_stall_until = lr::never;
+        cluster.let_miss(3, 50);
+        cluster.isolated = {3};
+        if (goes_in_steps) cluster[1].replica->set_first_kept_entry({30});
+        cluster[1].replica->set_first_kept_entry(cluster.first_kept = {UINT64_MAX});
+        cluster.write(1);
+        cluster.run(1min);
+        CHECK(cluster[1].status().counters.snapshots_sent == 0);
+
+        // Its absence must not count as the time that it needs to load a snapshot.
+        cluster.isolated.clear();
+        cluster.settle();
+        CHECK(cluster[3].machine.snapshots_set == 1);
+        cluster.isolated = {3};
+        cluster.run(10 * cluster.timeout);
+        cluster.write(50);
+        CHECK(cluster[1].status().first_log_index == cluster[1].status().snapshot.index + 1);
+    }
+}
+
 TEST_CASE("a long conflicting tail takes few probes, and no snapshot") {
     for (const bool drops_what_all_have : {false, true}) {
         KeepingCluster<PlainMachine> cluster;
