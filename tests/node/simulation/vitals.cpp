@@ -210,6 +210,24 @@ TEST_CASE("reads_go_on_whichever_disks_fill_at_the_same_instant") {
     }
 }
 
+TEST_CASE("a_leader_steps_down_if_its_disk_hangs_while_its_log_waits_for_room") {
+    Setup setup = with_small_segments(/*copies_on_write=*/true);
+    setup.snapshot_every = 3;
+    setup.tuning.kept_snapshots = 0;
+    Trial cluster(setup);
+    const ReplicaId leader = cluster.leader(), absent = cluster.follower();
+    // It will need the snapshot from the hung disk, so the leader cannot commit and hand over.
+    cluster.take({Step::kill, {}, static_cast<std::size_t>(absent.value), 20s, 1, 0});
+    cluster.check_serves(on(leader));
+    cluster.leave_room(leader, 0);
+    cluster.offer(on(leader, {.command_bytes = reserve}), 1);
+    cluster.run_for(5s);
+    REQUIRE_MESSAGE(cluster.says("the log waits for room"), cluster.story());
+    cluster.take({Step::hung_disk, {}, static_cast<std::size_t>(leader.value), 60s, 1, 0});
+    cluster.run_for(30s);
+    cluster.check_serves(on(absent));
+}
+
 TEST_CASE("a_leader_that_alone_refuses_deletions_gives_way") {
     Trial cluster(with_small_segments());
     const ReplicaId leader = cluster.leader();

@@ -252,7 +252,7 @@ class Driver {
         if (lagging_.holds_needless_entries(
                 snapshot_schedule_.log_limit(machine_.snapshot_facts())))
             replica_.drop_covered_entries(status().progress.front().match_index);
-        replica_.set_sync_waits_for_room(room_.holds_up_log());
+        replica_.set_sync_waits_for_room(room_.holds_up_log() && room_.responds(began));
         replica_.yield_first_campaign(succession_.yields_first_campaign());
         for (Time at = began;; at = now()) {
             const bool campaigns = may_lead_at_once();

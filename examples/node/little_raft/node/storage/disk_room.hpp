@@ -62,6 +62,8 @@ class DiskRoom {
     }
     std::uint64_t beyond_snapshot() const { return holds_up_log() ? 0 : beyond_snapshot_.load(); }
     bool holds_up_log() const { return wait_ != Wait::none; }
+    /// A waiting log measures the room ten times a second, unless its disk hangs.
+    bool responds(Time now) const { return now < measured_at_.load() + std::chrono::seconds(5); }
     bool waits_for_snapshot() const { return wait_ == Wait::for_snapshot; }
     bool can_store_vote() const { return !holds_up_log() && free_ >= needs_.for_records; }
     RoomReport report() const {
