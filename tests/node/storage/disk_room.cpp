@@ -56,8 +56,8 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
     room.next_snapshot().watch_database();
     REQUIRE(refuses_from(510));
     SUBCASE("entries wait for the database") {
-        room.next_snapshot().on_append({5}, 10 * mib);
-        room.next_snapshot().on_append({9}, 1 * mib);
+        room.next_snapshot().on_append({1}, {5}, 10 * mib);
+        room.next_snapshot().on_append({6}, {9}, 1 * mib);
         CHECK(refuses_from(532));
         room.next_snapshot().follow_log({0}, {8}, {9});
         CHECK(room.next_snapshot().committed_backlog() == 20 * mib);
@@ -65,6 +65,8 @@ TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") 
         CHECK(room.next_snapshot().committed_backlog() == 0);
         CHECK(refuses_from(512));
         room.next_snapshot().follow_log({5}, {5}, {6});
+        CHECK(refuses_from(512));
+        room.next_snapshot().follow_log({6}, {6}, {6});
         CHECK(refuses_from(510));
     }
     SUBCASE("the database grows faster than the log") {

@@ -52,12 +52,12 @@ class NextSnapshot {
     }
     void set_saving(bool is_saving) { is_saving_.store(is_saving, std::memory_order_relaxed); }
 
-    /// A batch of this size ends at `last`. It counts until that entry is applied.
-    void on_append(Index last, std::uint64_t size) {
-        if (has_database_) uncommitted_.push({last, size});
+    /// The batch replaces all entries from `first` on. It counts until `last` is applied.
+    void on_append(Index first, Index last, std::uint64_t size) {
+        if (!has_database_) return;
+        uncommitted_.drop_after(first - 1);
+        uncommitted_.push({first, last, size});
     }
-    /// A new batch replaces the entries after this index.
-    void on_truncate(Index kept) { uncommitted_.drop_after(kept); }
     /// Entries beyond `log_end` have been overruled.
     void follow_log(Index applied, Index committed, Index log_end) {
         uncommitted_.drop_after(log_end);
@@ -107,7 +107,7 @@ class NextSnapshot {
 
  private:
     struct Batch {
-        Index last;
+        Index first, last;
         std::uint64_t bytes;
     };
     /// Other threads read only `bytes`.
@@ -121,9 +121,11 @@ class NextSnapshot {
             bytes -= batch.bytes;
             return batch;
         }
+        /// A batch that keeps some of its entries keeps all its bytes.
         void drop_after(Index kept) {
-            for (; !is_empty() && queue.back().last > kept; queue.pop_back())
+            for (; !is_empty() && queue.back().first > kept; queue.pop_back())
                 bytes -= queue.back().bytes;
+            if (!is_empty()) queue.back().last = std::min(queue.back().last, kept);
         }
 
         std::deque<Batch> queue;

@@ -247,8 +247,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         make_room(/*may_free_segments=*/false);
         if (has_database) room_.next_snapshot().watch_database();
         Index index = stored_.last_included.index;
-        for (const auto& entry : stored_.entries)
-            room_.next_snapshot().on_append(++index, bytes_of(entry));
+        for (const auto& entry : stored_.entries) {
+            ++index;
+            room_.next_snapshot().on_append(index, index, bytes_of(entry));
+        }
         manages_room_ = true;
         return room_;
     }
@@ -350,10 +352,9 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     void begin() {
         before_sync();
         job_ = std::exchange(next_, {});
-        if (job_.first) {
-            room_.next_snapshot().on_truncate(*job_.first - 1);
-            room_.next_snapshot().on_append(*job_.first + job_.entries.size() - 1, bytes_of_job());
-        }
+        if (const auto first = job_.first)
+            room_.next_snapshot().on_append(*first, *first + job_.entries.size() - 1,
+                                            bytes_of_job());
         // Safety: the job that records the version precedes this job.
         job_.uses_log_blocks = this->cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;
