@@ -98,8 +98,8 @@ TEST_CASE("a_slow_transfer_finds_its_log_on_disk_and_not_in_memory") {
     const ReplicaId leader = cluster.leader();
     cluster.set_distance({4}, 100ms);
     cluster.add({4}, /*as_learner=*/true);
-    REQUIRE(cluster.run_until(
-        [&] { return cluster.status(leader).raft.counters.snapshots_sent > 0; }, 5s));
+    REQUIRE(cluster.run_until([&] { return cluster.status({4}).raft.leader == leader; }, 5s));
+    cluster.run_for(50ms);  // It stores the term, so it can respond while its disk hangs.
     cluster.take({Step::hung_disk, {}, 4, 8s, 1, 0});
     SUBCASE("the leader's disk is well") { cluster.run_for(7s); }
     SUBCASE("the leader's log is written later than its snapshots") {
@@ -107,6 +107,9 @@ TEST_CASE("a_slow_transfer_finds_its_log_on_disk_and_not_in_memory") {
         cluster.run_for(7s);
     }
     const Status during = cluster.status(leader).raft;
+    const Progress& learner = during.progress.back();
+    REQUIRE(learner.state == Progress::snapshot);
+    REQUIRE(learner.responded + 1s > during.progress.front().responded);
     CHECK(during.last_log_index + 1 - during.first_log_index < 100);
     cluster.run_for(30s);
     CHECK(cluster.status({4}).raft.last_applied >= during.last_applied);
