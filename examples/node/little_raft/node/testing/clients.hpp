@@ -328,7 +328,12 @@ class Clients {
     }
 
     /// Such a call succeeds in a calm cluster. Other calls may wait for a newcomer or a condition.
-    static bool needs_only_time(const Call& call, const Computer& at, Duration timeout) {
+    bool needs_only_time(const Call& call, const Computer& at, Duration timeout) const {
+        // Each entry fills such a log. The leader then drops the next batch, whose repetition takes
+        // at least an election timeout.
+        const bool has_tiny_log =
+            world_.setup.log_bytes_max == 1 && world_.setup.keeping == Keeping::database;
+        if (call.kind == Call::submit && has_tiny_log) return false;
         return timeout >= ample_timeout && at.is_initial_member() && !call.condition &&
                call.kind != Call::add;
     }
