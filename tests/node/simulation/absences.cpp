@@ -93,14 +93,15 @@ TEST_CASE("a_slow_transfer_finds_its_log_on_disk_and_not_in_memory") {
     setup.log_bytes_max = 100'000;
     ScriptedCluster cluster(setup, 2);
     cluster.run_for(5s);
-    cluster.begin_load({.calls = 400, .lasts = 10s, .command_bytes = 200});
-    cluster.run_for(2s);
+    cluster.begin_load({.calls = 80, .lasts = 2s, .command_bytes = 200});
+    cluster.run_for(5s);  // While a save waits, run_until() can miss the next moment.
     const ReplicaId leader = cluster.leader();
     cluster.set_distance({4}, 100ms);
     cluster.add({4}, /*as_learner=*/true);
     REQUIRE(cluster.run_until([&] { return cluster.status({4}).raft.leader == leader; }, 5s));
     cluster.run_for(50ms);  // It stores the term, so it can respond while its disk hangs.
     cluster.take({Step::hung_disk, {}, 4, 8s, 1, 0});
+    cluster.begin_load({.calls = 320, .lasts = 8s, .command_bytes = 200});
     SUBCASE("the leader's disk is well") { cluster.run_for(7s); }
     SUBCASE("the leader's log is written later than its snapshots") {
         cluster.take({Step::slow_disk, {}, static_cast<std::size_t>(leader.value), 5s, 1, 0});
