@@ -58,15 +58,6 @@ TEST_CASE("handlers_get_results") {
     CHECK(submit(one, "late").error().kind == NodeError::not_done);
 }
 
-TEST_CASE("handlers_get_errors_that_share_no_text_with_the_loop") {
-    const NodeError error = NodeError::of_gone_answer();
-    const auto make = [](std::string_view) {};
-    const auto result = little_raft::node::detail::to_result<void>(make, &error, {});
-    CHECK(result.error().is_answer_gone());
-    CHECK(static_cast<const void*>(result.error().what()) !=
-          static_cast<const void*>(error.what()));
-}
-
 TEST_CASE("handlers_keep_the_order_of_all_sizes") {
     NodeTestCluster<Length> nodes(cluster_of(2));
     for (Node<Length>* replica : {&nodes[0], &nodes[1]}) {

@@ -78,17 +78,14 @@ void call_back(Callback& to, Result result, bool is_answer, const KeptOptions& o
     });
 }
 
-/// A plain copy shares its text with the original. If the copy goes to another thread, the release
-/// of that text looks like a race to ThreadSanitizer.
-inline NodeError unshared_copy(const NodeError& error) {
-    return {error.kind, error.what(), error.reason()};
-}
-
 template <class T>
 void fulfil(std::promise<T>& promise, auto& make, const NodeError* error, std::string_view bytes) {
     try {
         if (error) {
-            promise.set_exception(std::make_exception_ptr(unshared_copy(*error)));
+            // It shares no text with the original, whose release would look like a race to
+            // ThreadSanitizer.
+            promise.set_exception(
+                std::make_exception_ptr(NodeError(error->kind, error->what(), error->reason())));
         } else if constexpr (std::is_void_v<T>) {
             make(bytes);
             promise.set_value();
@@ -125,7 +122,7 @@ std::future<T> end_in_future(Call& call, Make make, std::function<void(std::futu
 
 template <class T>
 NodeResult<T> to_result(auto& make, const NodeError* error, std::string_view bytes) {
-    if (error) return NodeResult<T>(unshared_copy(*error));
+    if (error) return NodeResult<T>(*error);
     try {
         if constexpr (std::is_void_v<T>) {
             make(bytes);

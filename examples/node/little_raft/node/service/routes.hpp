@@ -76,8 +76,16 @@ Reply reply_with(const T& value) {
         return {web::write_json(value)};
 }
 
+/// Even a moved NodeError shares its text with the original. ThreadSanitizer does not see the count
+/// of those references, and reports a race if two threads hold them.
+inline MakeReply reply_to_error(const NodeError& error) {
+    return [kind = error.kind, text = std::string(error.what()),
+            reason = error.reason()]() -> Reply { throw NodeError(kind, text, reason); };
+}
+
 template <class T>
 MakeReply reply_to_command(NodeResult<T> result) {
+    if (!result.has_value()) return reply_to_error(result.error());
     return [result = std::move(result)] {
         if constexpr (std::is_void_v<T>) {
             result.value();
