@@ -232,6 +232,12 @@ TEST_CASE("driver_counts_a_snapshot_that_hangs_for_a_minute_as_sickness") {
 
 TEST_CASE("driver_never_transfers_for_a_priority_during_a_joint_consensus") {
     FourVoters cluster;
+    // A disk that hangs beyond the election timeout would forbid the transfer too.
+    for (const std::uint64_t id : {3u, 4u}) {
+        cluster.options(id).election_timeout = 12s;
+        cluster.start(id);
+        cluster.run_for(500ms);
+    }
     cluster.remove_last_slowly(12s);
     cluster.run_for(11s);
     REQUIRE(cluster.is_joint());
