@@ -29,5 +29,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitiz
     target_compile_options(fuzz_service PRIVATE -fsanitize=fuzzer)
     target_link_options(fuzz_service PRIVATE -fsanitize=fuzzer)
     target_link_libraries(fuzz_service PRIVATE little_raft::node_service little_raft_test_settings)
-    little_raft_add_test(node.fuzz_service fuzz fuzz_service fuzz.cpp fuzz_service -seed=1 -runs=100000 -max_len=600)
+    little_raft_add_test(node.fuzz_service fuzz fuzz_service fuzz.cpp fuzz_service
+        -seed=1 -runs=100000 -max_len=600 -use_cmp=0 -timeout=60)
 endif()

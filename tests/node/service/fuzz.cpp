@@ -50,7 +50,7 @@ extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, st
 extern "C" int LLVMFuzzerInitialize(int* count, char*** arguments) {
     static std::vector<std::string> words(*arguments, *arguments + *count);
     if (const char* seed = std::getenv("LITTLE_RAFT_SEED"))
-        words.push_back("-seed=" + std::string(seed));
+        words.push_back("-seed=" + std::to_string(std::stoul(seed) % INT32_MAX + 1));
     if (const char* seconds = std::getenv("LITTLE_RAFT_FUZZ_SECONDS"))
         words.insert(words.end(), {"-runs=-1", "-max_total_time=" + std::string(seconds)});
     replace_arguments(count, arguments, words);
