@@ -14,9 +14,7 @@ foreach(target IN ITEMS little_raft_node_testing little_raft_node_simulated_loop
     target_link_libraries(${target} PRIVATE little_raft_test_settings)
     # Depending on what it inlines, g++ 12 takes a comparison with an empty std::optional for a read of its value.
     target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
-    if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # With sanitizers, optimizing takes longer than it saves.
-        target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
-    endif()
+    target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
 endforeach()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
