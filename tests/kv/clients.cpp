@@ -158,8 +158,7 @@ TEST_CASE("clients_forwarding") {
         }
     };
     all_go_on();
-    REQUIRE(ask(cluster, first, {"RAFT", "TRANSFER", std::to_string(second + 1)}).is("+OK"));
-    REQUIRE(wait_until([&] { return cluster.leader() == second; }));
+    hand_over_to(cluster, second);
     all_go_on();
     cluster.process(second).kill_now();
     cluster.wait_for_leader();

@@ -103,6 +103,17 @@ std::string field(const std::string& text, const std::string& name) {
 
 }  // namespace
 
+void hand_over_to(Cluster& cluster, std::size_t replica) {
+    bool leads = wait_until([&] {
+        std::size_t leader = cluster.wait_for_leader();
+        if (leader == replica) return true;
+        Client(cluster.client_address(leader), 1s)
+            .call({"RAFT", "TRANSFER", std::to_string(replica + 1)});
+        return wait_until([&] { return cluster.leader() == replica; }, election_timeout_max);
+    });
+    if (!leads) throw std::runtime_error("no transfer has succeeded" + cluster.logs());
+}
+
 std::string raft_field(Cluster& cluster, std::size_t replica, const std::string& name) {
     return field(info(cluster, replica, "raft"), name);
 }

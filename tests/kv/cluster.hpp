@@ -204,6 +204,10 @@ std::string info(Cluster& cluster, std::size_t replica, const std::string& secti
 /// The value of a field of INFO raft; empty if there is none.
 std::string raft_field(Cluster& cluster, std::size_t replica, const std::string& name);
 
+/// Requests transfers until the replica leads. A transfer may fail if the replica stalls during
+/// writes, or is not yet connected to the others.
+void hand_over_to(Cluster& cluster, std::size_t replica);
+
 /// How often a replica has counted something, by INFO stats; 0 if it does not.
 std::uint64_t counted(Cluster& cluster, std::size_t replica, const std::string& name);
 

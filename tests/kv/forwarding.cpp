@@ -8,15 +8,6 @@ namespace kv_tests {
 
 namespace {
 
-/// Returns when that replica leads.
-void hand_over(Cluster& cluster, std::size_t to) {
-    REQUIRE(wait_until([&] {
-        Client(cluster.client_address(cluster.wait_for_leader()))
-            .call({"RAFT", "TRANSFER", std::to_string(to + 1)});
-        return cluster.leader() == to;
-    }));
-}
-
 void check_commands(Cluster& cluster, std::size_t follower) {
     Client client(cluster.client_address(follower), patience);
     const std::string large(3'000'000, 'x');
@@ -129,7 +120,7 @@ TEST_CASE("forwarding") {
         for (std::size_t i = 0; i < 3; ++i) writers.emplace_back(cluster, i, patience);
         for (std::size_t to : {second, third, first}) {
             for (OrderedWriter& writer : writers) REQUIRE(writer.goes_on());
-            hand_over(cluster, to);
+            hand_over_to(cluster, to);
         }
         for (OrderedWriter& writer : writers) {
             REQUIRE(writer.goes_on());

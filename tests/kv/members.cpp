@@ -65,18 +65,6 @@ void change_anyhow(Cluster& cluster, const std::vector<std::string>& command) {
                     cluster.logs());
 }
 
-/// Asks until it leads: whoever has just been added may not be connected to all yet, and then its
-/// election comes to nothing.
-void hand_over_to(Cluster& cluster, std::size_t replica) {
-    bool leads = wait_until([&] {
-        std::size_t leader = cluster.wait_for_leader();
-        if (leader == replica) return true;
-        Client(cluster.client_address(leader), 1s).call({"RAFT", "TRANSFER", id_of(replica)});
-        return wait_until([&] { return cluster.leader() == replica; }, election_timeout_max);
-    });
-    REQUIRE_MESSAGE(leads, "replica ", replica + 1, " does not lead", cluster.logs());
-}
-
 /// A replica that is no member reads nothing, and raises no term, for as long as several elections
 /// take.
 void check_knows_nothing(Cluster& cluster, std::size_t replica) {
@@ -197,6 +185,7 @@ TEST_CASE("members") {
     change(cluster, add, "+OK");
     check_members(cluster, {0, 1, 2, added});
     change(cluster, {"RAFT", "TRANSFER", id_of(added)}, "+OK");
+    CHECK(wait_until([&] { return raft_field(cluster, added, "role") == "leader"; }));
     CHECK(wait_until([&] { return cluster.leader() == added; }));
 
     // What stands in the log counts, whatever they are started with.

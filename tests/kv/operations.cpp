@@ -101,6 +101,9 @@ TEST_CASE("transfer") {
     cluster.process(others[0]).signal(SIGCONT);
     refuses(std::to_string(others[1] + 1), "not connected");
     REQUIRE(wait_until([&] { return client.call({"RAFT", "TRANSFER", silent}).is("+OK"); }));
+    // leader() writes. If the successor stalls, a write makes its log too short to win.
+    REQUIRE_MESSAGE(wait_until([&] { return raft_field(cluster, others[0], "role") == "leader"; }),
+                    cluster.logs());
     CHECK(wait_until([&] { return cluster.leader() == others[0]; }));
 }
 
