@@ -15,10 +15,7 @@ void check_watches_outlive_the_leader(Cluster& cluster, RawConnection& was_redir
     RawConnection changed(address), unchanged(address);
     pipeline(changed, {{"WATCH", "balance"}});
     pipeline(unchanged, {{"WATCH", "other"}});
-    REQUIRE(wait_until([&] {
-        Client(address).call({"RAFT", "TRANSFER", std::to_string(next + 1)});
-        return cluster.leader() == next;
-    }));
+    hand_over_to(cluster, next);
     CHECK(write(cluster, {"SET", "balance", "150"}).is("+OK"));
     using Replies = std::vector<std::string>;
     CHECK(pipeline(changed, {{"MULTI"}, {"SET", "balance", "90"}, {"EXEC"}}) ==
