@@ -22,6 +22,13 @@ class Pairs {
     std::size_t percent_met() const { return 100 * list(true, true).size() / count_possible(); }
     bool has_impossible_pair() const { return !list(false, true).empty(); }
 
+    bool lacks_pair_among(const Names& names) const {
+        for (const std::string_view a : names)
+            for (const std::string_view b : names)
+                if (a < b && !met_.contains({a, b})) return true;
+        return false;
+    }
+
     std::string report() const {
         std::string text;
         for (const auto& [a, b] : list(false, false))

@@ -206,12 +206,20 @@ inline void begin_calmly(Schedule& schedule, std::vector<Step::Kind> kinds, Rand
     }
 }
 
+/// The first choices of a combined schedule, in the order in which they are drawn.
+struct Combination {
+    explicit Combination(std::uint64_t seed) : random(mix(seed, 9)) {}
+
+    Random random;
+    std::uint64_t seed_of_options = random.next();
+    Names names = draw_names(random);
+};
+
 /// The options and the times of the steps are those of draw_option_schedule().
 inline Schedule draw_combined_schedule(std::uint64_t seed) {
-    Random random(mix(seed, 9));
-    Schedule schedule = draw_option_schedule(random.next());
+    auto [random, seed_of_options, names] = Combination(seed);
+    Schedule schedule = draw_option_schedule(seed_of_options);
     schedule.seed = seed;
-    const Names names = draw_names(random);
     configure(schedule.setup, random, names);
     std::vector<Step::Kind> kinds(30, Step::submit);
     for (const std::string_view name : names)

@@ -5,7 +5,7 @@
 // It ends after so many schedules or seconds. KIND is one of the flags in take_kind().
 // The kind --load-shapes runs the scenarios of load_shapes.hpp instead of schedules.
 // The kind --all-pairs is --combined, but ends when all possible pairs of features have met. It
-// fails if they have not.
+// fails if they have not. It skips the seeds that draw no missing pair.
 // Without a kind, each fourth seed has a second schedule, in which a disk goes back in time.
 // After a failure, its last line is "law|schedules|", as tests/mutants/run expects.
 #include <csignal>
@@ -85,13 +85,17 @@ int main(int argc, char** argv) {
     const Subject subject = locks_subject();
     // Processor time, so that a soak at low priority runs as many schedules.
     auto seconds = [] { return static_cast<std::uint64_t>(std::clock() / CLOCKS_PER_SEC); };
-    std::uint64_t count = 0, answers = 0, recoveries = 0, minutes = 0;
+    std::uint64_t count = 0, skipped = 0, answers = 0, recoveries = 0, minutes = 0;
     std::map<std::string, std::uint64_t> reached;
     features::Pairs pairs;
     std::signal(SIGABRT, report_abort);
     while (count < *argument(2) && seconds() < argument(3).value_or(UINT64_MAX)) {
         schedules_begun = count + 1;
         const std::uint64_t seed = *argument(1) + count++;
+        if (wants_all_pairs && !pairs.lacks_pair_among(features::Combination(seed).names)) {
+            ++skipped;
+            continue;
+        }
         const RunResult result =
             draw ? run_seed(subject, draw, seed) : load_shapes::judge(load_shapes::draw(seed));
         if (!result.law.empty()) {
@@ -104,9 +108,9 @@ int main(int argc, char** argv) {
         pairs.add(result.exercises);
         if (wants_all_pairs && pairs.percent_met() == 100) break;
         if (std::exchange(minutes, seconds() / 60) < seconds() / 60)
-            std::cout << count << " schedules so far" << std::endl;
+            std::cout << count - skipped << " schedules so far" << std::endl;
     }
-    std::cout << count << " schedules in " << seconds() << " s broke no law: " << answers
+    std::cout << count - skipped << " schedules in " << seconds() << " s broke no law: " << answers
               << " commands were answered, and " << recoveries
               << " clusters had the disks to recover\n";
     for (const auto& [what, schedules] : reached) std::cout << schedules << " had " << what << '\n';
