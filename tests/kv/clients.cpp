@@ -140,7 +140,10 @@ TEST_CASE("clients_locks") {
 
 /// Each client talks to one follower, without cluster mode, and fails at its first error.
 TEST_CASE("clients_forwarding") {
-    Cluster cluster({.forwards = true});
+    // The transfer fails if the successor stalls for three heartbeats, so heartbeats are rare.
+    Cluster cluster({.arguments = {"--heartbeat", "500", "--election-timeout", "2000",
+                                   "--write-timeout", "20000"},
+                     .forwards = true});
     TemporaryDirectory files;
     const std::size_t first = cluster.wait_for_leader();
     const std::size_t second = (first + 1) % 3, follower = (first + 2) % 3;
@@ -158,7 +161,8 @@ TEST_CASE("clients_forwarding") {
         }
     };
     all_go_on();
-    hand_over_to(cluster, second);
+    REQUIRE(ask(cluster, first, {"RAFT", "TRANSFER", std::to_string(second + 1)}).is("+OK"));
+    REQUIRE(wait_until([&] { return cluster.leader() == second; }));
     all_go_on();
     cluster.process(second).kill_now();
     cluster.wait_for_leader();
