@@ -293,7 +293,7 @@ leg_volume() {
 # Other schedules each day; LITTLE_RAFT_SEED names the first one.
 leg_node-soak() {
     local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000} soak longest kind status=0
-    local -A seconds=([load]=200 [load-shapes]=100 [options]=200 [combined]=200 [upgrades]=200 [stragglers]=120 [timer-trials]=30
+    local -A seconds=([load]=200 [load-shapes]=100 [options]=200 [combined]=420 [upgrades]=200 [stragglers]=120 [timer-trials]=30
         [paused-rollouts]=30)
     build_type=Release configure
     build_targets node_soak
