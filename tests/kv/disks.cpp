@@ -272,6 +272,12 @@ TEST_CASE("disk_fills") {
     CHECK(wait_until([&] { return ask(cluster, 0, {"GET", "fill0"}).is("nil"); }));
     for (std::size_t i = 0; i < cluster.size(); ++i) CHECK(cluster.process(i).is_running());
     workload.finish_and_check();
+
+    // The directory of the test cannot be removed while it has mount points.
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+        cluster.process(i).kill_now();
+        umount2(cluster.directory(i).c_str(), MNT_DETACH);
+    }
 }
 
 namespace {
