@@ -140,10 +140,16 @@ TEST_CASE("clients_locks") {
 
 /// Each client talks to one follower, without cluster mode, and fails at its first error.
 TEST_CASE("clients_forwarding") {
-    // The transfer fails if the successor stalls for three heartbeats, so heartbeats are rare.
-    Cluster cluster({.arguments = {"--heartbeat", "500", "--election-timeout", "2000",
-                                   "--write-timeout", "20000"},
-                     .forwards = true});
+    ClusterOptions options{.forwards = true};
+    bool transfers = false;
+    SUBCASE("a crash") {}
+    SUBCASE("a transfer, and then a crash") {
+        transfers = true;
+        // The transfer fails if the successor stalls for three heartbeats, so heartbeats are rare.
+        options.arguments = {"--heartbeat",     "500",  "--election-timeout", "2000",
+                             "--write-timeout", "20000"};
+    }
+    Cluster cluster(options);
     TemporaryDirectory files;
     const std::size_t first = cluster.wait_for_leader();
     const std::size_t second = (first + 1) % 3, follower = (first + 2) % 3;
@@ -161,10 +167,12 @@ TEST_CASE("clients_forwarding") {
         }
     };
     all_go_on();
-    REQUIRE(ask(cluster, first, {"RAFT", "TRANSFER", std::to_string(second + 1)}).is("+OK"));
-    REQUIRE(wait_until([&] { return cluster.leader() == second; }));
-    all_go_on();
-    cluster.process(second).kill_now();
+    if (transfers) {
+        REQUIRE(ask(cluster, first, {"RAFT", "TRANSFER", std::to_string(second + 1)}).is("+OK"));
+        REQUIRE(wait_until([&] { return cluster.leader() == second; }));
+        all_go_on();
+    }
+    cluster.process(transfers ? second : first).kill_now();
     cluster.wait_for_leader();
     all_go_on();
     REQUIRE(write(cluster, {"SET", "over", "yes"}).is("+OK"));
