@@ -82,14 +82,24 @@ class Directory {
     }
     bool sync(const std::string& name) {
         std::lock_guard lock(mutex_);
-        return works_ = works_ && ::fsync(open(name)) == 0;
+        return works_ = works_ && make_durable(open(name));
     }
     bool sync_directory() {
         std::lock_guard lock(mutex_);
-        return works_ = works_ && ::fsync(directory_) == 0;
+        return works_ = works_ && make_durable(directory_);
     }
 
  private:
+    static bool make_durable(int descriptor) {
+#ifdef F_FULLFSYNC
+        // On macOS, fsync leaves the data in the drive's cache. It is the fallback only for a file
+        // system without F_FULLFSYNC, because it could hide a failed write.
+        if (::fcntl(descriptor, F_FULLFSYNC) != -1) return true;
+        if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return false;
+#endif
+        return ::fsync(descriptor) == 0;
+    }
+
     /// A new directory survives a power loss only if the directories around it are synced. This
     /// program has made none that it may not read, and none on another file system.
     void sync_parents() {
@@ -101,7 +111,7 @@ class Directory {
             inner = around;
             const int parent = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
             if (parent < 0) continue;
-            works_ = ::fsync(parent) == 0;
+            works_ = make_durable(parent);
             ::close(parent);
         }
     }

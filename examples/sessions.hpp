@@ -59,6 +59,13 @@
 
 #include "little_raft.hpp"
 
+// This attribute only saves space. Compilers for Microsoft's ABI lack it, and may warn about it.
+#if __has_cpp_attribute(no_unique_address)
+#define LITTLE_RAFT_NO_UNIQUE_ADDRESS [[no_unique_address]]
+#else
+#define LITTLE_RAFT_NO_UNIQUE_ADDRESS
+#endif
+
 namespace little_raft {
 
 // ===== What is replicated ========================================================================
@@ -162,7 +169,7 @@ template <class A>
 struct Session {
     struct Kept {
         std::uint64_t sequence;
-        [[no_unique_address]] A answer;
+        LITTLE_RAFT_NO_UNIQUE_ADDRESS A answer;
         bool operator==(const Kept& other) const requires std::equality_comparable<A> {
             return sequence == other.sequence && answer == other.answer;
         }
@@ -777,9 +784,9 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
     M machine_;
     session_detail::Table<Answer> table_;
     std::optional<std::string_view> fault_;
-    [[no_unique_address]] std::conditional_t<
-        snapshotting, std::optional<Snapshot<SessionState<Answer>>>, NoAnswer>
-        saved_;  // The sessions in the latest snapshot.
+    LITTLE_RAFT_NO_UNIQUE_ADDRESS
+        std::conditional_t<snapshotting, std::optional<Snapshot<SessionState<Answer>>>, NoAnswer>
+            saved_;  // The sessions in the latest snapshot.
 };
 
 /// After a mistake in M, a Replica compiles no call of Sessions<M>, so no other error follows.
@@ -788,4 +795,5 @@ struct detail::MistakeInWrapped<Sessions<M>> : std::type_identity<session_detail
 
 }  // namespace little_raft
 
+#undef LITTLE_RAFT_NO_UNIQUE_ADDRESS
 #endif  // LITTLE_RAFT_SESSIONS_HPP

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdlib>
+#include <initializer_list>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
@@ -14,12 +15,32 @@
 // Not `detail`: a node's test may use the namespace `testing` beside a `detail` of its own.
 namespace little_raft::testing::value_detail {
 
+/// MSVC writes a signature as "... compiler_name_of<struct Name>(void)".
+constexpr std::string_view name_in_msvc_signature(std::string_view signature) {
+    const std::size_t begin = signature.find('<') + 1;
+    std::string_view name = signature.substr(begin, signature.rfind('>') - begin);
+    for (const std::string_view keyword : {"struct ", "class ", "union ", "enum "})
+        if (name.starts_with(keyword)) name.remove_prefix(keyword.size());
+    if (name.ends_with(' ')) name.remove_suffix(1);
+    return name;
+}
+
 template <class T>
 constexpr auto compiler_name_of() {
+#if defined(_MSC_VER) && !defined(__clang__)
+    return name_in_msvc_signature(__FUNCSIG__);
+#else
     // "... [with T = Name]" or "... [T = Name]".
     const std::string_view signature = __PRETTY_FUNCTION__;
     const std::size_t begin = signature.find("T = ") + 4;
     return signature.substr(begin, signature.size() - begin - 1);
+#endif
+}
+
+/// Recognizes how clang++, g++ and MSVC, in this order, print a struct that has no name.
+constexpr bool is_unnamed_struct(std::string_view name) {
+    return name.ends_with(')') || name.ends_with("<unnamed struct>") ||
+           name.find("::<unnamed-") != std::string_view::npos;
 }
 
 struct Unrelated {};
@@ -52,8 +73,7 @@ struct MaybeAnonymous {
     template <class T>
     static constexpr bool accepts = std::is_union_v<T> ||
                                     (std::is_class_v<T> &&
-                                     (compiler_name_of<T>().ends_with(')') ||
-                                      compiler_name_of<T>().ends_with("<unnamed struct>")));
+                                     is_unnamed_struct(compiler_name_of<T>()));
 };
 struct WithoutDefault {
     template <class T>

@@ -539,13 +539,13 @@ class Page {
 
     int slot_for(std::size_t replica, int direction, int from, int to) {
         slots_.resize(2 * replicas_);
-        auto& slots = slots_[2 * replica + (direction > 0 ? 1 : 0)];
+        auto& taken = slots_[2 * replica + (direction > 0 ? 1 : 0)];
         int slot = 0;
         auto clashes = [&](const Slot& other) {
             return other.slot == slot && from < other.to && other.from < to;
         };
-        while (slot < 7 && std::any_of(slots.begin(), slots.end(), clashes)) ++slot;
-        slots.push_back({slot, from, to});
+        while (slot < 7 && std::any_of(taken.begin(), taken.end(), clashes)) ++slot;
+        taken.push_back({slot, from, to});
         return slot;
     }
 

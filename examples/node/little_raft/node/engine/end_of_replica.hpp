@@ -43,8 +43,8 @@ class EndOfReplica {
         auto work = asio::make_work_guard(waiting_);
         const SavedSignalAction<SIGINT> on_interrupt;
         const SavedSignalAction<SIGTERM> on_terminate;
-        asio::signal_set signals(waiting_, SIGINT, SIGTERM);
-        signals.async_wait([this](std::error_code cancelled, int) {
+        asio::signal_set stop_signals(waiting_, SIGINT, SIGTERM);
+        stop_signals.async_wait([this](std::error_code cancelled, int) {
             const std::lock_guard lock(mutex_);
             if (!cancelled) stop_();
         });

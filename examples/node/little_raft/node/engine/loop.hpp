@@ -132,12 +132,12 @@ class BasicLoop {
         options.queue_max = Env::tuning().queue_bytes_max;
         return options;
     }
-    Machine make_machine(Storage& storage, const LoopSignals& signals) {
+    Machine make_machine(Storage& storage, const LoopSignals& loop_signals) {
         check_node_version(storage, service_.versions());
         // A new replica with this program may lack the rules with which the log begins.
         if (service_.version_min > first_node_version) storage.drop_first_entry_if_in_snapshot();
         types_.emplace(storage, options_, service_.shape);
-        return {types_->with_history(std::move(service_)), storage, calls_, log_, signals};
+        return {types_->with_history(std::move(service_)), storage, calls_, log_, loop_signals};
     }
     static std::string command_at(const typename PeerInfo::Peer& peer) {
         return fmt::format("on replica {}:", peer.id.value);

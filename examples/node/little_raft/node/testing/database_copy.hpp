@@ -115,10 +115,10 @@ class DatabaseCopy : public MachineCopy {
 
 /// The signal ends this process, whatever it does then.
 inline void die_after(Duration delay) {
-    sigset_t signals;
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGALRM);
-    ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+    sigset_t alarm_signal;
+    sigemptyset(&alarm_signal);
+    sigaddset(&alarm_signal, SIGALRM);
+    ::pthread_sigmask(SIG_UNBLOCK, &alarm_signal, nullptr);
     std::signal(SIGALRM, SIG_DFL);
     itimerval timer{};
     timer.it_value.tv_sec = static_cast<time_t>(delay / 1s);
