@@ -13,11 +13,22 @@
 #define OUT
 #define ERROR 0
 
+// <X11/Xlib.h> defines these.
+#define Status int
+#define Bool int
+#define True 1
+#define False 0
+#define None 0L
+#define Success 0
+#define Always 2
+
 // A user's globals may have the names of the header's internal functions.
 extern int to_wire, to_read_id, find_peer, is_possible, has_lost_disk, mark_as_lost, clock_stands,
     fault_in, assert_invariants;
 
 #include "minimal.hpp"
+
+static_assert(std::is_same_v<Status, int>, "the header restores the macro");
 
 int poll_other();
 
