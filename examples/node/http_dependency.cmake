@@ -1,9 +1,12 @@
 # Finds cpp-httplib, for little_raft::node_http and kv_server. Sets little_raft_httplib to its target, or leaves it empty.
+include("${CMAKE_CURRENT_LIST_DIR}/find_privately.cmake")
 set(little_raft_httplib "")
 if(CMAKE_CXX_FLAGS MATCHES "-stdlib=libc\\+\\+")
     return() # Its package is built against libstdc++.
 endif()
-find_package(httplib CONFIG QUIET)
+if(NOT TARGET httplib::httplib)
+    little_raft_find_privately(httplib CONFIG)
+endif()
 if(TARGET httplib::httplib)
     set(little_raft_httplib httplib::httplib)
     return()

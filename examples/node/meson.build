@@ -1,6 +1,31 @@
 # little_raft_node is headers alone. little_raft_node_compiled is the same with its engine compiled once.
-node_openssl = dependency('openssl', version: '>= 3', required: false)
-node_fmt = dependency('fmt', version: '>= 8', required: false)
+
+# Meson gives every later dependency('NAME') the first copy that anybody has found. A plain search here would therefore displace a
+# user's own copy, even if the user wants only the header. So each package is searched in two ways that record nothing under NAME:
+# - 'chosen' returns the copy that the user has chosen before. The second name ends that search before it reaches the system.
+# - 'system' passes an argument without effect, because Meson records a result together with the search's arguments.
+# 'chosen' is repeated, because 'system' configures the package's subproject if the user forces fallbacks.
+meson.override_dependency('little_raft_end_of_search', dependency('', required: false))
+node_packages = {}
+foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8', 'cpp-httplib': [], 'nlohmann_json': '>= 3.11'}
+    foreach way : ['chosen', 'system', 'chosen']
+        if way == 'chosen'
+            package = dependency(name, 'little_raft_end_of_search', required: false)
+        else
+            package = dependency(name, version: version, required: false, cmake_args: '--no-warn-unused-cli')
+        endif
+        if package.found()
+            break
+        endif
+    endforeach
+    if package.found() and way == 'chosen' # A copy that is too old is not mixed with the system's copy.
+        package = dependency(name, version: version, required: false)
+    endif
+    node_packages += {name: package}
+endforeach
+
+node_openssl = node_packages['openssl']
+node_fmt = node_packages['fmt']
 node_missing = []
 foreach name, found : {
     'Linux': host_machine.system() == 'linux',
@@ -52,7 +77,7 @@ little_raft_node_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_node_testing', little_raft_node_testing_dep)
 
-node_httplib = dependency('cpp-httplib', required: false)
+node_httplib = node_packages['cpp-httplib']
 if node_httplib.found()
     little_raft_node_http_dep = declare_dependency(
         dependencies: [little_raft_node_dep, node_httplib],
@@ -63,7 +88,7 @@ else
     message('little_raft_node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev).')
 endif
 
-node_json = dependency('nlohmann_json', version: '>= 3.11', required: false)
+node_json = node_packages['nlohmann_json']
 if node_httplib.found() and node_json.found() and meson.get_compiler('cpp').has_header('boost/beast/version.hpp')
     little_raft_node_service_dep = declare_dependency(
         link_with: static_library(

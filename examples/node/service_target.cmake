@@ -1,10 +1,11 @@
 # Makes little_raft::node_service from the file in little_raft_service_source, for this project's build and for its installed
 # package. If a package is missing, it sets little_raft_service_missing to a sentence instead.
+include("${CMAKE_CURRENT_LIST_DIR}/find_privately.cmake")
 set(little_raft_service_missing "")
 find_path(little_raft_beast_dir boost/beast/http/parser.hpp)
 mark_as_advanced(little_raft_beast_dir)
 if(NOT TARGET nlohmann_json::nlohmann_json)
-    find_package(nlohmann_json 3.11 QUIET)
+    little_raft_find_privately(nlohmann_json 3.11)
 endif()
 if(NOT little_raft_beast_dir OR NOT TARGET nlohmann_json::nlohmann_json OR NOT little_raft_httplib)
     string(CONCAT little_raft_service_missing "little_raft::node_service is left out, because it needs Boost.Beast, nlohmann-json "
