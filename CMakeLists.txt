@@ -15,8 +15,17 @@ option(LITTLE_RAFT_TESTS "Build the tests" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_EXAMPLES "Build the examples" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_INSTALL "Install the header and its packages" "${PROJECT_IS_TOP_LEVEL}")
 option(LITTLE_RAFT_NODE "Offer little_raft::node, if its packages are found" "${PROJECT_IS_TOP_LEVEL}")
+option(LITTLE_RAFT_WERROR "Treat warnings in the tests and examples as errors" OFF)
 if(PROJECT_IS_TOP_LEVEL AND DEFINED BUILD_TESTING AND NOT BUILD_TESTING)
     set(LITTLE_RAFT_TESTS OFF)
+endif()
+
+# These flags are for the tests and examples, and never reach a user's target.
+if(MSVC)
+    set(little_raft_warnings /W3 /D_CRT_SECURE_NO_WARNINGS "$<$<BOOL:${LITTLE_RAFT_WERROR}>:/WX>")
+    add_compile_options(/bigobj)
+else()
+    set(little_raft_warnings -Wall -Wextra -Wpedantic -Wconversion -Wshadow "$<$<BOOL:${LITTLE_RAFT_WERROR}>:-Werror>")
 endif()
 
 # Only our own builds use ccache. Generated files name their sources from the top of the repository there, so that the

@@ -1,4 +1,4 @@
-# Meson packages the library. CMake builds its tests.
+# Meson packages the library, and runs its property tests.
 project(
     'little_raft',
     'cpp',
@@ -73,3 +73,6 @@ pkgconfig.generate(
 )
 
 subdir('examples/node')
+if not meson.is_subproject()
+    subdir('tests')
+endif

@@ -14,6 +14,20 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  header:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - name: Run the property tests
+        run: tests/run properties
+
+      - name: Test the header, the kit and the add-ons
+        run: tests/run header
+
   test:
     uses: ./.github/workflows/leg.yml
     with:

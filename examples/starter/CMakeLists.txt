@@ -23,8 +23,12 @@ find_package(rapidcheck REQUIRED)
 
 add_executable(store_test store_test.cpp)
 target_link_libraries(store_test PRIVATE little_raft::testing doctest::doctest rapidcheck)
-# Simulated clusters are slow without optimization, so turn some on if no build type is set.
-target_compile_options(store_test PRIVATE $<$<CONFIG:>:-Og>)
+if(MSVC)
+    target_compile_options(store_test PRIVATE /bigobj) # The test kit instantiates many templates.
+else()
+    # Simulated clusters are slow without optimization, so turn some on if no build type is set.
+    target_compile_options(store_test PRIVATE $<$<CONFIG:>:-Og>)
+endif()
 # The test kit is parsed once, and not after each change of the machine.
 target_precompile_headers(store_test PRIVATE <little_raft_testing/rapidcheck.hpp>)
 

@@ -1,11 +1,14 @@
 # For tests/run: configures a build directory, builds in it, and runs its CTest tests.
 # shellcheck shell=bash
 
+# shellcheck source=tests/build/tools_of_groups.sh
+source tests/build/tools_of_groups.sh
+
 # These choose the directory.
 compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
 
-header_groups=(properties unit protocol simulation kit addons node_parts node_simulation) # These only compute.
-service_groups=(node kv)
+header_groups=(properties unit protocol simulation kit addons) # The name `header` stands for these groups.
+service_groups=(node kv)                                       # Their tests mostly wait.
 
 # The tests, groups and programs that take long for what they tell a newcomer. tests/run without arguments leaves them to the leg
 # `slow`.
@@ -22,14 +25,6 @@ slow_tests=(
     kv.script_{burst,flood,limits,patterns,replay} kv.streaming_{in_proportion,kills,memory} kv.wiped_{majority,voter}
 )
 
-# With 4 GB for each core, tests/build/cached lets g++ use more memory.
-has_ample_memory() {
-    local memory=$(($(getconf _PHYS_PAGES) * $(getconf PAGESIZE))) wanted=$(($(nproc) * 4 * 10 ** 9)) limit_of_container
-    limit_of_container=$(grep -sx '[0-9]\+' /sys/fs/cgroup/memory.max || echo "$memory")
-    ((memory >= wanted && limit_of_container >= wanted))
-}
-if has_ample_memory; then export LITTLE_RAFT_AMPLE_MEMORY=yes; fi
-
 # Runs a command; its output is shown only if it fails.
 quietly() {
     local log
@@ -43,10 +38,12 @@ quietly() {
     rm -f "$log"
 }
 
-need_for_build() {
-    local tools=(cmake ninja pkgconf doctest python3 sqlite3 benchmark
-        asio boost cli11 hiredis httplib msgpack-cxx openssl redis-cli robin-map rocksdb spdlog deb:libfmt-dev
-        deb:liblua5.1-0-dev deb:lld deb:nlohmann-json3-dev)
+need_for_build() { # TEST_OR_GROUP...
+    local name more tools=(cmake ninja doctest)
+    for name; do
+        read -ra more <<<"$(tools_to_build "$name")"
+        tools+=("${more[@]}")
+    done
     [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
     [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need its symbolizer.
@@ -82,11 +79,12 @@ show_progress() {
     done
 }
 
-# Sets build_dir. The tests, files and folders in `chosen`, a list for CMake, get programs without the other files.
-configure() {
-    need_for_build || return 1
+# Installs what the named tests need, and sets build_dir. The tests, files and folders in `chosen`, a list for CMake, get programs
+# without the other files.
+configure() { # TEST_OR_GROUP...
+    need_for_build "$@" || return 1
     build_dir=.build/$compiler-$stdlib-cxx$std-$build_type${sanitize:+-$sanitize}
-    local flags=() rapidcheck=ON python
+    local flags=() rapidcheck=ON python linker=''
     if [[ $stdlib == libc++ ]]; then
         flags+=(-stdlib=libc++)
         rapidcheck=OFF
@@ -98,18 +96,20 @@ configure() {
     # clang 14 compiles a check for a use after return, but by default does not run it. Leaving it out saves time.
     [[ $sanitize != *address* || $compiler != clang* || $("$compiler" -dumpversion) != 14.* ]] ||
         flags+=(-fsanitize-address-use-after-return=never)
+    ! command -v ld.lld >/dev/null || linker=-fuse-ld=lld
     # The shim of a version manager would take longer to start than Python does.
-    python=$(python3 -c 'import sys; print(sys.executable)')
+    python=$(python3 -c 'import sys; print(sys.executable)' 2>/dev/null) || true
     quietly cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
         -DCMAKE_CXX_FLAGS="${flags[*]}" -DCMAKE_BUILD_TYPE="$build_type" -DCMAKE_CXX_FLAGS_QUICK=-O0 \
-        -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -DPython3_EXECUTABLE="$python" \
-        -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON \
-        -DLITTLE_RAFT_CHOSEN="${chosen:-}"
+        -DCMAKE_EXE_LINKER_FLAGS="$linker" ${python:+"-DPython3_EXECUTABLE=$python"} -DLITTLE_RAFT_WERROR=ON \
+        -DCMAKE_REQUIRE_FIND_PACKAGE_{doctest,rapidcheck}=ON -DLITTLE_RAFT_RAPIDCHECK="$rapidcheck" \
+        -DLITTLE_RAFT_KV=ON -DLITTLE_RAFT_EXTENDED_TESTS=ON -DLITTLE_RAFT_CHOSEN="${chosen:-}"
 }
 
-# Of the tests with these names, or in these groups, files or folders: 1 their names, 2 their groups, 3 their targets.
+# Of the tests with these names, or in these groups, files or folders: 0 their lines, 1 their names, 2 their groups, 3 their targets.
 look_up() { # COLUMN NAME...
-    awk -v column="$1" -v names="${*:2}" '
+    local asked=" ${*:2} "
+    awk -v column="$1" -v names="${asked/ header / ${header_groups[*]} }" '
         BEGIN { split(names, wanted) }
         { for (i in wanted) if ($1 == wanted[i] || $2 == wanted[i] || index($4 "/", wanted[i] "/") == 1) print $column }
     ' "$build_dir/tests.txt" | sort -u
@@ -132,20 +132,6 @@ build() { # TEST_OR_GROUP...
     echo "Building $(look_up 1 "$@" | wc -l) tests in $build_dir; the first time can take minutes"
     build_targets "${targets[@]}" || return 1
     echo "Built them in $((SECONDS - start)) s"
-}
-
-# What some groups need beyond the build.
-need_for_groups() { # GROUP...
-    local group
-    for group; do
-        case $group in
-            clients) quietly tests/kv/clients/install .build/kv-clients ;;
-            docs) tests/build/need clang++ cloc deb:curl deb:libprotobuf-dev deb:nlohmann-json3-dev deb:systemd ;;
-            monitoring) tests/build/need deb:chromium deb:prometheus ;;
-            packaging) tests/build/need clang++ meson deb:dpkg-dev deb:file deb:git ;;
-        esac || return 1
-    done
-    export NODE_PATH=$PWD/.build/kv-clients/node_modules
 }
 
 # ThreadSanitizer of some releases does not start under address space randomization as newer kernels do it.
@@ -206,7 +192,7 @@ run_tests() { # TEST_OR_GROUP...
     return "$status"
 }
 
-build_and_test() { configure && require_tests "$@" && build "$@" && run_tests "$@"; }
+build_and_test() { configure "$@" && require_tests "$@" && build "$@" && run_tests "$@"; }
 
 # Of these groups, the tests that are among slow_tests, or the others.
 tests_by_pace() { # quick_OR_slow GROUP...
@@ -218,25 +204,59 @@ tests_by_pace() { # quick_OR_slow GROUP...
     ' "$build_dir/tests.txt"
 }
 
-# The header's tests compile while those of the services wait.
-test_product() { # quick_OR_slow
-    local builder services others status=0
-    [[ $stdlib != libc++ ]] || service_groups=(node) # The server's packages are built against libstdc++.
-    configure && require_tests "${service_groups[@]}" "${header_groups[@]}" || return 1
-    mapfile -t services < <(tests_by_pace "$1" "${service_groups[@]}")
-    mapfile -t others < <(tests_by_pace "$1" "${header_groups[@]}")
-    build "${services[@]}" || return 1
-    niceness=10 build "${others[@]}" &
+# These two functions run the tests of the given pace, and add what has failed to the caller's array `failed_parts`.
+test_groups() { # quick_OR_slow TITLE GROUP...
+    local names
+    mapfile -t names < <(tests_by_pace "$1" "${@:3}")
+    ((${#names[@]} > 0)) || return 0
+    echo "-- Testing $2"
+    { build "${names[@]}" && run_tests "${names[@]}"; } || failed_parts+=("$2")
+}
+
+# The tests of the node's parts compile while those of the services wait.
+test_services() { # quick_OR_slow GROUP...
+    local services parts=() builder
+    mapfile -t services < <(tests_by_pace "$@")
+    ! is_one_of node "${@:2}" || mapfile -t parts < <(tests_by_pace "$1" node_parts node_simulation)
+    echo "-- Testing the services: ${*:2}"
+    build "${services[@]}" || { failed_parts+=('the services') && return; }
+    { ((${#parts[@]} == 0)) || niceness=10 build "${parts[@]}"; } &
     builder=$!
-    run_tests "${services[@]}" || status=1
-    wait "$builder" && run_tests "${others[@]}" || status=1
-    ((status == 0)) || echo "Some tests FAILED; see above."
-    return "$status"
+    run_tests "${services[@]}" || failed_parts+=('the services')
+    ((${#parts[@]} == 0)) || { wait "$builder" && run_tests "${parts[@]}"; } || failed_parts+=("the node's parts")
+}
+
+# The header comes first, before the packages of the services are installed. A service whose packages are missing is left out,
+# which is a failure only in continuous integration.
+test_product() { # quick_OR_slow
+    local group failed_parts=() available=() unavailable=()
+    [[ $stdlib != libc++ ]] || service_groups=(node) # The server's packages are built against libstdc++.
+    configure header && require_tests header || return 1
+    test_groups "$1" "Raft's properties" properties
+    test_groups "$1" 'the header, the kit and the add-ons' "${header_groups[@]:1}"
+    for group in "${service_groups[@]}"; do
+        if ! need_for_build "$group"; then
+            unavailable+=("$group")
+        elif ! configure "$group"; then
+            return 1
+        elif require_tests "$group"; then
+            available+=("$group")
+        else
+            unavailable+=("$group")
+        fi
+    done
+    ((${#available[@]} == 0)) || test_services "$1" "${available[@]}"
+    for group in "${unavailable[@]}"; do
+        echo "LEFT OUT: the tests of the group '$group', whose packages are missing. 'tests/run $group' names the packages."
+        [[ -z ${CI:-} ]] || failed_parts+=("the group '$group', which continuous integration must not leave out")
+    done
+    ((${#failed_parts[@]} == 0)) || { printf 'FAILED: the tests of %s\n' "${failed_parts[@]}" && return 1; }
 }
 
 # Runs the program of a built test without CTest, so that its output shows.
 run_directly() { # TEST ARGUMENT...
     local words name
+    tests/build/need python3 || return 1
     name=$(look_up 1 "$1")
     [[ $name != *$'\n'* ]] || mistake "arguments after -- are for one test's program, and '$1' has several tests"
     mapfile -t words < <(ctest --test-dir "$build_dir" -R "^$name\$" --show-only=json-v1 | python3 -c '

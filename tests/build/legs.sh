@@ -16,7 +16,7 @@ source tests/build/building.sh
 # - The last legs begin when the background has ended.
 ci_foreground=(format lint workflows budget reference tests slow examples node-consumers starter compat upgrade asan-services
     tsan tsan-services)
-ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers hygiene must-not-compile tidy)
+ci_background=(asan-services-build tsan-services-build asan-build ratchet consumers other-hosts hygiene must-not-compile tidy)
 ci_last=(asan) # It uses what the background has built.
 nightly_foreground=(services plain-cmake as-users older-upgrades stores clients packages other-compilers current playground
     workloads node-ratchet healthy-loads sanitized-services kv-run monitoring kubernetes targets determinism traces fuzzers
@@ -43,9 +43,9 @@ run_each() ( # 'COMMAND ARGUMENT...'...
 
 # The packages that many legs need.
 leg_tools() {
-    need_for_build
-    tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:curl deb:git deb:iproute2 deb:llvm deb:make \
-        deb:nlohmann-json3-dev deb:libraft-dev deb:libuv1-dev
+    need_for_build tests bench
+    tests/build/need clang++ clang-rt libc++ meson patch valgrind deb:curl deb:git deb:iproute2 deb:lld deb:llvm deb:make \
+        deb:libraft-dev deb:libuv1-dev
 }
 
 leg_format() {
@@ -69,12 +69,13 @@ leg_node-loads() { tests/bench/node/run --rounds 1 --seconds 0.5 && tests/bench/
 leg_node-large() { tests/bench/node/large --entries 1000000 --megabytes 200 --snapshots 1 --noisy-host; }
 leg_manual() { tests/docs/long_commands; }
 leg_kv-run() { examples/kv/run demo && examples/kv/run bench; }
-leg_tests() { test_product quick; }
-leg_slow() { tests/build/need node deb:curl && test_product slow; }
+leg_tests() { CI=true test_product quick; }
+leg_slow() { tests/build/need node python3.11 sqlite3 deb:curl && CI=true test_product slow; }
 leg_hygiene() { tests/build/hygiene/run; }
 leg_must-not-compile() { tests/build/must_not_compile/run; }
 leg_other-compilers() { COMPILER=clang++ run_each leg_hygiene leg_must-not-compile; }
-leg_consumers() { tests/build/consumers/run; }
+leg_consumers() { run_each tests/build/consumers/{run,own_packages}; }
+leg_other-hosts() { tests/build/other_hosts; }
 leg_node-consumers() { build_and_test tests/node/{consumers,linking}; }
 leg_packages() { run_each tests/build/packages 'build_and_test kv.packages'; }
 leg_clients() { build_and_test clients; }
@@ -95,16 +96,16 @@ leg_services() { KV_NOISY_HOST=1 KV_SECONDS=${KV_SECONDS:-60} build_and_test "${
 # The commands in tests/README.md.
 leg_plain-cmake() {
     local -x KV_NOISY_HOST=1
-    need_for_build
+    need_for_build node kv
     cmake -B .build/plain -G Ninja -DCMAKE_BUILD_TYPE=Quick
-    cmake --build .build/plain -j 2 --target tests_unit
-    ctest --test-dir .build/plain -L unit --output-on-failure --no-tests=error
+    cmake --build .build/plain -j 2 --target tests_properties
+    ctest --test-dir .build/plain -L properties --output-on-failure --no-tests=error
     cmake --build .build/plain -j 2
     ctest --test-dir .build/plain -j 2 --output-on-failure
 }
 
 leg_examples() {
-    need_for_build
+    need_for_build docs
     echo "$ echo +3 | examples/run"
     echo +3 | timeout 120 examples/run | tail -n 3
     tests/addons/counter_files.py examples/run
@@ -114,10 +115,10 @@ leg_examples() {
 
 leg_starter() {
     tests/build/need g++ clang++ cmake ninja meson pkgconf doctest rapidcheck deb:git deb:python3-yaml \
-        asio boost openssl httplib deb:libfmt-dev deb:nlohmann-json3-dev deb:curl
+        asio boost openssl httplib fmt nlohmann-json deb:curl
     local -x PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1
     /usr/bin/python3 tests/build/consumers/starter.py
-    configure
+    configure node
     build_targets little_raft_node_service little_raft_node_testing
     /usr/bin/python3 tests/build/consumers/service_starter.py "$build_dir"
 }
@@ -129,7 +130,7 @@ leg_as-users() {
 }
 
 check_compatibility() { # CHECK_OR_GROUP
-    configure
+    configure node kv
     LITTLE_RAFT_BUILD=$PWD/$build_dir tests/compat/run "$1"
 }
 
@@ -138,13 +139,13 @@ leg_upgrade() { check_compatibility upgrade; }
 leg_older-upgrades() { run_each 'check_compatibility older-upgrades' 'build_and_test kv_upgrade'; }
 
 leg_kubernetes() {
-    configure
+    configure node
     build_targets node_service
     tests/kubernetes/run "$build_dir/tests/node/processes/node_service"
 }
 
 leg_workloads() {
-    configure
+    configure bench
     build_targets little_raft_bench
     "$build_dir/tests/bench/little_raft_bench" --once
 }
@@ -170,14 +171,14 @@ choose_tests() { # GROUP...
     mapfile -t names < <(look_up 1 "$@" | grep -vxFf <(look_up 1 "${left_out[@]}"))
 }
 
-test_sanitized_node() { configure && choose_tests node && build "${names[@]}" && run_tests "${names[@]}"; }
+test_sanitized_node() { configure node && choose_tests node && build "${names[@]}" && run_tests "${names[@]}"; }
 
 # The present build's kv_server under the ordinary build's tests.
 test_sanitized_server() {
-    configure
+    configure kv
     build_targets little_raft_kv_server
     export KV_SERVER=$PWD/$build_dir/examples/kv/kv_server
-    compiler=g++ sanitize='' configure
+    compiler=g++ sanitize='' configure kv
     build_targets kv_tests
     choose_tests kv
     run_tests "${names[@]}"
@@ -185,7 +186,7 @@ test_sanitized_server() {
 
 leg_asan-build() {
     compiler=clang++ sanitize=address,undefined stdlib=libc++ left_out=("${long_header_tests[@]}")
-    configure
+    configure header example_replicated_sqlite
     choose_tests unit protocol addons
     build "${names[@]}"
 }
@@ -198,7 +199,7 @@ leg_asan() {
 leg_asan-services-build() {
     local programs
     compiler=clang++ sanitize=address,undefined left_out=("${long_service_tests[@]}" "${simulated_loop_tests[@]}")
-    configure
+    configure node kv
     choose_tests node node_parts
     mapfile -t programs < <(look_up 3 "${names[@]}")
     build_targets little_raft_kv_server "${programs[@]}"
@@ -217,7 +218,7 @@ leg_tsan() {
 
 leg_tsan-services-build() {
     compiler=clang++ sanitize=thread left_out=("${long_service_tests[@]}" "${tests_with_many_processes[@]}")
-    configure
+    configure node
     choose_tests node
     build "${names[@]}"
 }
@@ -262,7 +263,7 @@ compare_traces() { # 'COMPILER STDLIB [SANITIZER]'...
     local setting programs=()
     for setting; do
         read -r compiler stdlib sanitize <<<"$setting"
-        configure
+        configure header
         build determinism
         programs+=("$build_dir/tests/determinism")
     done
@@ -274,7 +275,7 @@ many_schedules() { # NUMBER SEED
     local few=$(($1 / 5)) threads
     local -x LITTLE_RAFT_SEED=$2
     threads=$(nproc)
-    configure
+    configure header
     build swarm swarm_members
     echo "$1 schedules, $few of them with changes of the members"
     LITTLE_RAFT_SCHEDULES=$(($1 - few)) LITTLE_RAFT_THREADS=$threads run_directly swarm
@@ -295,7 +296,7 @@ leg_node-soak() {
     local seed=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)000000} soak longest kind status=0
     local -A seconds=([load]=200 [load-shapes]=100 [options]=200 [combined]=420 [upgrades]=200 [stragglers]=120 [timer-trials]=30
         [paused-rollouts]=30)
-    build_type=Release configure
+    build_type=Release configure node
     build_targets node_soak
     soak=$build_dir/tests/node/simulation/node_soak
     # A soak has one thread, and counts processor seconds. The longest soak runs beside the others.
@@ -310,13 +311,13 @@ leg_node-soak() {
 
 # The seeds are fixed, so the result does not depend on luck.
 leg_feature-pairs() {
-    configure
+    configure node
     build_targets node_soak
     "$build_dir/tests/node/simulation/node_soak" --all-pairs 1 20000
 }
 
 leg_healthy-loads() {
-    configure
+    configure node
     build_targets node_healthy_loads
     "$build_dir/tests/node/simulation/node_healthy_loads"
 }
@@ -330,7 +331,7 @@ leg_node-fuzz() {
     local names
     local -x LITTLE_RAFT_SEED=${LITTLE_RAFT_SEED:-$(date +%Y%m%d)} LITTLE_RAFT_FUZZ_SECONDS=${LITTLE_RAFT_FUZZ_SECONDS:-60}
     compiler=clang++ sanitize=address,undefined
-    configure
+    configure fuzz
     mapfile -t names < <(look_up 1 fuzz | grep '^node[.]')
     echo "LITTLE_RAFT_SEED=$LITTLE_RAFT_SEED"
     build_and_test "${names[@]}"

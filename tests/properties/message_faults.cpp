@@ -13,7 +13,6 @@
 #include <cstdlib>
 #include <map>
 
-#include "../support/compiled/compiled.hpp"
 #include "../testing/rapidcheck.hpp"
 
 using namespace little_raft::testing;

@@ -2,7 +2,7 @@
 
 # Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
 add_library(little_raft_test_settings INTERFACE)
-target_compile_options(little_raft_test_settings INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+target_compile_options(little_raft_test_settings INTERFACE ${little_raft_warnings})
 target_link_libraries(little_raft_test_settings INTERFACE little_raft::little_raft)
 
 add_library(little_raft_test_main OBJECT "${CMAKE_CURRENT_LIST_DIR}/main.cpp")

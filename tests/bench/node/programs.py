@@ -8,7 +8,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 OUT = ROOT / ".build/bench/node"
 # Checkouts of version 0.2.0 and earlier need msgpack-cxx.
-NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "deb:libfmt-dev", "valgrind"]
+NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "fmt", "valgrind"]
 NODE_LIBRARIES = ["-lssl", "-lcrypto", "-lfmt"]
 
 
@@ -55,7 +55,7 @@ def large() -> Path:
 
 
 def service(checkout: Path) -> Path:
-    need(*NODE_PACKAGES, "boost", "httplib", "pkgconf", "deb:iproute2", "deb:nlohmann-json3-dev", "deb:wrk")
+    need(*NODE_PACKAGES, "boost", "httplib", "pkgconf", "deb:iproute2", "nlohmann-json", "deb:wrk")
     flags, libraries = (subprocess.check_output(["pkg-config", part, "cpp-httplib"], text=True).split()
                         for part in ("--cflags", "--libs"))
     engine = node(checkout).with_name("engine.o")
