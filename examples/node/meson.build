@@ -1,25 +1,19 @@
 # little_raft_node is headers alone. little_raft_node_compiled is the same with its engine compiled once.
 
 # Meson gives every later dependency('NAME') the first copy that anybody has found. A plain search here would therefore displace a
-# user's own copy, even if the user wants only the header. So each package is searched in two ways that record nothing under NAME:
-# - 'chosen' returns the copy that the user has chosen before. The second name ends that search before it reaches the system.
-# - 'system' passes an argument without effect, because Meson records a result together with the search's arguments.
-# 'chosen' is repeated, because 'system' configures the package's subproject if the user forces fallbacks.
+# user's own copy, even if the user wants only the header. The searches below leave that choice to the user.
 meson.override_dependency('little_raft_end_of_search', dependency('', required: false))
 node_packages = {}
 foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8', 'cpp-httplib': [], 'nlohmann_json': '>= 3.11'}
-    foreach way : ['chosen', 'system', 'chosen']
-        if way == 'chosen'
-            package = dependency(name, 'little_raft_end_of_search', required: false)
-        else
-            package = dependency(name, version: version, required: false, cmake_args: '--no-warn-unused-cli')
-        endif
-        if package.found()
-            break
-        endif
-    endforeach
-    if package.found() and way == 'chosen' # A copy that is too old is not mixed with the system's copy.
+    if get_option('wrap_mode') == 'forcefallback' or get_option('force_fallback_for').length() > 0
+        dependency(name, version: '< 0', required: false) # This finds nothing, but configures a forced subproject.
+    endif
+    # The second name ends this search before it reaches the system, so it finds only a copy that the user has chosen.
+    if dependency(name, 'little_raft_end_of_search', required: false).found()
         package = dependency(name, version: version, required: false)
+    else
+        # Meson records a result together with the search's arguments. An argument without effect keeps our result private.
+        package = dependency(name, version: version, required: false, cmake_args: '--no-warn-unused-cli')
     endif
     node_packages += {name: package}
 endforeach

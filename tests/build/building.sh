@@ -6,6 +6,7 @@ source tests/build/tools_of_groups.sh
 
 # These choose the directory.
 compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize=''
+if ! command -v g++ >/dev/null && command -v clang++ >/dev/null; then compiler=clang++; fi
 
 header_groups=(properties unit protocol simulation kit addons) # The name `header` stands for these groups.
 service_groups=(node kv)                                       # Their tests mostly wait.
@@ -239,7 +240,7 @@ test_product() { # quick_OR_slow
             unavailable+=("$group")
         elif ! configure "$group"; then
             return 1
-        elif require_tests "$group"; then
+        elif require_tests "$group" && { [[ $group != node || $stdlib == libc++ ]] || require_tests tests/node/service; }; then
             available+=("$group")
         else
             unavailable+=("$group")
