@@ -356,7 +356,7 @@ struct Stream {
         if (peer.state == State::replicate) RC_ASSERT(!peer.waiting);
     }
 
-    /// As Replica::replicate_to, for one message. `size` is how many entries it may take.
+    /// As ReplicaCore::replicate_to, for one message. `size` is how many entries it may take.
     bool send_one(std::uint64_t size) {
         std::uint64_t next = peer.next_index.value;
         if (peer.waiting) return false;
