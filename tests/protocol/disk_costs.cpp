@@ -128,6 +128,31 @@ TEST_CASE("reads wait for no sync in the background, and for few syncs that bloc
     });
 }
 
+// The cluster is idle, so no append can carry the request along.
+TEST_CASE("beside a slow disk, a follower's read waits for no heartbeat") {
+    for (lr::Duration after_write = 0ms; after_write < 60ms; after_write += 1ms) {
+        CAPTURE(after_write / 1ms);
+        WatchedCluster<PlainMachine> cluster({1, 2, 3}, {}, {});
+        cluster[3].disk.takes = 400ms;
+        cluster.propose(1, 1);
+        cluster.run(after_write);
+        CHECK(cluster.serves_read(3, 2 * round_trip + slack));
+        CHECK(cluster[3].disk.ends_at.has_value());
+    }
+}
+
+TEST_CASE("beside a slow disk, a lost request for a read costs only one heartbeat") {
+    WatchedCluster<PlainMachine> cluster({1, 2, 3}, {}, {});
+    cluster[3].disk.takes = 400ms;
+    cluster.write(1);
+    cluster.run(round_trip);
+    cluster.isolated = {3};
+    REQUIRE(!cluster.serves_read(3, round_trip));
+    cluster.isolated.clear();
+    cluster.run(cluster[1].options.heartbeat_timeout + 2 * round_trip + slack);
+    CHECK(cluster[3].machine.reads_served == 1);
+}
+
 TEST_CASE("a burst fills the window, so it costs one sync for each window") {
     constexpr std::uint64_t per_message = 5, burst = 200;
     constexpr lr::Duration sync = 40ms;

@@ -164,6 +164,22 @@ TEST_CASE("a long conflicting tail takes few probes, and no snapshot") {
     }
 }
 
+TEST_CASE("no snapshot is sent to a deposed leader while the kept entries suffice") {
+    for (const std::uint64_t tail : {0U, 1U, 2U, 3U, 7U, 30U})
+        for (const std::uint64_t spare : {0U, 1U, 5U}) {
+            INFO("conflicting entries: ", tail, ", kept entries that it has: ", spare);
+            KeepingCluster<PlainMachine> cluster;
+            cluster.write(40);
+            cluster.settle();
+            cluster.first_kept = cluster[1].status().last_log_index + 1 - spare;
+            cluster.leave_conflicting_tail(tail);
+            cluster.settle();
+            // A follower skips a snapshot that it does not need, so the senders' counts decide.
+            for (const std::uint64_t id : {2U, 3U})
+                CHECK(cluster[id].status().counters.snapshots_sent == 0);
+        }
+}
+
 TEST_CASE("kept entries are refused unless the follower awaits them") {
     KeepingCluster<PlainMachine> cluster;
     cluster.reads_stall_until = lr::never;
