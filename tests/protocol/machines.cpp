@@ -422,8 +422,9 @@ TEST_CASE(
     CHECK(acknowledges(16) == 16);
 }
 
-TEST_CASE("a replica has room for a snapshot in the background only if its machine makes such") {
-    CHECK(sizeof(Saver::Replica) == sizeof(Replica) + sizeof(std::optional<Index>));
+// A machine that contains its Replica is incomplete when the Replica's layout is decided.
+TEST_CASE("a replica's size does not depend on how its machine saves") {
+    CHECK(sizeof(Saver::Replica) == sizeof(Replica));
     CHECK(sizeof(Keeper::Replica) == sizeof(Replica));
 }
 
