@@ -37,7 +37,7 @@ struct LossyHost {
         if (append && !append->entries.empty() && receiver.appends_to_lose > 0)
             --receiver.appends_to_lose;
         else
-            receiver.inbox.push_back(std::move(message));
+            receiver.inbox.insert(receiver.inbox.end(), copies, message);
     }
     std::vector<Message> receive_messages() { return std::exchange(inbox, {}); }
     void register_leader(std::optional<lr::ReplicaId>) {}
@@ -52,6 +52,7 @@ struct LossyHost {
     std::vector<lr::RaftEvent> reports;
     int applied = 0;
     int appends_to_lose = 0;
+    std::size_t copies = 1;  ///< How often each message of this host arrives.
 };
 
 /// Replica 0 leads.
@@ -111,6 +112,15 @@ TEST_CASE("a follower that makes progress between losses is not stuck") {
         cluster.write_and_run(2s);
     }
     CHECK(cluster.hosts[2].applied == 30);
+    CHECK(cluster.hosts[0].reports.empty());
+}
+
+TEST_CASE("copies of a rejection count as a single loss") {
+    LossyCluster<UnsizedPut> cluster;
+    cluster.hosts[2].appends_to_lose = 1;
+    cluster.hosts[2].copies = 50;
+    cluster.write_and_run(2s);
+    CHECK(cluster.hosts[2].applied == 1);
     CHECK(cluster.hosts[0].reports.empty());
 }
 

@@ -115,6 +115,16 @@ TEST_CASE("a replica is a member of its machine, and waits for a background snap
     CHECK(machine.replica.status().snapshot.index == Index{});
 }
 
+class PrivateNotifier {
+    friend Replica<Network, Machine>;
+    void wait_until(little_raft::Time) {}
+};
+
+/// This function only has to compile.
+void start_with_friend(Replica<Network, Machine>& replica, PrivateNotifier& notifier) {
+    replica.start(notifier);
+}
+
 }  // namespace replica_class
 
 template class little_raft::Replica<replica_class::Network, replica_class::Machine>;
