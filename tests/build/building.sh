@@ -17,7 +17,7 @@ slow_tests=(
     # Slow to compile:
     node_simulation node_loops node_real_parts node_two_programs node_power node_ledger node_json
     contracts determinism explore file_storage kit_machines kit_rapidcheck kit_users linearizability membership pure_properties
-    sessions sessions_properties
+    service_mistakes sessions sessions_properties
     example_bring_your_own_test example_bring_your_own_test_bug example_replicated_sqlite
     # Slow to run:
     growth kit_members large_database pure_enumeration soak timeline

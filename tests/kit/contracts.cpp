@@ -501,7 +501,7 @@ struct OddEncoded : OddTest {
 TEST_CASE("an encoding that keeps everything passes") {
     Check check = check_serialization<Encoded>();
     CHECK_MESSAGE(check.passed, check.text);
-    CHECK(check.text == "100 messages of each kind, 5000 damaged ones");
+    CHECK(check.text == "100 messages of each kind, 6000 damaged ones");
     check = check_serialization<OddEncoded>();
     CHECK_MESSAGE(check.passed, check.text);
 }

@@ -39,6 +39,7 @@ enum class Mistake {
     returns_current_state,
     nan,
     slow_clock,
+    fails_once,
     filter,
     empty_range
 };
@@ -71,6 +72,7 @@ struct Store {
         values[put.key] = mistake == Mistake::unsteady ? ++calls_of_all_machines : put.value;
         if (mistake == Mistake::coin && coins.one_in(4)) ++writes;
         if (mistake == Mistake::slow_clock) values[put.key] = slow_clock;
+        if (mistake == Mistake::none) ++calls_of_all_machines;
         if (mistake == Mistake::nan) average = std::nan("");
         ++writes;
     }
@@ -94,6 +96,9 @@ struct Store {
         if (mistake != Mistake::merges) values.clear();
         values.insert(snapshot.data.first.begin(), snapshot.data.first.end());
         writes = snapshot.data.second.count;
+        if (mistake != Mistake::fails_once) return;
+        mistake = Mistake::none;
+        ++writes;
     }
 
     std::map<int, int> values;
@@ -224,6 +229,18 @@ TEST_CASE("a correct machine passes with the faults of the network alone, in a f
         CHECK_MESSAGE(result.coverage[event] > 0, name_of(event));
     for (Event event : {Event::crash, Event::blocked, Event::paused, Event::clock_changed})
         CHECK_MESSAGE(result.coverage[event] == 0, name_of(event));
+}
+
+TEST_CASE("a failure that does not repeat is reported without shrinking") {
+    auto applications = [](bool shrinks) {
+        Settings settings = some(200);
+        settings.shrinks = shrinks;
+        calls_of_all_machines = 0;
+        CHECK(says(check_store(Mistake::fails_once, network, settings),
+                   "does not break it each time"));
+        return calls_of_all_machines;
+    };
+    CHECK(applications(true) < applications(false) + 2000);
 }
 
 TEST_CASE("a correct machine passes with all faults, and prints all counters on request") {

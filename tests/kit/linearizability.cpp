@@ -270,6 +270,12 @@ void for_all_histories(std::size_t size, const std::vector<Operation<Model>>& ki
 
 }  // namespace
 
+TEST_CASE("a history without an answer passes with a warning") {
+    const Linearizability result = check_linearizability<Register>({});
+    CHECK(result.verdict == Verdict::linearizable);
+    CHECK(result.text.find("Warning: the history has no answer") != std::string::npos);
+}
+
 TEST_CASE("histories of a register whose verdict is known") {
     struct Row {
         const char* what;

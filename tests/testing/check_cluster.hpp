@@ -1,6 +1,7 @@
 // The contract of a transport: what arrives is what was sent.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -15,87 +16,196 @@
 
 namespace little_raft::testing {
 
-/// Messages must arrive whole and at the right replica, if they arrive. `endpoints[i]` is the
-/// Cluster of the replica with id i + 1; `settle()` is called between sending and asking, and lets
-/// the transport work: it waits a moment, or turns an event loop. Loss, repetition and another
-/// order are allowed; but something must arrive on every way.
+namespace detail {
+
+/// Sends messages through a transport, and keeps account of what arrives.
 template <class S, class C, class Settle>
-Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
-                    ContractSettings settings = {}) {
-    using Message = typename SubjectTraits<S>::Message;
-    SubjectTraits<S>::check();
-    static_assert(Cluster<C, typename S::Machine, typename SubjectTraits<S>::Config>,
-                  "little_raft: the cluster is no Cluster");
+class TransportTrial {
+ public:
+    TransportTrial(const std::vector<C*>& endpoints, Settle& settle, ContractSettings settings)
+        : endpoints_(endpoints), settle_(settle), settings_(settings), random_(settings.seed) {}
+
+    Check run() {
+        for (std::uint64_t round = 0; round < settings_.rounds && fault_.empty(); ++round) {
+            const std::size_t first = sent_.size();
+            for (std::uint64_t left = 1 + random_.below(settings_.length); left > 0; --left)
+                send(draw_message<S>(
+                    random_, static_cast<std::size_t>(random_.below(message_kinds)), number_));
+            await_from(first);
+        }
+        if (fault_.empty()) find_dead_link();
+        if (!fault_.empty()) return {false, fault_};
+        std::string text = std::to_string(sent_.size()) + " messages sent, " +
+                           std::to_string(received_) + " received";
+        if (received_ == 0) {
+            add_warning(text, "check_cluster has tested nothing, because no message arrived.");
+        } else {
+            warn_of_counts(text);
+            warn_of_large_messages(text);
+        }
+        return {fault_.empty(), fault_.empty() ? text : fault_};
+    }
+
+ private:
+    using Traits = SubjectTraits<S>;
+    using Message = typename Traits::Message;
+    using Append = AppendEntries<typename Traits::T, typename Traits::Config>;
+    using Chunk = InstallSnapshot<typename Traits::D, typename Traits::Config>;
+
     struct Sent {
         Message message;
         bool arrived = false;
     };
-    std::string fault;
-    if (endpoints.size() < 2) return {false, "check_cluster needs two endpoints"};
-    Random random(settings.seed);
-    std::uint64_t number = 0;
-    std::uint64_t received = 0;
-    std::vector<Sent> all;  // Of all rounds: a message may be late.
-    std::map<std::uint64_t, std::size_t> by_term;
-    auto take = [&](ReplicaId self, const Message& message) {
-        ++received;
-        auto found = by_term.find(message.term.value);
-        Sent* sent = found == by_term.end() ? nullptr : &all[found->second];
-        std::string apart = sent ? detail::difference<S>(sent->message, message) : "";
-        if (sent && apart.empty() && sent->message.to == self) return void(sent->arrived = true);
-        fault = "Replica " + std::to_string(self.value) + " received\n    " +
-                detail::show_message<S>(message) + "\n";
-        if (!sent) {
-            fault += "which nobody had sent: no message has that term.\n";
-        } else if (apart.empty()) {
-            fault += "which was sent to replica " + std::to_string(sent->message.to.value) + ".\n";
-        } else {
-            fault += "which differs in " + apart + " from what was sent:\n    " +
-                     detail::show_message<S>(sent->message) + "\n";
+    struct Tally {
+        std::uint64_t sent = 0, arrived = 0;
+        void add(const Sent& message) {
+            ++sent;
+            if (message.arrived) ++arrived;
         }
+        bool is_dead() const { return sent >= 5 && arrived == 0; }
     };
-    for (std::uint64_t round = 0; round < settings.rounds && fault.empty(); ++round) {
-        std::size_t first = all.size();
-        for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left) {
-            std::uint64_t from = random.below(endpoints.size());
-            std::uint64_t to = (from + 1 + random.below(endpoints.size() - 1)) % endpoints.size();
-            auto kind = static_cast<std::size_t>(random.below(6));
-            Message message = detail::draw_message<S>(random, kind, number);
-            message.from = {from + 1};
-            message.to = {to + 1};
-            message.term = {mix(settings.seed, ++number)};  // It tells the message from all others.
-            by_term[message.term.value] = all.size();
-            all.push_back({message});
-            endpoints[static_cast<std::size_t>(from)]->send_message(ReplicaId{to + 1}, message);
-        }
-        bool complete = false;
-        for (int poll = 0; poll < 20 && fault.empty() && !complete; ++poll) {
-            settle();
-            for (std::size_t at = 0; at < endpoints.size(); ++at) {
-                for (const Message& message : endpoints[at]->receive_messages()) {
-                    if (fault.empty()) take(ReplicaId{at + 1}, message);
-                }
-            }
-            complete = true;
-            for (std::size_t i = first; i < all.size(); ++i) complete = complete && all[i].arrived;
+
+    void send(Message message) {
+        const std::uint64_t from = random_.below(endpoints_.size());
+        const std::uint64_t to =
+            (from + 1 + random_.below(endpoints_.size() - 1)) % endpoints_.size();
+        message.from = {from + 1};
+        message.to = {to + 1};
+        message.term = {mix(settings_.seed, ++number_)};  // It tells the message from all others.
+        by_term_[message.term.value] = sent_.size();
+        sent_.push_back({message});
+        endpoints_[static_cast<std::size_t>(from)]->send_message(ReplicaId{to + 1}, message);
+    }
+
+    /// Lets the transport work until the messages from `first` on have arrived, or seem lost.
+    void await_from(std::size_t first) {
+        constexpr int polls_max = 20;
+        for (int poll = 0; poll < polls_max && fault_.empty() && first < sent_.size(); ++poll) {
+            settle_();
+            for (std::size_t at = 0; at < endpoints_.size(); ++at)
+                for (const Message& message : endpoints_[at]->receive_messages())
+                    if (fault_.empty()) take(ReplicaId{at + 1}, message);
+            while (first < sent_.size() && sent_[first].arrived) ++first;
         }
     }
-    // A transport that delivers nothing would pass all of the above.
-    std::map<std::pair<std::uint64_t, std::uint64_t>, std::pair<std::uint64_t, bool>> ways;
-    for (const Sent& sent : all) {
-        auto& way = ways[{sent.message.from.value, sent.message.to.value}];
-        ++way.first;
-        way.second = way.second || sent.arrived;
+
+    void take(ReplicaId self, const Message& message) {
+        ++received_;
+        auto found = by_term_.find(message.term.value);
+        Sent* sent = found == by_term_.end() ? nullptr : &sent_[found->second];
+        std::string apart = sent ? difference<S>(sent->message, message) : "";
+        if (sent && apart.empty() && sent->message.to == self) return void(sent->arrived = true);
+        fault_ = "Replica " + std::to_string(self.value) + " received\n    " +
+                 show_message<S>(message) + "\n";
+        if (!sent) {
+            fault_ += "which nobody had sent: no message has that term.\n";
+        } else if (apart.empty()) {
+            fault_ += "which was sent to replica " + std::to_string(sent->message.to.value) + ".\n";
+        } else {
+            fault_ += "which differs in " + apart + " from what was sent:\n    " +
+                      show_message<S>(sent->message) + "\n";
+        }
     }
-    for (const auto& way : ways) {
-        if (!fault.empty() || way.second.second || way.second.first < 5) continue;
-        fault = "Of " + std::to_string(way.second.first) + " messages from replica " +
-                std::to_string(way.first.first) + " to replica " +
-                std::to_string(way.first.second) + " none arrived\n";
+
+    void find_dead_link() {
+        std::map<std::pair<std::uint64_t, std::uint64_t>, Tally> links;
+        for (const Sent& sent : sent_)
+            links[{sent.message.from.value, sent.message.to.value}].add(sent);
+        for (const auto& [ends, tally] : links) {
+            if (!tally.is_dead()) continue;
+            fault_ = "Of " + std::to_string(tally.sent) + " messages from replica " +
+                     std::to_string(ends.first) + " to replica " + std::to_string(ends.second) +
+                     " none arrived\n";
+            return;
+        }
     }
-    if (!fault.empty()) return {false, fault};
-    return {true, std::to_string(all.size()) + " messages sent, " + std::to_string(received) +
-                      " received"};
+
+    void warn_of_counts(std::string& text) const {
+        constexpr std::uint64_t copies_max = 5;
+        Tally all;
+        std::map<std::string, Tally> kinds;
+        for (const Sent& sent : sent_) {
+            all.add(sent);
+            kinds[kind_of(sent.message)].add(sent);
+        }
+        for (const auto& [kind, tally] : kinds)
+            if (tally.is_dead()) add_warning(text, "no message of the kind " + kind + " arrived.");
+        if (all.arrived < all.sent / 2)
+            add_warning(text,
+                        "most messages were lost. Check how the transport separates and queues "
+                        "messages that arrive together, and that settle waits long enough.");
+        if (received_ > copies_max * all.arrived)
+            add_warning(
+                text,
+                "messages arrive again and again. Check that receive_messages clears its list.");
+    }
+
+    /// Tries the largest messages that a replica with default options sends.
+    void warn_of_large_messages(std::string& text) {
+        const Options<DigestMachine> usual;
+        bool carries_all = carries({{}, {}, {}, full_append(usual.append_bytes_max)});
+        if constexpr (little_raft::detail::ByteString<typename Traits::D>) {
+            Chunk chunk{};
+            chunk.data = draw_bytes<typename Traits::D>(random_, usual.snapshot_chunk_bytes);
+            carries_all = carries_all && carries({{}, {}, {}, chunk});
+        }
+        if (carries_all || !fault_.empty()) return;
+        add_warning(text,
+                    "the transport loses large messages, so a follower may never catch up. Set "
+                    "Options::snapshot_chunk_bytes and Options::append_bytes_max well below its "
+                    "limit, give the transition a get_size, and refuse larger transitions.");
+    }
+
+    Append full_append(std::uint64_t bytes_max) {
+        Append append{};
+        for (std::uint64_t bytes = 0;;) {
+            const auto transition = Traits::transition(random_, ++number_);
+            bytes += sizeof(typename Traits::LogEntry);
+            if constexpr (Traits::has_sizes)
+                bytes += static_cast<std::uint64_t>(transition.get_size());
+            if (bytes > bytes_max) return append;
+            append.entries.push_back({Term{1}, transition});
+        }
+    }
+
+    bool carries(const Message& message) {
+        constexpr int attempts = 10;
+        const auto first = static_cast<std::ptrdiff_t>(sent_.size());
+        auto has_arrived = [](const Sent& sent) { return sent.arrived; };
+        for (int attempt = 0; attempt < attempts && fault_.empty(); ++attempt) {
+            send(message);
+            await_from(sent_.size() - 1);
+            if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
+        }
+        return false;
+    }
+
+    const std::vector<C*>& endpoints_;
+    Settle& settle_;
+    ContractSettings settings_;
+    Random random_;
+    std::uint64_t number_ = 0;
+    std::uint64_t received_ = 0;
+    std::vector<Sent> sent_;  // Of all rounds, because a message may be late.
+    std::map<std::uint64_t, std::size_t> by_term_;
+    std::string fault_;
+};
+
+}  // namespace detail
+
+/// Messages must arrive whole and at the right replica, if they arrive. `endpoints[i]` is the
+/// Cluster of the replica with id i + 1; `settle()` is called between sending and asking, and lets
+/// the transport work: it waits a moment, or turns an event loop. Loss, repetition and another
+/// order are allowed; but something must arrive on every way. The check warns if large messages, or
+/// all messages of a kind, are lost.
+template <class S, class C, class Settle>
+Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
+                    ContractSettings settings = {}) {
+    SubjectTraits<S>::check();
+    static_assert(Cluster<C, typename S::Machine, typename SubjectTraits<S>::Config>,
+                  "little_raft: the cluster is no Cluster");
+    if (endpoints.size() < 2) return {false, "check_cluster needs two endpoints"};
+    return detail::TransportTrial<S, C, Settle>(endpoints, settle, settings).run();
 }
 
 }  // namespace little_raft::testing

@@ -9,6 +9,7 @@
 #include "contract_basics.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "waiting_clients.hpp"
 
 namespace little_raft::testing {
 
@@ -66,7 +67,7 @@ std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& tr
 }  // namespace detail
 
 /// Checks that the same transitions always give the same state. It compares a leader's machine with
-/// a follower's, and machines with and without snapshots.
+/// a follower's, and machines with and without snapshots or waiting clients.
 template <class S>
 Check check_machine(ContractSettings settings = {}) {
     using Traits = SubjectTraits<S>;
@@ -90,16 +91,22 @@ Check check_machine(ContractSettings settings = {}) {
                                detail::clock_hint + " The transitions:\n" +
                                detail::show_transitions<S>(transitions)};
         }
-        auto machine = detail::machine_after<S>(transitions);
-        told_apart = told_apart || !Traits::equal(*machine, *detail::new_machine<S>());
+        told_apart = told_apart || detail::changes_new_machine<S>(transitions);
     }
-    if (!told_apart)
+    if (!told_apart && settings.rounds > 0)
         return {false, "In " + std::to_string(settings.rounds) +
                            " runs no transition made a machine differ from a new one: either "
                            "apply_transition does nothing, or the subject cannot tell machines "
                            "apart, and then nothing can be checked"};
-    return {true, std::to_string(number) + " transitions in " + std::to_string(settings.rounds) +
-                      " runs"};
+    Check check = detail::passed_check(
+        "check_machine", told_apart,
+        std::to_string(number) + " transitions in " + std::to_string(settings.rounds) + " runs");
+    if constexpr (Traits::submits) {
+        Check clients = detail::check_waiting_clients<S>(settings.seed);
+        if (!clients.passed) return clients;
+        if (!clients.text.empty()) check.text += '\n' + clients.text;
+    }
+    return check;
 }
 
 }  // namespace little_raft::testing

@@ -128,7 +128,8 @@ Check check_pending(Submit submit, ContractSettings settings = {}) {
                                    ": the same id was used twice"};
         }
     }
-    return {true, std::to_string(number) + " transitions"};
+    return detail::passed_check("check_pending", number > 0,
+                                std::to_string(number) + " transitions");
 }
 
 }  // namespace little_raft::testing

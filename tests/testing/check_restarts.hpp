@@ -38,6 +38,10 @@ class RestartTrial {
     }
     const std::string& trace() const { return trace_; }
     std::uint64_t crashes() const { return crashes_; }
+    bool has_saved_a_change() const {
+        return !Traits::equal(*model_at(Traits::keeps_own_state ? last() : promised_),
+                              *model_at({}));
+    }
 
  private:
     using Traits = SubjectTraits<S>;
@@ -205,6 +209,7 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
     Watch watch;
     Random random(settings.seed);
     std::uint64_t crashes = 0;
+    bool has_tested = false;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         std::vector<std::uint64_t> seeds;
         for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left)
@@ -214,6 +219,7 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
             Trial trial(medium);
             std::string fault = trial.run(calls);
             crashes += trial.crashes();
+            has_tested = has_tested || trial.has_saved_a_change();
             if (!fault.empty()) text = fault + ". It had been given:\n" + trial.trace();
             return !fault.empty();
         };
@@ -221,7 +227,7 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
         shrink(seeds, 1, fails);
         return {false, "The machine does not survive a restart: " + text};
     }
-    return {true, std::to_string(crashes) + " crashes"};
+    return passed_check("check_restarts", has_tested, std::to_string(crashes) + " crashes");
 }
 
 }  // namespace detail

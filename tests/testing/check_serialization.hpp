@@ -73,8 +73,9 @@ Check check_serialization(ContractSettings settings = {}) {
     Random random(settings.seed);
     std::uint64_t number = 0;
     std::uint64_t damaged = 0;
+    std::string change;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
-        for (std::size_t kind = 0; kind < 5; ++kind) {
+        for (std::size_t kind = 0; kind < detail::message_kinds; ++kind) {
             Message message = detail::draw_message<S>(random, kind, number);
             std::string text;
             std::optional<Message> decoded;
@@ -91,6 +92,7 @@ Check check_serialization(ContractSettings settings = {}) {
             if (!what.empty())
                 return {false, "A message does not survive encode and decode:\n    " +
                                    detail::show_message<S>(message) + "\n" + what + "\n"};
+            if (change.empty()) change = detail::changed_transition_in<S>(message, *decoded);
             for (int i = 0; i < 10; ++i) {
                 std::string damaged_text = detail::damage(text, random);
                 ++damaged;
@@ -110,8 +112,12 @@ Check check_serialization(ContractSettings settings = {}) {
             }
         }
     }
-    return {true, std::to_string(settings.rounds) + " messages of each kind, " +
-                      std::to_string(damaged) + " damaged ones"};
+    Check check =
+        detail::passed_check("check_serialization", settings.rounds > 0,
+                             std::to_string(settings.rounds) + " messages of each kind, " +
+                                 std::to_string(damaged) + " damaged ones");
+    detail::warn_of_lost_field(check, change);
+    return check;
 }
 
 }  // namespace little_raft::testing

@@ -229,6 +229,7 @@ Check check_snapshots(ContractSettings settings = {}) {
     Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
+    bool has_tested = false;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         std::vector<SnapshotStep> steps;
         std::vector<typename Traits::T> saved;
@@ -239,6 +240,7 @@ Check check_snapshots(ContractSettings settings = {}) {
         }
         std::uint64_t chunk = 1 + random.below(20);
         std::string what = detail::any_snapshot_fault<S>(steps, chunk);
+        has_tested = has_tested || detail::changes_new_machine<S>(saved);
         if (what.empty()) continue;
         detail::shrink(steps, 3, [&](const std::vector<SnapshotStep>& candidate) {
             std::string found = detail::any_snapshot_fault<S>(candidate, chunk);
@@ -254,7 +256,8 @@ Check check_snapshots(ContractSettings settings = {}) {
         }
         return {false, text + (steps.empty() ? "    (none)\n" : "")};
     }
-    return {true, std::to_string(settings.rounds) + " snapshots"};
+    return detail::passed_check("check_snapshots", has_tested,
+                                std::to_string(settings.rounds) + " snapshots");
 }
 
 }  // namespace little_raft::testing

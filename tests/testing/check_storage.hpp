@@ -128,10 +128,12 @@ std::vector<StorageCall<S>> draw_poll(const Stored<S>& before, Random& random,
         // Only what an older term's leader appended is ever replaced.
         std::uint64_t kept = new_term && size > 0 && random.one_in(2) ? random.below(size) : size;
         Call call{.kind = Call::append, .first = now.last_included.index + kept + 1};
+        auto earlier = detail::transitions_in(now.entries);
         for (std::uint64_t left = 1 + random.below(5); left > 0; --left) {
             call.entries.push_back({term, draw_config<S>(random)});
             if (!random.one_in(4)) {
-                call.entries.back().command = SubjectTraits<S>::transition(random, ++number);
+                earlier.push_back(draw_after<S>(earlier, random, ++number));
+                call.entries.back().command = earlier.back();
             }
         }
         add(std::move(call));
@@ -163,6 +165,8 @@ class StorageTrial {
     const std::string& trace() const { return trace_; }
     std::uint64_t crashes() const { return crashes_; }
     std::uint64_t damaged() const { return damaged_; }
+    /// A transition that was loaded with a changed field, but with the same effect.
+    const std::string& change() const { return change_; }
 
  private:
     /// Opened and loaded, or why not.
@@ -184,17 +188,22 @@ class StorageTrial {
     }
 
     /// Whether it holds one of these, and what to say if not.
-    static std::string compare(const Loaded& loaded, const std::vector<State>& legal) {
+    std::string compare(const Loaded& loaded, const std::vector<State>& legal) {
         if (!loaded.state) return "it could not be opened: " + loaded.refusal + "\n";
         for (const State& state : legal) {
-            if (same_stored<S>(*loaded.state, state)) return {};
+            if (!same_stored<S>(*loaded.state, state)) continue;
+            if (change_.empty())
+                change_ = changed_transition<S>(state.entries, loaded.state->entries);
+            return {};
         }
         std::string text = "it loaded\n" + show_stored<S>(*loaded.state) + "but must hold\n" +
                            show_stored<S>(legal.front());
         if (legal.size() > 1)
             text +=
                 "as of the last sync, or what came later, up to\n" + show_stored<S>(legal.back());
-        return text;
+        const std::string change =
+            changed_transition<S>(legal.back().entries, loaded.state->entries);
+        return change.empty() ? text : text + "In that log, " + change + '\n';
     }
 
     std::string drive(Place& place, const std::vector<std::uint64_t>& seeds) {
@@ -341,6 +350,7 @@ class StorageTrial {
     std::uint64_t crashes_ = 0;
     std::uint64_t damaged_ = 0;
     std::string trace_;
+    std::string change_;
 };
 
 template <class S, class Medium>
@@ -361,8 +371,11 @@ Check check_storage_in(Medium& medium, ContractSettings settings) {
         return {false, "The storage breaks its promise: " + (least.empty() ? fault : least) +
                            "It had been given:\n" + trial.trace()};
     }
-    return {true, std::to_string(trial.crashes()) + " crashes, " + std::to_string(trial.damaged()) +
-                      " damaged files"};
+    Check check = passed_check("check_storage", trial.crashes() > 0,
+                               std::to_string(trial.crashes()) + " crashes, " +
+                                   std::to_string(trial.damaged()) + " damaged files");
+    warn_of_lost_field(check, trial.change());
+    return check;
 }
 
 }  // namespace detail

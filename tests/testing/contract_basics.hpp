@@ -15,10 +15,12 @@
 #include <vector>
 
 #include "comparable.hpp"
+#include "likeness.hpp"
 #include "list_shrinker.hpp"
 #include "little_raft.hpp"
 #include "members.hpp"
 #include "subject.hpp"
+#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -36,6 +38,15 @@ struct ContractSettings {
 };
 
 namespace detail {
+
+/// The result of a check that found no mistake.
+inline Check passed_check(const std::string& name, bool has_tested, std::string text) {
+    if (!has_tested)
+        add_warning(text, name +
+                              " has tested nothing. Its rounds or length are too small, or no "
+                              "transition changes the state that the subject compares.");
+    return {true, std::move(text)};
+}
 
 /// What a user's function threw, in words; nothing if it returned.
 template <class F>
@@ -64,7 +75,7 @@ void shrink(std::vector<X>& items, int tries, Fails fails) {
         }
         return false;
     };
-    detail::shrink_list(items, items.size(), still, [] { return true; });
+    if (still(items)) detail::shrink_list(items, items.size(), still, [] { return true; });
 }
 
 /// On the heap: a machine need be neither copyable nor movable, and each has its own address.
@@ -89,6 +100,13 @@ auto machine_after(const std::vector<typename SubjectTraits<S>::T>& transitions)
     for (const auto& transition : transitions)
         apply_as_follower<S>(*machine, transition, {Term{1}, ++index});
     return machine;
+}
+
+template <class S>
+bool changes_new_machine(const std::vector<typename SubjectTraits<S>::T>& transitions) {
+    const auto changed = machine_after<S>(transitions), unchanged = new_machine<S>();
+    for (auto* machine : {changed.get(), unchanged.get()}) SubjectTraits<S>::await_state(*machine);
+    return !SubjectTraits<S>::equal(*changed, *unchanged);
 }
 
 /// A subject that sees the state gets a machine that has applied `earlier`.
@@ -140,39 +158,89 @@ bool same_data(const little_raft::detail::SnapshotDataOf<typename S::Machine>& a
     }
 }
 
-/// Where transitions cannot be compared, by their ids and by what they do to a new machine.
-template <class S>
-bool same_transition(const typename SubjectTraits<S>::T& a, const typename SubjectTraits<S>::T& b) {
-    if constexpr (std::equality_comparable<typename SubjectTraits<S>::T>) {
+/// Whether two lists of equal length lead through the same states. Many transitions do nothing to a
+/// new machine, so both machines first apply `prepared` other transitions.
+template <class S, class T>
+bool same_effects(const std::vector<T>& a, const std::vector<T>& b, std::uint64_t prepared) {
+    using Traits = SubjectTraits<S>;
+    const auto one = new_machine<S>(), other = new_machine<S>();
+    Index index;
+    auto apply = [&](const T& to_one, const T& to_other) {
+        Traits::apply(*one, to_one, {Term{1}, ++index});
+        Traits::apply(*other, to_other, {Term{1}, index});
+    };
+    Random random(a.size());
+    for (std::uint64_t number = 1; number <= prepared; ++number) {
+        Traits::await_state(*one);
+        const T drawn = Traits::transition(random, number, {}, one.get());
+        auto has_its_id = [&](const T& listed) { return listed.get_id() == drawn.get_id(); };
+        if (std::none_of(a.begin(), a.end(), has_its_id)) apply(drawn, drawn);
+    }
+    for (std::size_t i = 0; i < a.size(); ++i) {
+        apply(a[i], b[i]);
+        if (!Traits::equal(*one, *other)) return false;
+    }
+    return true;
+}
+
+/// Without an operator==, a field counts only if it has an effect. An encoding may omit other
+/// fields on purpose, such as the client's connection.
+template <class S, class T>
+bool same_transitions(const std::vector<T>& a, const std::vector<T>& b) {
+    if constexpr (std::equality_comparable<T>) {
         return a == b;
     } else {
-        if (!(a.get_id() == b.get_id())) return false;
-        auto one = new_machine<S>();
-        auto other = new_machine<S>();
-        SubjectTraits<S>::apply(*one, a, {Term{1}, Index{1}});
-        SubjectTraits<S>::apply(*other, b, {Term{1}, Index{1}});
-        return SubjectTraits<S>::equal(*one, *other);
+        constexpr std::uint64_t prepared = 16;
+        auto same_id = [](const T& one, const T& other) { return one.get_id() == other.get_id(); };
+        if (!std::equal(a.begin(), a.end(), b.begin(), b.end(), same_id)) return false;
+        return detail::likeness_of(a, b) == Likeness::same ||
+               (same_effects<S>(a, b, 0) && same_effects<S>(a, b, prepared));
     }
 }
 
 inline bool same(const Noop&, const Noop&) { return true; }
 using testing::same;
 
-template <class S>
-bool same_entry(const typename SubjectTraits<S>::LogEntry& a,
-                const typename SubjectTraits<S>::LogEntry& b) {
-    using T = typename SubjectTraits<S>::T;
-    const T* one = std::get_if<T>(&a.command);
-    const T* other = std::get_if<T>(&b.command);
-    if (a.term != b.term || (one == nullptr) != (other == nullptr)) return false;
-    if (one == nullptr) return same(std::get<0>(a.command), std::get<0>(b.command));
-    return same_transition<S>(*one, *other);
+template <class T, class Config>
+std::vector<T> transitions_in(const std::vector<Entry<T, Config>>& entries) {
+    std::vector<T> transitions;
+    for (const auto& entry : entries)
+        if (const T* transition = std::get_if<T>(&entry.command))
+            transitions.push_back(*transition);
+    return transitions;
 }
 
 template <class S>
 bool same_entries(const std::vector<typename SubjectTraits<S>::LogEntry>& a,
                   const std::vector<typename SubjectTraits<S>::LogEntry>& b) {
-    return std::equal(a.begin(), a.end(), b.begin(), b.end(), same_entry<S>);
+    auto same_frame = [](const auto& one, const auto& other) {
+        if (one.term != other.term || one.command.index() != other.command.index()) return false;
+        return one.command.index() != 0 ||
+               same(std::get<0>(one.command), std::get<0>(other.command));
+    };
+    return std::equal(a.begin(), a.end(), b.begin(), b.end(), same_frame) &&
+           same_transitions<S>(detail::transitions_in(a), detail::transitions_in(b));
+}
+
+/// Shows the first transition in which a field differs. The result is empty if there is none.
+template <class S>
+std::string changed_transition(const std::vector<typename SubjectTraits<S>::LogEntry>& before,
+                               const std::vector<typename SubjectTraits<S>::LogEntry>& after) {
+    for (std::size_t i = 0; i < before.size() && i < after.size(); ++i) {
+        const auto* one = std::get_if<1>(&before[i].command);
+        const auto* other = std::get_if<1>(&after[i].command);
+        if (!one || !other || !(one->get_id() == other->get_id())) continue;
+        if (detail::likeness_of(*one, *other) == Likeness::different)
+            return "a field of a transition is lost: " + SubjectTraits<S>::show(*one) + " became " +
+                   SubjectTraits<S>::show(*other) + '.';
+    }
+    return {};
+}
+
+inline void warn_of_lost_field(Check& check, const std::string& change) {
+    if (change.empty()) return;
+    add_warning(check.text,
+                change + " That is correct only if apply_transition ignores the field.");
 }
 
 inline std::string show_config(const Noop&) { return "no-op"; }

@@ -19,6 +19,9 @@ namespace little_raft::testing {
 
 namespace detail {
 
+inline constexpr std::size_t message_kinds =
+    std::variant_size_v<decltype(MessageOf<DigestMachine>::body)>;
+
 /// Small ones mostly; and the extremes, which encodings get wrong.
 inline std::uint64_t draw_number(Random& random) {
     switch (random.below(8)) {
@@ -37,19 +40,21 @@ inline std::uint64_t draw_number(Random& random) {
     }
 }
 
+template <class D>
+D draw_bytes(Random& random, std::uint64_t size) {
+    using Byte = std::remove_cv_t<std::remove_pointer_t<decltype(D{}.data())>>;
+    D data{};
+    for (; size > 0; --size) data.insert(data.end(), static_cast<Byte>(random.next() & 0xff));
+    return data;
+}
+
 template <class S>
 typename SubjectTraits<S>::D draw_data(Random& random, std::uint64_t& number) {
     using Traits = SubjectTraits<S>;
     using D = typename Traits::D;
     if constexpr (little_raft::detail::ByteString<D>) {
         static constexpr std::uint64_t sizes[] = {0, 1, 2, 7, 64, 1000, 5000};
-        std::uint64_t size = random.one_in(50) ? 300'000 : sizes[random.below(7)];
-        std::string bytes;
-        for (std::uint64_t i = 0; i < size; ++i) bytes.push_back(static_cast<char>(random.next()));
-        using Byte = std::remove_cv_t<std::remove_pointer_t<decltype(D{}.data())>>;
-        D data{};
-        for (char byte : bytes) data.insert(data.end(), static_cast<Byte>(byte));
-        return data;
+        return draw_bytes<D>(random, random.one_in(50) ? 300'000 : sizes[random.below(7)]);
     } else if constexpr (Traits::snapshotting) {
         if (random.one_in(4)) return D{};
         auto machine = new_machine<S>();
@@ -91,10 +96,15 @@ template <class S>
 std::vector<typename SubjectTraits<S>::LogEntry> draw_entries(Random& random, std::uint64_t count,
                                                               std::uint64_t& number) {
     std::vector<typename SubjectTraits<S>::LogEntry> entries;
+    // A subject that sees the state draws some kinds of transitions only after other kinds.
+    const auto state = SubjectTraits<S>::sees_state ? new_machine<S>() : nullptr;
     for (std::uint64_t i = 0; i < count; ++i) {
         entries.push_back({Term{draw_number(random)}, draw_config<S>(random)});
-        if (!random.one_in(4))
-            entries.back().command = SubjectTraits<S>::transition(random, ++number);
+        if (random.one_in(4)) continue;
+        if (state) SubjectTraits<S>::await_state(*state);
+        const auto transition = SubjectTraits<S>::transition(random, ++number, {}, state.get());
+        if (state) SubjectTraits<S>::apply(*state, transition, {Term{1}, Index{i + 1}});
+        entries.back().command = transition;
     }
     return entries;
 }
@@ -204,6 +214,15 @@ template <class S>
 std::string difference(const typename SubjectTraits<S>::Message& a,
                        const typename SubjectTraits<S>::Message& b) {
     return Differences<S>(a, b).text();
+}
+
+template <class S>
+std::string changed_transition_in(const typename SubjectTraits<S>::Message& before,
+                                  const typename SubjectTraits<S>::Message& after) {
+    using Append = AppendEntries<typename SubjectTraits<S>::T, typename SubjectTraits<S>::Config>;
+    const auto* one = std::get_if<Append>(&before.body);
+    const auto* other = std::get_if<Append>(&after.body);
+    return one && other ? changed_transition<S>(one->entries, other->entries) : "";
 }
 
 inline Duration::rep show_time(Time time) { return time.time_since_epoch().count(); }

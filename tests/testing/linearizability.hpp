@@ -42,6 +42,7 @@
 #include <vector>
 
 #include "printed.hpp"
+#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -548,6 +549,9 @@ Linearizability check_linearizability(const std::vector<Operation<Model>>& histo
         result.verdict = check(all);
     }
     if (result.verdict == Verdict::linearizable) result.text = "linearizable";
+    auto is_answered = [](const Operation<Model>& call) { return call.answered.has_value(); };
+    if (std::none_of(history.begin(), history.end(), is_answered))
+        detail::add_warning(result.text, "the history has no answer, so nothing was tested.");
     return result;
 }
 

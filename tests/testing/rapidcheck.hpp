@@ -143,8 +143,10 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
 
 template <class S>
 Result run_rapidcheck(InjectedFaults faults, Settings settings) {
+    Result clients;
     try {
-        if (Result result = check_hand_over<S>(settings); !result.passed) return result;
+        clients = check_hand_over<S>(settings);
+        if (!clients.passed) return clients;
     } catch (const rc::GenerationFailure& failure) {
         Result result;
         result.passed = false;
@@ -169,7 +171,8 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
         std::fprintf(stderr, "little_raft: %s: %s", settings.title.c_str(), result.text.c_str());
     } else {
         result.text = summary(search.schedules, search.coverage, search.changes,
-                              SubjectTraits<S>::absent(), settings);
+                              SubjectTraits<S>::absent(), settings) +
+                      clients.text;
         check_early_log(search.probe, result);
     }
     if (verdict.is<rc::detail::FailureResult>()) {

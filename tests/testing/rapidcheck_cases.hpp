@@ -243,7 +243,7 @@ class TrialShrinks {
         Trial next = trial_;
         if (!trial_.is_shrunk) {
             const TrialOutcome outcome = subject_.run(trial_.what, nullptr);
-            if (outcome.generator_failed) return rc::Nothing;
+            if (!outcome.failed() || outcome.generator_failed) return rc::Nothing;
             trial_.is_shrunk = true;
             trial_.law = outcome.law();
             return Trial{subject_.exact(trial_.what), true, trial_.law};

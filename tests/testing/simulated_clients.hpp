@@ -89,6 +89,10 @@ class SimulatedClients {
     /// Whether some order explains these calls, with the machine itself as the model.
     /// Precondition: MachineModel<S>::is_possible.
     Linearizability explain(const std::vector<ClientCall<S>>& history) const {
+        // Many schedules end without an answer, which deserves no warning.
+        auto is_answered = [](const ClientCall<S>& call) { return call.answered.has_value(); };
+        if (std::none_of(history.begin(), history.end(), is_answered))
+            return {.verdict = Verdict::linearizable, .text = "linearizable"};
         // Many times what is needed where answers are right: then hardly any choice is wrong.
         return check_history<S>(history, transitions_, {.steps = 20'000});
     }

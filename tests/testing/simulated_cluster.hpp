@@ -101,7 +101,9 @@ void SimulatedClusterBase<S>::send_message(ReplicaId to, Message message) {
         return s.ghost.fail(Law::persist_before_send, "a message is sent to a stranger", node);
     }
     Conduct<S>(s).sends(node, message);
-    if constexpr (Traits::encodes) {
+    if (s.unencoded) {
+        s.unencoded->push_back(message);
+    } else if constexpr (Traits::encodes) {
         std::string text = Traits::encode(message);
         std::optional<Message> decoded = Traits::decode(text);
         bool same = decoded && Traits::encode(*decoded) == text &&

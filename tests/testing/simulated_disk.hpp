@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "contract_basics.hpp"
 #include "inspect.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
@@ -127,6 +128,7 @@ struct SimulatedDisk {
     std::uint8_t called = 0;                  // In this poll, a bit for each kind of call.
 
     State load();
+    void check_fields(const State& loaded);
     void save_vote(Term term, std::optional<ReplicaId> voted_for);
     void append(Index first_index, const std::vector<LogEntry>& added);
     void compact(LogPosition last_included);
@@ -212,6 +214,7 @@ auto SimulatedDisk<S>::load() -> State {
                 ";\nwhat was synced: " +
                 told(image.term, image.voted_for, image.log.base, entries) + ".\n");
         }
+        check_fields(state);
         unsynced.clear();
         own.power_lost[node] = false;
     }
@@ -222,6 +225,18 @@ auto SimulatedDisk<S>::load() -> State {
     syncing = false;
     if (shared->syncs_meanwhile()) given = image.log;
     return {image.term, image.voted_for, image.log.base, entries};
+}
+
+/// A replica gets the kit's copy of the entries, so its machine would not reveal a lost field.
+template <class S>
+void SimulatedDisk<S>::check_fields(const State& loaded) {
+    if constexpr (SubjectTraits<S>::stores) {
+        if (shared->failure()) return;
+        const std::string change = detail::changed_transition<S>(entries, loaded.entries);
+        if (change.empty() || detail::same_entries<S>(entries, loaded.entries)) return;
+        shared->ghost.fail(Law::nothing_synced_is_lost, "the Storage changes a transition", node);
+        shared->ghost.explain("Likely cause: in the storage, " + change + '\n');
+    }
 }
 
 template <class S>

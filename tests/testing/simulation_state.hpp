@@ -66,12 +66,13 @@ struct SimulationState {
     StepRecorder recorder;
 
     // Each comment names who writes the field.
-    OwnStorage<S> own_storage;        // SimulatedDisk.
-    std::vector<Node> nodes;          // See SimulatedNode.
-    Time time{};                      // simulated_time.hpp.
-    std::uint64_t boots = 0;          // boot.
-    Ending ending;                    // Finales and Healing.
-    timed::World<S>* work = nullptr;  // The World itself, while it exists.
+    OwnStorage<S> own_storage;                  // SimulatedDisk.
+    std::vector<Node> nodes;                    // See SimulatedNode.
+    Time time{};                                // simulated_time.hpp.
+    std::uint64_t boots = 0;                    // boot.
+    Ending ending;                              // Finales and Healing.
+    timed::World<S>* work = nullptr;            // The World itself, while it exists.
+    std::vector<Message>* unencoded = nullptr;  // Simulator::bypass_encoding.
 
     /// No replica runs yet.
     SimulationState(const Configuration& wanted, Record* record,

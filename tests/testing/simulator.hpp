@@ -186,6 +186,10 @@ class Simulator {
 
     /// For the kit's own use: Explorer compares states by it.
     const detail::SimulationState<S>& shared_state() const { return s_; }
+    /// For the kit's own use: messages skip the subject's encoding, and are copied to `sent`.
+    void bypass_encoding(std::vector<typename SubjectTraits<S>::Message>& sent) {
+        s_.unencoded = &sent;
+    }
 
     /// Programs may construct Steps, Targets, Healing, Finales and timed::World from a Simulator.
     operator detail::SimulationState<S>&() { return s_; }

@@ -14,7 +14,8 @@
 // - `transition(random, number, machine)` or `generator(number, machine)`: the same, with the
 //   committed state as a `const Machine&`, from which to choose ids that exist.
 // - `raft_submit(machine, transition)`: adds it to what get_pending_transitions returns, as your
-//   clients do. The kit then checks that the machine hands over no transition twice.
+//   clients do. The kit then checks that the machine hands over no transition twice, and that a
+//   waiting client does not influence the state.
 // - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
 //   ignored if there is a `digest` or an `equal`. In a subject that makes its transitions without
 //   `generator`, it is also ignored if the machine has an `operator==`, even an inherited one.

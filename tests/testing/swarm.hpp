@@ -23,6 +23,7 @@
 
 #include "clock_probe.hpp"
 #include "committed_machine.hpp"
+#include "encoding_diagnosis.hpp"
 #include "hand_over.hpp"
 #include "invariants.hpp"
 #include "random.hpp"
@@ -32,6 +33,8 @@
 #include "simulator.hpp"
 #include "subject.hpp"
 #include "threads.hpp"
+#include "waiting_clients.hpp"
+#include "warning.hpp"
 #include "watch.hpp"
 
 namespace little_raft::testing {
@@ -476,6 +479,16 @@ class Shrinker {
 
 // ----- Running -----------------------------------------------------------------------------------
 
+namespace detail {
+
+/// Replaces the likely cause in a report, or appends the cause.
+inline void blame(std::string& text, const std::string& cause) {
+    const std::size_t begin = (std::min)(text.find("Likely cause: "), text.size());
+    text.replace(begin, text.find('\n', begin) + 1 - begin, cause);
+}
+
+}  // namespace detail
+
 /// Runs one case. If an invariant breaks, the result has a report and a timeline.
 template <class S>
 Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 0) {
@@ -494,6 +507,11 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
     result.passed = false;
     result.failed = index;
     result.shortest = what;
+    if constexpr (SubjectTraits<S>::encodes) {
+        const std::string cause = detail::encoding_cause<S>(what.configuration, what.schedule,
+                                                            what.transitions, result.failure->law);
+        if (!cause.empty()) detail::blame(result.failure->explanation, cause);
+    }
     const LawText& law = text_of(result.failure->law);
     if (!record.steps.empty()) {
         record.steps.back().events.push_back({Record::What::violation, result.failure->replica,
@@ -601,12 +619,6 @@ inline constexpr const char* clock_cause =
     "The same transitions gave another state when they were applied later. Put the time into the "
     "transition instead.\n";
 
-/// Replaces the likely cause in a report by a clock, or appends that cause.
-inline void blame_clock(std::string& text) {
-    const std::size_t begin = (std::min)(text.find("Likely cause: "), text.size());
-    text.replace(begin, text.find('\n', begin) + 1 - begin, clock_cause);
-}
-
 /// Whether the log of a case produces another state after a second.
 template <class S>
 bool differs_a_second_later(const Case& what) {
@@ -627,9 +639,9 @@ Result confirm(const Case& shortest, const Case& found, const Failure& failure,
     const bool is_explained = result.text.find(not_deterministic) != std::string::npos;
     if (failure.detail != wrong_state || is_explained || !differs_a_second_later<S>(found))
         return result;
-    blame_clock(result.text);
-    blame_clock(result.record.explanation);
-    if (result.failure) blame_clock(result.failure->explanation);
+    blame(result.text, clock_cause);
+    blame(result.record.explanation, clock_cause);
+    if (result.failure) blame(result.failure->explanation, clock_cause);
     if (!result.timeline.empty()) std::ofstream(result.timeline) << to_html(result.record);
     return result;
 }
@@ -676,11 +688,14 @@ inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
         text += " Set LITTLE_RAFT_COUNTERS=1 to see all counters.\n";
     }
     text += changes.report();
+    if (coverage[Event::apply] == 0)
+        add_warning(text,
+                    "the check has tested nothing, because no schedule applied a transition.");
     if (absent.empty()) return text;
     return text + "Not checked, since the subject does not have them: " + absent + ".\n";
 }
 
-/// The check of get_pending_transitions, which comes before the schedules.
+/// The checks that use raft_submit, which come before the schedules.
 template <class S>
 Result check_hand_over([[maybe_unused]] const Settings& settings) {
     Result result;
@@ -688,6 +703,13 @@ Result check_hand_over([[maybe_unused]] const Settings& settings) {
         Watch watch;
         result.text = find_hand_over_fault<S>(settings.seed);
         result.passed = result.text.empty();
+        if (!result.passed) return result;
+        Check clients;
+        // The schedules explain an exception better, because they can be shrunk and replayed.
+        if (auto error = thrown_by([&] { clients = check_waiting_clients<S>(settings.seed); }))
+            add_warning(clients.text, "the test of waiting clients ended early: " + *error);
+        result.passed = clients.passed;
+        result.text = clients.text;
     }
     return result;
 }
@@ -700,15 +722,18 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
                std::uint64_t index = 0) {
     Watch watch;
     Law law = failure.law;
-    Case shortest = settings.shrinks ? Shrinker<S>(found, law).shrink() : found;
-    if (auto simpler =
-            settings.shrinks ? find_simpler<S>(found, law, settings.seed) : std::nullopt) {
+    // No smaller case can be trusted if the failure does not even repeat.
+    const bool shrinks =
+        settings.shrinks &&
+        !Simulator<S>(found.configuration, nullptr, found.transitions).run(found.schedule);
+    Case shortest = shrinks ? Shrinker<S>(found, law).shrink() : found;
+    if (auto simpler = shrinks ? find_simpler<S>(found, law, settings.seed) : std::nullopt) {
         Case other = Shrinker<S>(*simpler, law).shrink();
         auto cost = [](const Case& c) { return c.schedule.size() + 2 * c.configuration.replicas; };
         if (cost(other) < cost(shortest)) shortest = std::move(other);
     }
     Result result = detail::confirm<S>(shortest, found, failure, settings, index);
-    if (settings.shrinks && !result.record.invariant.empty())
+    if (shrinks && !result.record.invariant.empty())
         result.text += "Shrunk from " + detail::shrinking_text(found.schedule.size(), result);
     return result;
 }
@@ -807,8 +832,11 @@ template <class S>
 Result check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());
     if constexpr (detail::SubjectCheck<S>::passes) {
-        if (Result result = detail::check_hand_over<S>(settings); !result.passed) return result;
-        return swarm_detail::run_blocks<S>(settings);
+        Result clients = detail::check_hand_over<S>(settings);
+        if (!clients.passed) return clients;
+        Result result = swarm_detail::run_blocks<S>(settings);
+        result.text += clients.text;
+        return result;
     } else {
         return {};
     }

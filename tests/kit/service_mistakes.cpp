@@ -1,0 +1,317 @@
+// Mistakes around a machine: in its handling of clients, its encoding, its storage and its
+// transport. The transition has no operator==, and a payment does nothing to a new bank.
+#include <doctest/doctest.h>
+
+#include <map>
+#include <set>
+#include <string>
+#include <unordered_set>
+
+#include "../../examples/file_storage.hpp"
+#include "../testing/contracts.hpp"
+#include "../testing/swarm.hpp"
+
+using namespace little_raft::testing;
+namespace lr = little_raft;
+
+namespace {
+
+enum class Twist {
+    none,
+    encoding_loses_amount,
+    storage_loses_amount,
+    loses_connection,
+    refuses_timeout_now,
+    fee_if_client_waits,
+    applies_at_submission,
+    refunds_refused_order,
+    holds_all_back,
+    hands_over_singly,
+    counts_ids,
+    opens_no_account,
+    fails_once,
+    loses_large_chunks,
+    loses_large_appends,
+    keeps_inbox,
+    keeps_last_message,
+} twist = Twist::none;
+
+int applications = 0;
+
+struct Order {
+    std::uint64_t id = 0;
+    int account = 0;
+    bool opens = false;
+    int amount = 0;
+    int connection = 0;  // It has no effect on the state.
+    std::uint64_t get_id() const { return id; }
+};
+
+void fields(auto& bytes, Order& order) {
+    bytes(order.id, order.account, order.opens, order.amount);
+    if (twist != Twist::loses_connection) bytes(order.connection);
+}
+
+struct Bank {
+    using Transition = Order;
+    using SnapshotData = std::string;
+
+    void submit(Order order) {
+        if (twist == Twist::counts_ids) order.id = ++last_id;
+        if (twist == Twist::applies_at_submission) apply_transition(order);
+        pending.push_back(order);
+        waiting.insert(order.id);
+    }
+    void apply_transition(const Order& order) {
+        ++applications;
+        const int fee = twist == Twist::fee_if_client_waits && waiting.contains(order.id) ? 1 : 0;
+        if (order.opens)
+            balances.emplace(order.account, 0);
+        else if (balances.contains(order.account))
+            balances[order.account] += order.amount - fee;
+    }
+    std::vector<Order> get_pending_transitions() {
+        if (twist == Twist::holds_all_back || pending.empty()) return {};
+        if (twist != Twist::hands_over_singly) return std::exchange(pending, {});
+        const Order last = pending.back();
+        pending.pop_back();
+        return {last};
+    }
+    void register_transition_state(std::uint64_t id, lr::TransitionState state) {
+        if (state < lr::TransitionState::applied || waiting.erase(id) == 0) return;
+        ++ended;
+        if (twist == Twist::refunds_refused_order && state != lr::TransitionState::applied)
+            ++balances[0];
+    }
+
+    std::string create_snapshot(lr::Index index, lr::Term term) {
+        saved = {{term, index}, lr::encode(balances)};
+        return saved->data;
+    }
+    std::optional<lr::Snapshot<std::string>> get_snapshot() { return saved; }
+    void set_snapshot(const lr::Snapshot<std::string>& snapshot) {
+        saved = snapshot;
+        balances = lr::decode<std::map<int, int>>(snapshot.data).value();
+        if (twist != Twist::fails_once) return;
+        twist = Twist::none;
+        balances[-1] = 1;
+    }
+
+    std::map<int, int> balances;
+    std::vector<Order> pending;
+    std::set<std::uint64_t> waiting;
+    std::uint64_t last_id = 0, ended = 0;
+    std::optional<lr::Snapshot<std::string>> saved;
+};
+
+using Mail = lr::MessageOf<Bank>;
+
+void lose_amounts(std::vector<lr::Entry<Order>>& entries) {
+    for (auto& entry : entries)
+        if (Order* order = std::get_if<Order>(&entry.command)) order->amount = 0;
+}
+
+struct Journal : private lr::Directory, lr::FileStorage<Order> {
+    explicit Journal(const std::filesystem::path& path)
+        : Directory(path), FileStorage(static_cast<Directory&>(*this)) {}
+    using FileStorage::sync;
+    void append(lr::Index first, std::vector<lr::Entry<Order>> entries) {
+        if (twist == Twist::storage_loses_amount) lose_amounts(entries);
+        FileStorage::append(first, entries);
+    }
+};
+
+struct BankTest : Subject<Bank> {
+    static Order transition(Random& random, std::uint64_t id, const Bank& bank) {
+        const bool opens =
+            twist != Twist::opens_no_account && (bank.balances.empty() || random.one_in(3));
+        return {id, static_cast<int>(random.below(3)), opens, opens ? 0 : 50, 9};
+    }
+    static auto state(const Bank& bank) { return bank.balances; }
+    static void raft_submit(Bank& bank, const Order& order) { bank.submit(order); }
+    static std::string encode(Mail mail) {
+        auto* append = std::get_if<lr::AppendEntries<Order>>(&mail.body);
+        if (append && twist == Twist::encoding_loses_amount) lose_amounts(append->entries);
+        return lr::encode(mail);
+    }
+    static std::optional<Mail> decode(std::string_view bytes) {
+        auto mail = lr::decode<Mail>(bytes);
+        if (mail && twist == Twist::refuses_timeout_now &&
+            std::holds_alternative<lr::TimeoutNow>(mail->body))
+            mail.reset();
+        return mail;
+    }
+    using Storage = Journal;
+    static std::unique_ptr<Journal> open(const std::filesystem::path& path) {
+        return std::make_unique<Journal>(path);
+    }
+};
+
+struct ComparesPending : BankTest {
+    static bool equal(const Bank& a, const Bank& b) {
+        return a.balances == b.balances && a.pending.size() == b.pending.size();
+    }
+};
+
+struct ComparesClients : BankTest {
+    static bool equal(const Bank& a, const Bank& b) {
+        return a.balances == b.balances && a.waiting == b.waiting && a.ended == b.ended;
+    }
+};
+
+struct Wire {
+    void send_message(lr::ReplicaId, const Mail& mail) {
+        const std::string bytes = BankTest::encode(mail);
+        const bool is_append = std::holds_alternative<lr::AppendEntries<Order>>(mail.body);
+        if (bytes.size() > 16'000 &&
+            twist == (is_append ? Twist::loses_large_appends : Twist::loses_large_chunks))
+            return;
+        if (twist == Twist::keeps_last_message) other->inbox.clear();
+        if (auto decoded = BankTest::decode(bytes)) other->inbox.push_back(*decoded);
+    }
+    std::vector<Mail> receive_messages() {
+        return twist == Twist::keeps_inbox ? inbox : std::exchange(inbox, {});
+    }
+    void register_leader(std::optional<lr::ReplicaId>) {}
+    bool halt() const { return false; }
+    Wire* other = nullptr;
+    std::vector<Mail> inbox = {};
+};
+
+Check check_wire(Twist chosen, std::uint64_t rounds = 20) {
+    twist = chosen;
+    Wire one, two{&one};
+    one.other = &two;
+    return check_cluster<BankTest, Wire>({&one, &two}, [] {}, {.rounds = rounds});
+}
+
+Result check_bank(Twist chosen, std::uint64_t schedules = 200, bool shrinks = false) {
+    twist = chosen;
+    applications = 0;
+    Settings settings{.schedules = schedules, .timeline_directory = "mistakes_timelines"};
+    settings.shrinks = shrinks;
+    return check<BankTest>(settings);
+}
+
+void fails(const auto& result, const std::string& part) {
+    CHECK_FALSE(result.passed);
+    CHECK_MESSAGE(result.text.find(part) != part.npos, part, " is not in:\n", result.text);
+}
+
+void warns(const auto& result, const std::string& part) {
+    CHECK_MESSAGE(result.passed, result.text);
+    CHECK_MESSAGE(result.text.find(part, result.text.find("Warning: ")) != part.npos, part,
+                  " is not in:\n", result.text);
+}
+
+void passes_silently(const auto& result) {
+    CHECK_MESSAGE(result.passed, result.text);
+    CHECK_MESSAGE(result.text.find("Warning") == std::string::npos, result.text);
+}
+
+const StorageSettings few_crashes{{.rounds = 5, .length = 8}};
+
+}  // namespace
+
+TEST_CASE("a correct service gets no warning") {
+    passes_silently(check_bank(Twist::none, 5));
+    passes_silently(check_wire(Twist::none));
+    passes_silently(check_serialization<BankTest>());
+    passes_silently(check_snapshots<BankTest>());
+    passes_silently(check_storage<BankTest>(few_crashes));
+}
+
+TEST_CASE("an encoding that forgets a field or a kind of message is named") {
+    fails(check_bank(Twist::encoding_loses_amount), "Likely cause: the encoding");
+    fails(check_serialization<BankTest>(), "these differ afterwards: entries");
+    fails(check_wire(Twist::encoding_loses_amount), "differs in entries");
+    fails(check_bank(Twist::refuses_timeout_now), "decode refuses TimeoutNow");
+    fails(check_serialization<BankTest>(), "TimeoutNow");
+}
+
+TEST_CASE("a storage that forgets a field is named") {
+    fails(check_bank(Twist::storage_loses_amount), "Likely cause: in the storage, a field");
+    fails(check_storage<BankTest>(), "a field of a transition is lost");
+}
+
+TEST_CASE("a lost field without an effect causes only a warning") {
+    passes_silently(check_bank(Twist::loses_connection, 5));
+    warns(check_serialization<BankTest>(), "a field of a transition is lost");
+    warns(check_storage<BankTest>(few_crashes), "a field of a transition is lost");
+}
+
+TEST_CASE("a state that depends on waiting clients is found") {
+    for (Twist chosen :
+         {Twist::applies_at_submission, Twist::refunds_refused_order, Twist::fee_if_client_waits}) {
+        fails(check_bank(chosen), "when a client waits");
+        fails(check_machine<BankTest>(), "when a client waits");
+    }
+    fails(check_machine<ComparesPending>(), "when a client waits");
+}
+
+TEST_CASE("a machine may hold transitions back, and may compare what it knows of clients") {
+    twist = Twist::hands_over_singly;
+    passes_silently(check_machine<ComparesPending>());
+    warns(check_machine<ComparesClients>(), "raft_submit alone makes two machines differ");
+    twist = Twist::holds_all_back;
+    warns(check_machine<ComparesPending>(), "held back");
+}
+
+TEST_CASE("ids from a counter cause a warning") {
+    warns(check_bank(Twist::counts_ids, 5), "unique across replicas and restarts");
+}
+
+TEST_CASE("a transport that loses or repeats messages systematically causes a warning") {
+    warns(check_wire(Twist::loses_large_chunks), "snapshot_chunk_bytes");
+    warns(check_wire(Twist::loses_large_appends), "append_bytes_max");
+    warns(check_wire(Twist::refuses_timeout_now), "no message of the kind TimeoutNow");
+    warns(check_wire(Twist::keeps_inbox), "clears its list");
+    warns(check_wire(Twist::keeps_last_message), "most messages were lost");
+}
+
+TEST_CASE("a failure that does not repeat is not shrunk") {
+    const Result result = check_bank(Twist::fails_once, 200, true);
+    fails(result, "does not break it each time");
+    const int with_shrinking = applications;
+    check_bank(Twist::fails_once);
+    CHECK(with_shrinking < applications + 2000);
+
+    std::vector<int> items(100);
+    int runs = 0;
+    detail::shrink(items, 3, [&](const auto&) { return ++runs < 0; });
+    CHECK(runs == 3);
+}
+
+TEST_CASE("a check that has tested nothing warns") {
+    const std::string nothing = "has tested nothing";
+    warns(check_bank(Twist::none, 0), nothing);
+    warns(check_wire(Twist::none, 0), nothing);
+    warns(check_machine<BankTest>({.rounds = 0}), nothing);
+    warns(check_serialization<BankTest>({.rounds = 0}), nothing);
+    warns(check_storage<BankTest>(StorageSettings{{.rounds = 0}}), nothing);
+    warns(check_restarts<BankTest>([](const auto&) { return std::make_unique<Bank>(); },
+                                   {{.rounds = 0}}),
+          nothing);
+    warns(check_pending<BankTest>(BankTest::raft_submit, {.length = 3}), nothing);
+    twist = Twist::opens_no_account;
+    warns(check_snapshots<BankTest>(), nothing);
+}
+
+TEST_CASE("values without an operator== are compared field by field") {
+    using detail::Likeness, detail::likeness_of;
+    using Nested = std::map<std::string, std::variant<double, std::optional<Order>>>;
+    const Nested value{{"a", std::nan("")}, {"b", Order{1}}};
+    CHECK(likeness_of(value, value) == Likeness::same);
+    for (const Nested::mapped_type& other :
+         {Nested::mapped_type(0.5), {Order{2}}, {std::nullopt}}) {
+        Nested changed = value;
+        changed["b"] = other;
+        CHECK(likeness_of(value, changed) == Likeness::different);
+    }
+    CHECK(likeness_of(value, {}) == Likeness::different);
+    CHECK(likeness_of({}, value) == Likeness::different);
+    CHECK(likeness_of(std::vector{true}, {false}) == Likeness::different);
+    CHECK(likeness_of(std::unordered_set{1, 2}, {2, 1}) != Likeness::different);
+    CHECK(likeness_of(std::make_shared<int>(), {}) == Likeness::unknown);
+    CHECK(likeness_of(std::filesystem::path("a"), {}) == Likeness::unknown);
+}

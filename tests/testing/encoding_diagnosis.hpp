@@ -1,0 +1,44 @@
+// Finds out whether the subject's encoding has caused the failure of a cluster.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "drawn_messages.hpp"
+#include "schedule.hpp"
+#include "simulator.hpp"
+
+namespace little_raft::testing::detail {
+
+/// Describes what encode and decode change in a message. The result is empty if nothing changes.
+template <class S>
+std::string round_trip_loss(const typename SubjectTraits<S>::Message& message) {
+    const auto decoded = SubjectTraits<S>::decode(SubjectTraits<S>::encode(message));
+    if (!decoded) return "decode refuses " + show_message<S>(message);
+    std::string lost = difference<S>(message, *decoded);
+    if (lost.empty() && !changed_transition_in<S>(message, *decoded).empty()) lost = "entries";
+    if (lost.empty()) return {};
+    return "These fields change: " + lost + ".\n    sent:    " + show_message<S>(message) +
+           "\n    decoded: " + show_message<S>(*decoded);
+}
+
+/// Runs a failed schedule without the encoding. The encoding is the cause if that run keeps the
+/// `law`, and has a message that the encoding would change. Otherwise the result is empty.
+template <class S>
+std::string encoding_cause(const Configuration& configuration, const Schedule& schedule,
+                           const std::vector<TransitionChoice>& transitions, Law law) {
+    std::vector<typename SubjectTraits<S>::Message> messages;
+    Simulator<S> simulator(configuration, nullptr, transitions);
+    simulator.bypass_encoding(messages);
+    // The storage often shares the encoding, and then fails in this run too.
+    if (!simulator.run(schedule) && simulator.failure()->law == law) return {};
+    for (const auto& message : messages) {
+        if (const std::string loss = round_trip_loss<S>(message); !loss.empty())
+            return "Likely cause: the encoding, because this law holds without encode and "
+                   "decode. " +
+                   loss + '\n';
+    }
+    return {};
+}
+
+}  // namespace little_raft::testing::detail
