@@ -57,9 +57,11 @@ target_include_directories(little_raft INTERFACE
                            "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
 target_link_libraries(little_raft INTERFACE "$<TARGET_NAME_IF_EXISTS:Threads::Threads>")
 
-# Sessions have the same name in a build as in an installation.
-file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/include/little_raft_sessions.hpp"
-     CONTENT "#include \"${little_raft_source_prefix}examples/sessions.hpp\"\n")
+# The add-ons have the same names in a build as in an installation.
+foreach(addon IN ITEMS answering sessions)
+    file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/include/little_raft_${addon}.hpp"
+         CONTENT "#include \"${little_raft_source_prefix}examples/${addon}.hpp\"\n")
+endforeach()
 target_include_directories(little_raft INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
 
 # The test kit: <little_raft_testing.hpp>, or one part of it as <little_raft_testing/PART.hpp>. Its files lie elsewhere in
@@ -144,6 +146,7 @@ file(WRITE "${PROJECT_BINARY_DIR}/little_raft_testing.pc"
 
 install(FILES little_raft.hpp examples/little_raft.cppm "${little_raft_testing_dir}/little_raft_testing.hpp"
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+install(FILES examples/answering.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" RENAME little_raft_answering.hpp)
 install(FILES examples/sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" RENAME little_raft_sessions.hpp)
 install(FILES LICENSE examples/packages/usage DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/little_raft")
 install(FILES ${little_raft_testing_parts} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_testing")

@@ -46,13 +46,15 @@ little_raft_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_testing', little_raft_testing_dep)
 
-configure_file(
-    input: 'examples/sessions.hpp',
-    output: 'little_raft_sessions.hpp',
-    command: ['cat', '@INPUT@'],
-    capture: true,
-    install_dir: get_option('includedir'),
-)
+foreach addon : ['answering.hpp', 'sessions.hpp']
+    configure_file(
+        input: 'examples' / addon,
+        output: 'little_raft_' + addon,
+        command: ['cat', '@INPUT@'],
+        capture: true,
+        install_dir: get_option('includedir'),
+    )
+endforeach
 install_data('LICENSE', 'examples/packages/usage', install_dir: get_option('datadir') / 'doc' / 'little_raft')
 install_headers('little_raft.hpp', 'examples/little_raft.cppm')
 install_headers(testing_parts, subdir: 'little_raft_testing')

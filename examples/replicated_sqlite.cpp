@@ -10,6 +10,7 @@
 #include <future>
 #include <iostream>
 
+#include "answering.hpp"
 #include "file_storage.hpp"
 #include "read_lines.hpp"
 
@@ -18,9 +19,12 @@ namespace lr = little_raft;
 struct Statement {
     std::string sql;
     std::vector<std::string> parameters = {};
-    int get_id() const { return 0; }  // Only one is under way at a time.
+    std::uint64_t get_size() const { return lr::encode(*this).size(); }
     friend void fields(auto& bytes, Statement& s) { bytes(s.sql, s.parameters); }
 };
+
+// The log needs no ids, because no client waits for an entry that was loaded from the disk.
+void fields(auto& bytes, lr::RaftCall<Statement>& call) { bytes(call.transition); }
 
 // What fails on one replica alone, as a full disk does, must stop it: it cannot skip a statement.
 void require(bool holds, const char* why) {
@@ -96,18 +100,17 @@ struct Database {
     }
 
     using Transition = Statement;
-    std::vector<Statement> get_pending_transitions() { return std::exchange(pending, {}); }
-    void register_transition_state(int, lr::TransitionState) {}
     lr::LogPosition get_durable_position() const { return state.position(); }
     void register_log_position(lr::LogPosition at) { position = at; }
-    void apply_transition(const Statement& statement) {
+    std::string apply_transition(const Statement& statement) {
         state.exec("BEGIN");
         state.set_position(position);
         sqlite3_set_authorizer(state.db, authorize, nullptr);
-        result = state.run(statement);
+        std::string result = state.run(statement);
         sqlite3_set_authorizer(state.db, nullptr, nullptr);
         // One that rolled back has changed nothing, and would do the same again.
         if (!sqlite3_get_autocommit(state.db)) state.exec("COMMIT");
+        return result;
     }
 
     using SnapshotData = std::string;
@@ -136,19 +139,21 @@ struct Database {
         Connection(path + "/snapshot").copy_to(state);
     }
 
-    std::string path, result;
+    std::string path;
     lr::Directory directory{path};
     Connection state{path + "/state.db"}, reader{path + "/state.db"};
     lr::LogPosition position;
-    std::vector<Statement> pending;
     std::future<void> saving;
 };
 
+using Machine = lr::AnsweringMachine<Database>;
+using Storage = lr::FileStorage<Machine::Transition>;
+
 struct Node {
-    using Message = lr::MessageOf<Database>;
+    using Message = lr::MessageOf<Machine>;
     Node(std::uint64_t id, const std::string& path, std::deque<Node>& all)
         : nodes(all),
-          database(path + "/" + std::to_string(id)),
+          database({}, path + "/" + std::to_string(id)),
           replica({id}, {{1}, {2}, {3}}, *this, database, storage,
                   {.snapshot_delta = 100, .snapshot_trailing = 10}) {}
     void send_message(lr::ReplicaId to, const Message& message) {
@@ -161,16 +166,16 @@ struct Node {
 
     std::deque<Node>& nodes;
     std::vector<Message> inbox;
-    Database database;
-    lr::FileStorage<Statement> storage{database.directory};
-    lr::Replica<Node, Database, lr::FileStorage<Statement>> replica;
+    Machine database;
+    Storage storage{database.directory};
+    lr::Replica<Node, Machine, Storage> replica;
 };
 
 // Polls until one replica leads and all have applied its whole log. Returns the leader's machine.
-Database& settle(std::deque<Node>& nodes, lr::Time& now) {
+Machine& settle(std::deque<Node>& nodes, lr::Time& now) {
     for (;; now += std::chrono::milliseconds(1))
         for (Node& node : nodes) {
-            node.replica.poll(now);
+            node.database.poll(node.replica, now);
             const lr::Status& status = node.replica.status();
             require(!status.fault, status.fault.value_or("").data());
             bool done = status.role == lr::Role::leader;
@@ -179,19 +184,25 @@ Database& settle(std::deque<Node>& nodes, lr::Time& now) {
         }
 }
 
+void print_answer(lr::RaftCallOutcome outcome, const std::string* answer) {
+    require(outcome != lr::RaftCallOutcome::unknown, "the last statement may or may not have run");
+    std::cout << (answer ? *answer : "error: the statement was refused") << std::endl;
+}
+
 int main(int argc, char** argv) try {
     require(argc > 1 && argc < 4 && *argv[1] != '-', "arguments: DIRECTORY [ID that is off]");
     std::deque<Node> nodes;
     for (std::uint64_t id = 1; id <= 3; ++id)
         if (argc < 3 || argv[2] != std::to_string(id)) nodes.emplace_back(id, argv[1], nodes);
     lr::Time now;
-    Database& leader = settle(nodes, now);  // It stays, since this network loses nothing.
+    Machine& leader = settle(nodes, now);  // It stays, since this network loses nothing.
     for (const std::string& line : read_lines(std::cin)) {
         std::istringstream words(line + '\t');
-        Statement& statement = leader.pending.emplace_back();
+        Statement statement;
         std::getline(words, statement.sql, '\t');
         for (std::string w; std::getline(words, w, '\t');) statement.parameters.push_back(w);
-        std::cout << settle(nodes, now).result << std::endl;
+        leader.submit(std::move(statement), std::chrono::seconds(10), print_answer);
+        settle(nodes, now);
     }
 } catch (const std::exception& error) {
     require(false, error.what());

@@ -8,7 +8,7 @@
 #include <vector>
 
 struct Put {
-    std::uint64_t id = 0;
+    std::uint64_t id = 0;  // Must be unique across replicas and restarts.
     int key = 0, value = 0;
     std::uint64_t get_id() const { return id; }
 };

@@ -213,7 +213,7 @@ leg_asan-services() {
 
 leg_tsan() {
     compiler=clang++ sanitize=thread
-    build_and_test start file_storage example_counter
+    build_and_test start answering file_storage example_counter
 }
 
 leg_tsan-services-build() {

@@ -33,7 +33,8 @@ read_together(node_benchmarks
 read_together(kit
               tests/simulation/soak tests/properties/message_faults tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability
-              tests/kit/timeline tests/addons/file_storage tests/addons/sessions tests/mutants/hunt
+              tests/kit/timeline tests/addons/answering tests/addons/file_storage
+              tests/addons/sessions tests/mutants/hunt
               tests/build/consumers/testing examples/bring_your_own_test examples/starter/store_test
               GLOBAL tests/support/compiled/digest tests/support/compiled/members)
 read_together(header

@@ -27,6 +27,7 @@ class LittleRaft(ConanFile):
 
     def export_sources(self):
         for pattern in ["CMakeLists.txt", "LICENSE", "little_raft.hpp", "tests/testing/*.hpp", "examples/sessions.hpp",
+                        "examples/answering.hpp",
                         "examples/little_raft.cppm", "examples/packages/usage"]:
             copy(self, pattern, self._repository, self.export_sources_folder, excludes=[".build", ".git"])
 

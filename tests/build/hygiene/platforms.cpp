@@ -7,6 +7,7 @@
 
 #define F_FULLFSYNC 51
 
+#include "examples/answering.hpp"
 #include "examples/file_storage.hpp"
 #include "examples/sessions.hpp"
 #include "tests/testing/contracts.hpp"

@@ -1,0 +1,316 @@
+// Answers the clients that wait for a replicated state machine.
+//
+//     struct Counter {
+//         using Transition = int;
+//         int apply_transition(int amount) { return value += amount; }  // returns the answer
+//         int value = 0;
+//     };
+//
+//     little_raft::AnsweringMachine<Counter> counter;
+//     little_raft::Replica replica{id, peers, network, counter};
+//     counter.submit(5, 1s, [](little_raft::RaftCallOutcome outcome, const int* sum) { ... });
+//     counter.start(replica);  // or counter.poll(replica, now) in your event loop
+//
+// A call is neither retried nor forwarded to the leader. See guide/clients.md.
+//
+// Copy this file next to little_raft.hpp; it needs nothing else.
+//
+// SPDX-License-Identifier: MIT
+#ifndef LITTLE_RAFT_ANSWERING_HPP
+#define LITTLE_RAFT_ANSWERING_HPP
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <random>
+#include <set>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "little_raft.hpp"
+
+namespace little_raft {
+
+/// How a call of an AnsweringMachine has ended.
+enum class RaftCallOutcome {
+    answered,   ///< The transition was applied once, or the read is served.
+    no_effect,  ///< The call has had no effect, and never will. It is safe to repeat it.
+    unknown,    ///< The transition may have been applied, or may be applied later.
+};
+
+/// Your transition with its id. Messages and the storage contain this type.
+template <class T>
+struct RaftCall {
+    std::uint64_t id = 0;  ///< Unique across replicas and restarts.
+    T transition = {};     ///< What your machine applies.
+
+    /// Returns the id.
+    std::uint64_t get_id() const { return id; }
+    /// Returns the size of your transition, if it tells its size.
+    auto get_size() const requires requires(T& own) { own.get_size(); }
+    { return transition.get_size(); }
+};
+
+/// Lists the fields of a call for encoding.hpp.
+template <class T>
+void fields(auto& bytes, RaftCall<T>& call) {
+    bytes(call.id, call.transition);
+}
+
+/// The options of an AnsweringMachine.
+struct RaftCallOptions {
+    /// The most transitions that may wait, and the most reads. Further calls have no effect.
+    std::size_t calls_max = 10'000;
+    /// Selects the ids, and is random by default. Set it only in simulations, to a new number for
+    /// each start of each replica.
+    std::optional<std::uint64_t> id_seed = {};
+};
+
+namespace answering_detail {
+
+#ifdef __cpp_lib_shared_mutex  // Standard libraries define it only where they have threads.
+using Mutex = std::mutex;
+using Alarm = Notifier;
+#else
+struct Mutex {
+    void lock() {}
+    void unlock() {}
+};
+struct Alarm {
+    void notify() {}
+};
+#endif
+
+/// Ids count up from here. The golden ratio puts the ids of consecutive seeds far apart.
+inline std::uint64_t first_id(std::optional<std::uint64_t> seed) {
+    if (seed) return *seed * 0x9e3779b97f4a7c15;
+    std::random_device device;
+    return std::uniform_int_distribution<std::uint64_t>()(device);
+}
+
+/// The calls that wait for an outcome. Whoever removes a call runs its callback, without the lock.
+/// Any thread may call add(), and only the polling thread calls the other functions.
+template <class Request, class Answer, RaftCallOutcome timeout_after_taking>
+class WaitingCalls {
+ public:
+    using Callback = std::function<void(RaftCallOutcome, const Answer*)>;
+
+    explicit WaitingCalls(const RaftCallOptions& options) : options_(options) {}
+
+    void add(Request request, Duration timeout, Callback callback) {
+        std::unique_lock lock(mutex_);
+        if (closed_ || calls_.size() >= options_.calls_max) {
+            lock.unlock();
+            if (callback) callback(RaftCallOutcome::no_effect, nullptr);
+            return;
+        }
+        // The test kit makes many machines that get no call, so the system is asked only now.
+        if (added_ == 0) first_id_ = first_id(options_.id_seed);
+        calls_.emplace(added_++, Call{std::move(request), std::move(callback), timeout, never});
+    }
+
+    std::vector<RaftCall<Request>> take_new() {
+        std::lock_guard lock(mutex_);
+        std::vector<RaftCall<Request>> taken;
+        for (auto at = calls_.lower_bound(std::exchange(taken_, added_)); at != calls_.end(); ++at)
+            taken.push_back({first_id_ + at->first, std::move(at->second.request)});
+        return taken;
+    }
+
+    /// Ignores the ids of other replicas, of earlier starts, and of calls that have timed out.
+    void end(std::uint64_t id, RaftCallOutcome outcome, const Answer* answer = nullptr) {
+        std::unique_lock lock(mutex_);
+        auto call = calls_.extract(id - first_id_);
+        if (!call) return;
+        deadlines_.erase({call.mapped().deadline, call.key()});
+        lock.unlock();
+        if (call.mapped().callback) call.mapped().callback(outcome, answer);
+    }
+
+    /// Starts the timeouts of new calls, and ends the calls that are overdue.
+    void advance(Time now) {
+        start_timeouts(now);
+        while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+            const std::uint64_t number = deadlines_.begin()->second;
+            end(first_id_ + number,
+                number < taken_ ? timeout_after_taking : RaftCallOutcome::no_effect);
+        }
+    }
+
+    Time next_poll(Time now) {
+        std::lock_guard lock(mutex_);
+        if (timed_ < added_) return now;
+        return deadlines_.empty() ? never : deadlines_.begin()->first;
+    }
+
+    void set_closed(bool closed) {
+        std::lock_guard lock(mutex_);
+        closed_ = closed;
+    }
+
+ private:
+    struct Call {
+        Request request;
+        Callback callback;
+        Duration timeout;
+        Time deadline;
+    };
+
+    void start_timeouts(Time now) {
+        std::lock_guard lock(mutex_);
+        const Duration longest = never - (std::max)(now, Time{});
+        for (auto at = calls_.lower_bound(std::exchange(timed_, added_)); at != calls_.end();
+             ++at) {
+            at->second.deadline = now + std::clamp(at->second.timeout, Duration{}, longest);
+            deadlines_.emplace(at->second.deadline, at->first);
+        }
+    }
+
+    Mutex mutex_;
+    RaftCallOptions options_;
+    std::map<std::uint64_t, Call> calls_;                 // By number, which counts from 0.
+    std::set<std::pair<Time, std::uint64_t>> deadlines_;  // Only the polling thread uses them.
+    std::uint64_t first_id_ = 0;
+    std::uint64_t added_ = 0, timed_ = 0, taken_ = 0;  // How many calls have reached each stage.
+    bool closed_ = false;
+};
+
+}  // namespace answering_detail
+
+// g++ would warn of each parameter below that has the name of a member of M.
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
+#endif
+
+/// Makes a StateMachine of M, which needs only `using Transition` and `apply_transition`. It
+/// inherits M's other members, such as its snapshots.
+///
+/// Each callback runs exactly once, without a lock, and may make further calls. It runs on the
+/// polling thread, or at once if the queue is full or the replica has stopped. It must not block,
+/// throw or call the replica. Its pointer is null unless the outcome is `answered`, and is valid
+/// only during the callback.
+template <class M>
+class AnsweringMachine : public M {
+ public:
+    /// What the replica replicates.
+    using Transition = RaftCall<typename M::Transition>;
+    /// What the replica knows of a read.
+    using Read = RaftCall<Noop>;
+    /// What M's apply_transition returns. If that is void, the callback's pointer is always null.
+    using Answer = std::decay_t<decltype(std::declval<M&>().apply_transition(
+        std::declval<const typename M::Transition&>()))>;
+
+    static_assert(!AppliesInSteps<M>, "little_raft: an AnsweringMachine cannot apply in steps");
+    static_assert(!(requires { &M::get_pending_transitions; }) &&
+                      !(requires { &M::get_pending_reads; }),
+                  "little_raft: the machine in an AnsweringMachine must have no pending lists");
+
+    /// Passes the arguments after the options to M.
+    template <class... Arguments>
+    explicit AnsweringMachine(const RaftCallOptions& options = {}, Arguments&&... arguments)
+        : M{std::forward<Arguments>(arguments)...}, raft_writes_(options), raft_reads_(options) {}
+    AnsweringMachine(const AnsweringMachine&) = delete;
+    /// Ends all calls.
+    ~AnsweringMachine() { set_raft_stopped(true); }
+
+    /// Replicates a transition. Any thread may call it. The timeout starts at the next poll.
+    void submit(typename M::Transition transition, Duration timeout,
+                std::function<void(RaftCallOutcome, const Answer*)> callback) {
+        raft_writes_.add(std::move(transition), timeout, std::move(callback));
+        notify();
+    }
+
+    /// Shows the callback a state that has all transitions that were answered before this call, on
+    /// any replica. Any thread may call it. The outcome is never `unknown`.
+    void read(Duration timeout, std::function<void(RaftCallOutcome, const M*)> callback) {
+        raft_reads_.add({}, timeout, std::move(callback));
+        notify();
+    }
+
+    /// Replaces Replica::poll, and also ends overdue calls. Returns when to poll next. A fault of
+    /// the replica ends all calls.
+    Time poll(auto& replica, Time now) {
+        advance_raft_calls(now);
+        const Time next = replica.poll(now);
+        set_raft_stopped(replica.status().fault.has_value());
+        return next_raft_poll(next, now);
+    }
+
+    /// Replaces Replica::start. It ends all calls before it returns, and later calls have no effect
+    /// until the replica runs again.
+    void start(auto& replica) {
+        RaftWaiter waiter{*this};
+        set_raft_stopped(false);
+        replica.start(waiter);
+        set_raft_stopped(true);
+    }
+
+    /// Wakes start(). Call it from any thread when a message has arrived, or halt() has changed.
+    void notify() { raft_alarm_.notify(); }
+
+    /// The replica calls this function and those below; see StateMachine.
+    std::vector<Transition> get_pending_transitions() { return raft_writes_.take_new(); }
+    /// Applies a transition, and answers its client if that client waits here.
+    void apply_transition(const Transition& call) {
+        if constexpr (std::is_void_v<Answer>) {
+            M::apply_transition(call.transition);
+            raft_writes_.end(call.id, RaftCallOutcome::answered);
+        } else {
+            const Answer& answer = M::apply_transition(call.transition);
+            raft_writes_.end(call.id, RaftCallOutcome::answered, &answer);
+        }
+    }
+    /// Ends a call that will get no answer.
+    void register_transition_state(std::uint64_t id, TransitionState state) {
+        if (state <= TransitionState::applied) return;
+        const bool is_unknown = state == TransitionState::outcome_unknown;
+        raft_writes_.end(id, is_unknown ? RaftCallOutcome::unknown : RaftCallOutcome::no_effect);
+    }
+    /// Returns the new reads; see LinearizableReads.
+    std::vector<Read> get_pending_reads() { return raft_reads_.take_new(); }
+    /// Serves a read.
+    void apply_read(const Read& call) { raft_reads_.end(call.id, RaftCallOutcome::answered, this); }
+    /// Ends a read that cannot be served.
+    void abandon_read(const Read& call) { raft_reads_.end(call.id, RaftCallOutcome::no_effect); }
+
+ private:
+    // The private names have a prefix, so that they hide no member of M.
+    struct RaftWaiter {
+        AnsweringMachine& machine;
+        void wait_until(Time next) {
+            machine.raft_alarm_.wait_until(machine.next_raft_poll(next, Clock::now()));
+            machine.advance_raft_calls(Clock::now());
+        }
+    };
+
+    void set_raft_stopped(bool stopped) {
+        raft_writes_.set_closed(stopped);
+        raft_reads_.set_closed(stopped);
+        if (stopped) advance_raft_calls(never);
+    }
+    void advance_raft_calls(Time now) {
+        raft_writes_.advance(now);
+        raft_reads_.advance(now);
+    }
+    Time next_raft_poll(Time next, Time now) {
+        return (std::min)({next, raft_writes_.next_poll(now), raft_reads_.next_poll(now)});
+    }
+
+    answering_detail::WaitingCalls<typename M::Transition, Answer, RaftCallOutcome::unknown>
+        raft_writes_;
+    answering_detail::WaitingCalls<Noop, M, RaftCallOutcome::no_effect> raft_reads_;
+    answering_detail::Alarm raft_alarm_;
+};
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_ANSWERING_HPP

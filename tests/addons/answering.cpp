@@ -1,0 +1,327 @@
+// The outcomes of an AnsweringMachine's calls: in single situations, in clusters with faults that
+// rapidcheck generates, and under start().
+#include "../../examples/answering.hpp"
+
+#include <doctest/doctest.h>
+#include <rapidcheck.h>
+
+#include <array>
+#include <atomic>
+#include <deque>
+#include <future>
+#include <thread>
+
+#include "../../examples/file_storage.hpp"
+#include "../testing/memory_disk.hpp"
+#include "../testing/random.hpp"
+
+using namespace little_raft;
+using namespace std::chrono_literals;
+
+namespace {
+
+using Outcome = RaftCallOutcome;
+using Outcomes = std::vector<Outcome>;
+
+/// Appends numbers to a list, and answers with their places.
+struct List {
+    using Transition = std::size_t;
+    using SnapshotData = std::vector<std::size_t>;
+
+    std::size_t apply_transition(std::size_t item) {
+        items.push_back(item);
+        return items.size() - 1;
+    }
+    SnapshotData create_snapshot(Index index, Term term) {
+        saved = {{term, index}, items};
+        return items;
+    }
+    std::optional<Snapshot<SnapshotData>> get_snapshot() { return saved; }
+    void set_snapshot(const Snapshot<SnapshotData>& snapshot) {
+        saved = snapshot;
+        items = snapshot.data;
+    }
+
+    std::optional<Snapshot<SnapshotData>> saved = {};
+    SnapshotData items = {};
+};
+
+using Machine = AnsweringMachine<List>;
+using Mail = MessageOf<Machine>;
+using Journal = FileStorage<Machine::Transition, Noop, testing::MemoryDisk>;
+
+struct Link {
+    void send_message(ReplicaId, Mail mail) { outbox.push_back(std::move(mail)); }
+    std::vector<Mail> receive_messages() { return std::exchange(inbox, {}); }
+    void register_leader(std::optional<ReplicaId>) {}
+    bool halt() const { return halted; }
+    std::vector<Mail> inbox, outbox;
+    std::atomic<bool> halted = false;
+};
+
+struct Host {
+    void restart(std::uint64_t id, const std::vector<ReplicaId>& peers, std::uint64_t start) {
+        const auto saved = machine ? machine->saved : std::nullopt;
+        replica.reset();
+        machine.emplace(RaftCallOptions{.id_seed = start}, saved);
+        replica.emplace(
+            ReplicaId{id}, peers, link, *machine, journal.emplace(disk),
+            Options<Machine>{.snapshot_delta = 20, .snapshot_trailing = 2, .incarnation = start});
+    }
+    Link link;
+    testing::MemoryDisk disk;
+    std::optional<Journal> journal;
+    std::optional<Machine> machine;
+    std::optional<Replica<Link, Machine, Journal>> replica;
+};
+
+/// Stands for a replica that takes no calls by itself.
+struct IdleReplica {
+    Time poll(Time) { return never; }
+    const Status& status() const { return shown; }
+    Status shown;
+};
+
+/// Stands for a replica whose halt() becomes true with the first outcome.
+struct SleepingReplica {
+    void start(auto& notifier) {
+        while (outcomes.empty()) notifier.wait_until(never);
+    }
+    const Outcomes& outcomes;
+};
+
+auto note_in(Outcomes& outcomes) {
+    return [&outcomes](Outcome outcome, const void*) { outcomes.push_back(outcome); };
+}
+
+enum class Action { write, read, wait, restart, isolate, heal };
+
+/// Three hosts on a network that drops, duplicates and reorders messages.
+class World {
+ public:
+    struct Call {
+        bool is_read;
+        std::size_t answered_before;  // The length of the list that clients had seen.
+        Outcomes outcomes = {};
+        std::size_t length = 0;  // The length of the list according to the answer.
+    };
+    std::deque<Call> calls;
+
+    explicit World(std::uint64_t seed) : random_(seed) {
+        for (std::size_t i = 0; i < hosts_.size(); ++i) restart(i);
+        run(2s, false);
+    }
+
+    void act(Action action) {
+        const auto chosen = static_cast<std::size_t>(random_.below(hosts_.size()));
+        if (action == Action::restart) restart(chosen);
+        if (action == Action::isolate) isolated_ = {chosen + 1};
+        if (action == Action::heal) isolated_ = {};
+        if (action == Action::write || action == Action::read)
+            for (Host& host : hosts_) call(*host.machine, action == Action::read);
+        run(action == Action::wait ? 500ms : 25ms, true);
+    }
+
+    const std::vector<std::size_t>& final_list() {
+        isolated_ = {};
+        run(6s, false);
+        return hosts_[0].machine->items;
+    }
+
+ private:
+    void restart(std::size_t i) { hosts_[i].restart(i + 1, {{1}, {2}, {3}}, ++starts_); }
+
+    void call(Machine& machine, bool is_read) {
+        calls.push_back({is_read, seen_});
+        auto end = [this, &made = calls.back()](Outcome outcome, std::size_t length) {
+            made.outcomes.push_back(outcome);
+            made.length = length;
+            seen_ = std::max(seen_, length);
+        };
+        const Duration timeout = random_.one_in(4) ? 100ms : 4s;
+        if (is_read) {
+            machine.read(timeout, [end](Outcome outcome, const List* list) {
+                end(outcome, list ? list->items.size() : 0);
+            });
+        } else {
+            machine.submit(calls.size() - 1, timeout,
+                           [end](Outcome outcome, const std::size_t* place) {
+                               end(outcome, place ? *place + 1 : 0);
+                           });
+        }
+    }
+
+    void run(Duration time, bool has_faults) {
+        for (const Time end = now_ + time; now_ < end; now_ += 25ms) {
+            for (Host& host : hosts_) {
+                host.machine->poll(*host.replica, now_);
+                for (const Mail& mail : std::exchange(host.link.outbox, {})) {
+                    if (mail.from == isolated_ || mail.to == isolated_) continue;
+                    // A message that stays is duplicated, or else overtaken.
+                    if (has_faults && random_.one_in(4)) host.link.outbox.push_back(mail);
+                    if (has_faults && random_.one_in(4)) continue;
+                    hosts_[static_cast<std::size_t>(mail.to.value - 1)].link.inbox.push_back(mail);
+                }
+            }
+        }
+    }
+
+    testing::Random random_;
+    Time now_;
+    ReplicaId isolated_;
+    std::uint64_t starts_ = 0;
+    std::size_t seen_ = 0;
+    std::array<Host, 3> hosts_;
+};
+
+}  // namespace
+
+TEST_CASE("each call ends once and truthfully under drops, duplicates, reordering and restarts") {
+    std::map<std::pair<bool, Outcome>, int> seen;
+    const auto actions = rc::gen::weightedElement<Action>({{8, Action::write},
+                                                           {3, Action::read},
+                                                           {5, Action::wait},
+                                                           {1, Action::restart},
+                                                           {1, Action::isolate},
+                                                           {1, Action::heal}});
+    CHECK(rc::check([&](std::uint64_t seed) {
+        World world(seed);
+        for (Action action : *rc::gen::container<std::vector<Action>>(actions)) world.act(action);
+        const std::vector<std::size_t>& list = world.final_list();
+        for (std::size_t number = 0; number < world.calls.size(); ++number) {
+            const World::Call& call = world.calls[number];
+            RC_ASSERT(call.outcomes.size() == 1U);
+            const Outcome outcome = call.outcomes[0];
+            ++seen[{call.is_read, outcome}];
+            RC_ASSERT(std::count(list.begin(), list.end(), number) <=
+                      (outcome == Outcome::no_effect ? 0 : 1));
+            if (outcome != Outcome::answered) continue;
+            RC_ASSERT(call.length >= call.answered_before);
+            if (!call.is_read) RC_ASSERT(list.at(call.length - 1) == number);
+        }
+    }));
+    CHECK(seen.size() == 5);
+    CHECK_FALSE(seen.contains({true, Outcome::unknown}));
+}
+
+TEST_CASE("a timeout is unknown only for a transition that the replica has taken") {
+    Outcomes outcomes;
+    Machine machine;
+    IdleReplica replica;
+    machine.submit(1, 1s, note_in(outcomes));
+    const auto taken = machine.get_pending_transitions();
+    machine.submit(2, 2s, note_in(outcomes));
+    CHECK(machine.poll(replica, Time(10s)) == Time(11s));
+    CHECK(outcomes.empty());
+    CHECK(machine.poll(replica, Time(11s)) == Time(12s));
+    CHECK(machine.poll(replica, Time(12s)) == never);
+    CHECK(machine.get_pending_transitions().empty());
+    machine.apply_transition(taken.at(0));
+    CHECK(outcomes == Outcomes{Outcome::unknown, Outcome::no_effect});
+}
+
+TEST_CASE("extreme timeouts do not overflow, and a callback may be empty") {
+    Outcomes outcomes;
+    Machine machine;
+    IdleReplica replica;
+    machine.submit(1, Duration::max(), {});
+    machine.submit(2, Duration::min(), note_in(outcomes));
+    CHECK(machine.poll(replica, Time(10s)) == never);
+    CHECK(outcomes == Outcomes{Outcome::no_effect});
+    CHECK(machine.get_pending_transitions().size() == 1);
+}
+
+TEST_CASE("an entry of another start answers no client") {
+    Outcomes outcomes;
+    Machine earlier, machine;
+    earlier.submit(1, 1s, {});
+    machine.submit(2, 1s, note_in(outcomes));
+    const auto own = machine.get_pending_transitions();
+    machine.apply_transition(earlier.get_pending_transitions().at(0));
+    CHECK(outcomes.empty());
+    machine.apply_transition(own.at(0));
+    CHECK(outcomes == Outcomes{Outcome::answered});
+}
+
+TEST_CASE("a full queue refuses a call, and a callback may use the room of its own call") {
+    Outcomes outcomes;
+    Machine machine({.calls_max = 1});
+    IdleReplica replica;
+    machine.submit(1, 0s, [&](Outcome, const void*) { machine.submit(3, 1s, {}); });
+    machine.submit(2, 1s, note_in(outcomes));
+    CHECK(outcomes == Outcomes{Outcome::no_effect});
+    CHECK(machine.poll(replica, Time(1s)) == Time(1s));
+    CHECK(machine.get_pending_transitions().at(0).transition == 3);
+}
+
+TEST_CASE("all calls end, and so do the calls that their callbacks make") {
+    Outcomes outcomes;
+    auto owner = std::make_unique<Machine>();
+    Machine& machine = *owner;
+    machine.submit(1, Duration::max(), note_in(outcomes));
+    machine.get_pending_transitions();
+    machine.read(1s, [&](Outcome, const void*) { machine.submit(2, 1s, note_in(outcomes)); });
+    SUBCASE("at the destruction") { owner.reset(); }
+    SUBCASE("after a fault") {
+        IdleReplica replica;
+        replica.shown.fault = "a sync has failed";
+        CHECK(machine.poll(replica, Time{}) == never);
+    }
+    CHECK(outcomes == Outcomes{Outcome::unknown, Outcome::no_effect});
+}
+
+TEST_CASE("a machine may have no answer, and its transition keeps its size") {
+    struct Silent {
+        struct Transition {
+            std::uint64_t get_size() const { return 7; }
+        };
+        void apply_transition(const Transition&) {}
+    };
+    Outcomes outcomes;
+    AnsweringMachine<Silent> machine;
+    machine.submit({}, 1s, note_in(outcomes));
+    const auto call = machine.get_pending_transitions().at(0);
+    CHECK(call.get_size() == 7);
+    machine.apply_transition(call);
+    CHECK(outcomes == Outcomes{Outcome::answered});
+}
+
+TEST_CASE("start ends a call at its timeout although the replica wants no poll") {
+    Outcomes outcomes;
+    Machine machine;
+    machine.submit(1, 1ms, note_in(outcomes));
+    SleepingReplica replica{outcomes};
+    machine.start(replica);
+    CHECK(outcomes == Outcomes{Outcome::no_effect});
+}
+
+TEST_CASE("start answers the clients of several threads, and refuses calls afterwards") {
+    Host host;
+    host.restart(1, {}, 1);
+    host.replica->campaign();
+    for (int poll = 0; poll < 3; ++poll) host.machine->poll(*host.replica, Clock::now());
+    REQUIRE(host.replica->status().role == Role::leader);
+    std::thread polling([&] { host.machine->start(*host.replica); });
+    std::array<std::promise<std::size_t>, 200> answers;
+    std::array<std::size_t, 200> places{};
+    std::atomic<std::size_t> next = 0;
+    auto client = [&] {
+        for (std::size_t item = next++; item < places.size(); item = next++) {
+            auto answer = answers[item].get_future();
+            host.machine->submit(item, 1h, [&, item](Outcome, const std::size_t* place) {
+                answers[item].set_value(place ? *place : places.size());
+            });
+            places[item] = answer.get();
+        }
+    };
+    std::array clients{std::thread(client), std::thread(client), std::thread(client)};
+    for (std::thread& thread : clients) thread.join();
+    host.link.halted = true;
+    host.machine->notify();
+    polling.join();
+    for (std::size_t item = 0; item < places.size(); ++item)
+        CHECK(host.machine->items.at(places[item]) == item);
+    Outcomes outcomes;
+    host.machine->submit(0, 1h, note_in(outcomes));
+    CHECK(outcomes == Outcomes{Outcome::no_effect});
+}
