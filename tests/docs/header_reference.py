@@ -23,7 +23,7 @@ def rows_of(text: str) -> list[list[str]]:
 def declared_fields(struct: str) -> Fields:
     """Name and type of each data member, in order."""
     body = re.findall(rf"^struct {struct} {{(.*?)^}};", HEADER, re.MULTILINE | re.DOTALL)[0]
-    body = re.sub(r"^ *(friend|static|constexpr) .*|\[\[\w+\]\]| = [^;]*", "", body, flags=re.MULTILINE)
+    body = re.sub(r"^ *(friend|static|constexpr) .*|LITTLE_RAFT_NO_UNIQUE_ADDRESS| = [^;]*", "", body, flags=re.MULTILINE)
     declarations = [declaration.split() for declaration in body.split(";")[:-1]]
     return [(words[-1], " ".join(words[:-1])) for words in declarations]
 
