@@ -28,6 +28,11 @@
 /// A part of LITTLE_RAFT_JSON. Do not use it yourself.
 #define LITTLE_RAFT_JSON_FIELD(name) little_raft_use(#name, little_raft_value.name);
 
+/// Lets clients send any number for an enum, also a number without an enumerator. Write it in the
+/// namespace of the enum.
+#define LITTLE_RAFT_JSON_NUMBER(Enum) \
+    void little_raft_json_number(std::same_as<std::type_identity<Enum>> auto) {}
+
 namespace little_raft {
 
 /// One replica of the machine M, with a port for clients. Add the routes, and then call run().
@@ -98,6 +103,7 @@ class NodeService {
 
     void submit(const typename M::Command& held, const NodeSubmitOptions& how,
                 node::detail::web::OnReply done) {
+        node::detail::web::require_enumerators(held);
         auto on_result =
             [done = std::move(done)](NodeResult<typename Node<M>::Answer> result) mutable {
                 done(node::detail::web::reply_to_command(std::move(result)));

@@ -26,7 +26,8 @@ read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               tests/examples/stores/sqlite_store_check examples/service_starter/jobs_test
               GLOBAL examples/service_starter/main)
-read_together(service tests/node/service/ledger tests/node/service/json_types tests/node/service/fuzz GLOBAL ${node}/service)
+read_together(service tests/node/service/ledger tests/node/service/json_types tests/node/service/json_properties
+              tests/node/service/http_requests tests/node/service/dispatcher tests/node/service/fuzz GLOBAL ${node}/service)
 read_together(node_benchmarks
               tests/bench/node/idle tests/bench/node/node tests/bench/node/overload_node tests/bench/node/large
               examples/rocks_store/main tests/examples/stores/rocks_store_check)

@@ -4,6 +4,7 @@
 #endif
 #include "../little_raft_node_http.hpp"
 // The other includes must follow the checks of that header.
+#include "../little_raft/node/service/conversion_check.hpp"
 #include "../little_raft/node/service/front.hpp"
 #include "../little_raft/node/service/server.hpp"
 
@@ -14,6 +15,10 @@ json value_of_parameter(const json& parameter, bool may_be_json) {
     return may_be_json && text.find('\0') == text.npos && json::accept(text)
                ? JsonParser::parse(text)
                : json(text);
+}
+
+void require_kept(const json& given, const json& kept, Conversion convert, const Place& place) {
+    ConversionCheck::run(given, kept, convert, place);
 }
 
 struct Front::Parts {
@@ -39,9 +44,11 @@ struct Front::Parts {
     }
 
     int serve(const NodeCalls& node) {
-        dispatcher.emplace(io, node, routes, token, options.timeout);
+        dispatcher.emplace(io, node, routes, token, options, metrics.memory);
+        metrics.add_routes(dispatcher->router());
         if (tls) certificates->start(io.get_executor(), *tls);
-        server.emplace(io, ServerContext{settings, *dispatcher, metrics, tls}, *certificates, log);
+        server.emplace(io, ServerContext{settings, *dispatcher, metrics, tls, FailureLog(log)},
+                       *certificates, log);
         std::thread thread = start_thread("raft service", [this] { io.run(); });
         log.info("clients are served at {}",
                  settings.url(Address{settings.host, settings.port}.text()));

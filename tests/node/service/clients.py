@@ -36,10 +36,18 @@ def test_token():
         assert subprocess.run([*PROGRAM, *flags], timeout=TIMEOUT).returncode == status and not os.path.exists("data")
     start("--token-file", "token")
     assert ask("GET /replicas", "", f"authorization: bearer  {TOKEN}") == (200, [f"http://{HOST}:8000"])
+    assert ask("GET /note", "", f"Authorization: Bearer {TOKEN}", "Origin: http://a.test") == (200, "")
     for wrong in ("", "Bearer", f"Bearer {TOKEN[:-1]}", f"Bearer {TOKEN}x", f"Bearer {TOKEN.lower()}", f"Digest {TOKEN}"):
         assert ask("GET /replicas", "", f"Authorization: {wrong}")[0] == 401
     link = Link(message("POST /nothing", "", "Content-Length: 100", "Expect: 100-continue"))
     assert link.response()[0] == 401 and link.fields["WWW-Authenticate"] == "Bearer"
+
+
+def test_own_pages_need_no_token():
+    start("--advertise", "https://public.test")
+    for origin, status in [("http://ledger", 200), ("https://public.test", 200), ("http://other.test", 403)]:
+        assert ask("POST /accounts/ann?amount=1", "", f"Origin: {origin}")[0] == status
+    assert ask("GET /accounts/ann") == (200, 2)
 
 
 def test_renewed_certificate():

@@ -8,21 +8,14 @@ import pathlib
 import urllib.parse
 
 from harness import TIMEOUT, Process, wait_until
-from served import HOST, PROGRAM, ask, main, started
+from served import HOST, REPLICAS, ask, main, start_three
 
 DASHBOARD = pathlib.Path(__file__).resolve().parents[3] / "examples/deployment/dashboard.json"
-IDS = (1, 2, 3)
-
-
-def start_replicas():
-    members = [f"{i}={HOST}:{7000 + i}" for i in IDS]
-    for i in IDS:
-        started.append(Process([PROGRAM[0], "--dir", f"data{i}", "--id", str(i), "--members", *members,
-                                "--host", HOST, "--port", str(8000 + i - 1), "--http", f"{HOST}:{8080 + i}"]))
 
 
 def start_prometheus():
-    job = {"job_name": "locks", "scrape_interval": "1s", "static_configs": [{"targets": [f"{HOST}:{8080 + i}" for i in IDS]}]}
+    job = {"job_name": "locks", "scrape_interval": "1s",
+           "static_configs": [{"targets": [f"{HOST}:{8079 + i}" for i in REPLICAS]}]}
     pathlib.Path("prometheus.yaml").write_text(json.dumps({"scrape_configs": [job]}))
     log = pathlib.Path("prometheus.log")
     Process(["prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=series", f"--web.listen-address={HOST}:9090"],
@@ -47,13 +40,13 @@ def has_data_under_load(target):
         legend = target["legendFormat"].replace("{{", "{").replace("}}", "}")
         legends.add(legend.format_map(series["metric"]))  # It fails if the series lacks a label.
     is_for_each_replica = any(label in target["legendFormat"] for label in ("{{instance}}", "{{member}}"))
-    return len(legends) == len(IDS) if is_for_each_replica else bool(legends)
+    return len(legends) == len(REPLICAS) if is_for_each_replica else bool(legends)
 
 
 def test_dashboard():
-    start_replicas()
+    start_three()
     start_prometheus()
-    wait_until(lambda: len(series_of("little_raft_ready == 1")) == len(IDS), "Prometheus sees three ready replicas")
+    wait_until(lambda: len(series_of("little_raft_ready == 1")) == len(REPLICAS), "Prometheus sees three ready replicas")
     targets = [target for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel["targets"]]
     assert targets
     for target in targets:

@@ -2,6 +2,7 @@
 #include "tests/kv/fuzz.hpp"
 
 #include "little_raft/node/service/exchange.hpp"
+#include "little_raft/node/service/header_values.hpp"
 #include "order.hpp"
 
 namespace {
@@ -21,6 +22,8 @@ std::string command_in(const std::string& bytes, std::size_t step) {
             if (reader.has_header() || reader.read_header(input, request))
                 reader.read_body(input, request);
         }
+        EXPECT(web::patience_of(request) >= little_raft::Duration{});
+        if (web::is_from_other_site(request, "")) return {};
         const web::Target target(request.target);
         if (!reader.is_done() || !endpoint.matches(target)) return {};
         return web::write_json(
@@ -33,9 +36,10 @@ std::string command_in(const std::string& bytes, std::size_t step) {
 
 std::string valid_request(bool is_chunked) {
     web::json fields = web::JsonParser::parse(orders::sample);
-    for (const char* in_url : {"speed", "due"}) fields.erase(in_url);
+    for (const char* in_url : {"speed", "due", "tips"}) fields.erase(in_url);
     const std::string body = fields.dump();
-    return "POST /orders/f%61st?due=2030-01-31T12:00:00.5+01:00 HTTP/1.1\r\nHost: a\r\n" +
+    return "POST /orders/f%61st?due=2030-01-31T12:00:00.5+01:00&tips=1&tips=2.5 HTTP/1.1\r\n"
+           "Prefer: a=\"b\", wait=1\r\nOrigin: http://a\r\nHost: a\r\n" +
            (is_chunked ? fmt::format("Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{}\r\n0\r\n\r\n",
                                      body.size(), body)
                        : fmt::format("Content-Length: {}\r\n\r\n{}", body.size(), body));

@@ -14,15 +14,27 @@ std::string changed(const std::string& from, const std::string& to) {
     return std::string(orders::sample).replace(orders::sample.find(from), from.size(), to);
 }
 
-/// Or the error.
-std::string written_again(const std::string& text) {
+/// Returns the value as it is written again, or the error.
+template <class T>
+std::string read_as(const std::string& text) {
     try {
-        return web::write_json(web::arguments_as<orders::Order>(web::JsonParser::parse(text)))
-            .dump();
+        return web::write_json(web::arguments_as<T>(web::JsonParser::parse(text))).dump();
     } catch (const std::invalid_argument& mistake) {
         return mistake.what();
     }
 }
+
+std::string written_again(const std::string& text) { return read_as<orders::Order>(text); }
+
+enum Unscoped : int { off, on };
+enum class WithGap { read = 1, write = 2, run = 4 };
+enum class Id { none };
+enum class Flags { none, read, write };
+[[maybe_unused]] Flags operator|(Flags a, Flags b) {
+    return Flags{web::number_of(a) | web::number_of(b)};
+}
+enum class Marked { low, high };
+LITTLE_RAFT_JSON_NUMBER(Marked)
 
 static_assert(web::PointsElsewhere<std::string_view> && web::PointsElsewhere<std::span<int>>);
 
@@ -34,10 +46,9 @@ TEST_CASE("json_keeps_each_kind_of_field") {
     CHECK(written_again(changed(R"("due":"1969-12-31T23:59:59.250Z",)", ""))
               .starts_with(R"({"due":null,)"));
     for (const char* time :
-         {"1970-01-01t01:29:59.25+01:30", "1969-12-31 22:59:59.2500000001-01:00"})
+         {"1970-01-01t01:29:59.25+01:30", "1969-12-31 22:59:59.2500000000-01:00"})
         CHECK(written_again(changed("1969-12-31T23:59:59.250Z", time)) == orders::sample);
     CHECK(web::arguments_as<orders::Speed>(web::as_parameter("1")) == orders::Speed::slow);
-    CHECK(web::write_json(std::chrono::sys_seconds::max()).dump() == R"("9999-12-31T23:59:59Z")");
 }
 
 TEST_CASE("json_errors_name_the_field") {
@@ -56,6 +67,9 @@ TEST_CASE("json_errors_name_the_field") {
         {"-7", "x", "/tags/x must be a whole number"},
         {"true", "1", "/parts/0 must be true or false"},
         {"0.5", "1e39", "/parts/1 is too large"},
+        {"0.5", "1e-60", "/parts/1 is too close to 0"},
+        {".250Z", ".2500000001Z", "/due must be a time"},
+        {"59.250", "60.250", "/due must be a time"},
         {"60]", "60,1]", "/parts must be a list of 3"},
         {"12-31", "02-29", "/due must be a time"},
         {"T23", "T24", "/due must be a time"},
@@ -71,4 +85,56 @@ TEST_CASE("json_errors_name_the_field") {
         const std::string expected = "the field " + words;
         CHECK(error.substr(0, expected.size()) == expected);
     }
+    CHECK(written_again(changed("0.5", "1e-999")) == "the number 1e-999 is too close to 0");
+}
+
+TEST_CASE("json_refuses_a_number_only_for_a_list_of_choices") {
+    CHECK(read_as<orders::Size>("3") == "the body is no enumerator of Size");
+    CHECK(read_as<orders::Size>("100") == "100");
+    using Numbers = std::tuple<Unscoped, WithGap, Id, Flags, Marked>;
+    CHECK(read_as<Numbers>("[3,3,3,3,3]") == "[3,3,3,3,3]");
+    std::vector<std::optional<orders::Basket>> baskets{orders::Basket{}};
+    CHECK_NOTHROW(web::require_enumerators(baskets));
+    baskets[0]->size = orders::Size{3};
+    CHECK_THROWS_WITH(web::require_enumerators(baskets), "3 is no enumerator of Size");
+}
+
+TEST_CASE("json_conversions_may_normalize_but_lose_nothing") {
+    const auto with = [](const char* name, const web::json& value) {
+        web::json basket = orders::Basket{};
+        basket[name] = value;
+        const std::string text = read_as<orders::Basket>(basket.dump());
+        return text.starts_with('{') ? web::JsonParser::parse(text)[name].dump() : text;
+    };
+    CHECK(with("prices", {"5", "5.5"}) == R"(["5.00","5.50"])");
+    CHECK(with("prices", std::vector<std::string>(1000, "5")) ==
+          web::json(std::vector<std::string>(1000, "5.00")).dump());
+    CHECK(with("codes", {2, 1, 2}) == "[1,2]");
+    CHECK(with("codes", {0, 256}) == "the field /codes/1 cannot have that value");
+    CHECK(with("speeds", {"fast", "1"}) == R"(["1","fast"])");
+    CHECK(with("speeds", {"fast", "quick"}) == "the field /speeds/1 cannot have that value");
+    CHECK(with("speeds", {"1", "quick"}) == "the field /speeds/1 cannot have that value");
+    CHECK(with("size", true).starts_with("the body is wrong"));
+    CHECK(with("colour", nullptr) == "the field /colour is unknown");
+}
+
+TEST_CASE("json_takes_further_spellings_last") {
+    CHECK(read_as<std::uint64_t>(R"("18446744073709551615")") == "18446744073709551615");
+    for (const char* wrong : {R"("18446744073709551616")", R"("-1")", R"("1x")", R"("")"})
+        CHECK(read_as<std::uint64_t>(wrong).starts_with("the body must be a whole number"));
+    CHECK(read_as<std::chrono::sys_days>(R"("2030-01-31")") == R"("2030-01-31T00:00:00Z")");
+
+    using WithText = std::variant<std::int64_t, orders::Money, bool, std::string>;
+    using WithList = std::variant<std::vector<std::int64_t>, bool>;
+    CHECK(read_as<WithText>(R"("5")") == R"("5")");
+    CHECK(read_as<WithList>(R"(["5"])") == "[5]");
+    CHECK(web::arguments_as<WithText>(web::as_parameter("True")).index() == 3);
+    CHECK(web::arguments_as<WithList>(web::as_parameter("True")) == WithList(true));
+    CHECK(web::arguments_as<WithList>(web::as_parameter("5")).index() == 0);
+}
+
+TEST_CASE("json_refuses_to_send_a_changed_value") {
+    CHECK_THROWS_AS(web::write_json(std::chrono::sys_seconds::max()), web::Unsendable);
+    CHECK_THROWS_WITH(web::write_json(orders::Speed::unlisted),
+                      "the value 2 of Speed has no name in JSON");
 }

@@ -25,10 +25,33 @@ struct Query {
     std::string account;
     std::optional<long> above;
 };
+struct Filter {
+    std::optional<std::vector<int>> ids;
+    std::optional<std::vector<std::string>> tags;
+    std::optional<bool> done;
+};
+
+/// It asks for a result that cannot be sent.
+struct Odd {
+    enum class Kind { bytes, infinite, throwing } kind = {};
+};
+void from_json(const nlohmann::json& from, Odd& odd) { from.at("kind").get_to(odd.kind); }
+void to_json(nlohmann::json& to, const Odd& odd) { to["kind"] = odd.kind; }
+struct OddQuery {
+    Odd::Kind kind = {};
+};
+struct OddResult {
+    Odd::Kind kind = {};
+};
+void to_json(nlohmann::json& to, const OddResult& odd) {
+    if (odd.kind == Odd::Kind::throwing) throw std::out_of_range("a broken conversion");
+    if (odd.kind == Odd::Kind::bytes) to["text"] = "\x9f";
+    if (odd.kind == Odd::Kind::infinite) to["ratio"] = HUGE_VAL;
+}
 
 struct Ledger {
-    using Command = std::variant<Open, Pay, Chosen>;
-    using Answer = std::variant<long, Opened, Overdrawn, Chosen>;
+    using Command = std::variant<Open, Pay, Chosen, Odd>;
+    using Answer = std::variant<long, Opened, Overdrawn, Chosen, OddResult>;
 
     Answer apply(const Command& command) {
         return std::visit([&](const auto& held) { return run(held); }, command);
@@ -43,10 +66,12 @@ struct Ledger {
         return balance += pay.amount;
     }
     static Answer run(const Chosen& chosen) { return chosen; }
+    static Answer run(const Odd& odd) { return OddResult{odd.kind}; }
 
     std::optional<long> find(const Query& query) const {
         if (query.account == "wrong") throw std::invalid_argument("a wrong name");
-        if (query.account == "broken") throw std::runtime_error("a broken read");
+        if (query.account.starts_with("broken"))
+            throw std::runtime_error("cannot read /var/" + query.account);
         return balances.contains(query.account) ? std::optional(balances.at(query.account))
                                                 : std::nullopt;
     }
@@ -62,6 +87,25 @@ LITTLE_RAFT_JSON(Opened, note)
 LITTLE_RAFT_JSON(Overdrawn, balance)
 LITTLE_RAFT_JSON(Chosen, status)
 LITTLE_RAFT_JSON(Query, account, above)
+LITTLE_RAFT_JSON(Filter, ids, tags, done)
+LITTLE_RAFT_JSON(OddQuery, kind)
+
+/// The routes of table.py.
+void add_each_option(little_raft::NodeService<Ledger>& service) {
+    const std::pair<const char*, little_raft::NodeSubmitOptions> options[] = {
+        {"plain", {}},
+        {"frees_room", {.frees_room = true}},
+        {"patient", {.timeout = std::chrono::minutes(10)}},
+        {"hasty", {.timeout = std::chrono::seconds(1)}},
+        {"needs_version", {.needs_version = 2}},
+        {"only_while_leading", {.only_while_leading = true}},
+        {"in_term", {.in_term = little_raft::NodeLeadership{}}}};
+    for (const char* method : {"POST", "PUT", "PATCH", "DELETE"})
+        for (const auto& [name, how] : options)
+            service.command<Pay>(fmt::format("{} /{}/{{account}}", method, name), how);
+    service.watch<Query>("/brief/{account}", &Ledger::is_above, &Ledger::find,
+                         std::chrono::seconds(3));
+}
 
 int main(int argc, char** argv) {
     std::string route = "/further";
@@ -69,15 +113,19 @@ int main(int argc, char** argv) {
                                              Ledger{{{"ann", 0}}, ""});
     service.command<Open>("PUT /accounts/{account}");
     service.command<Pay>("/accounts/{account}");
-    service.command<Open>("DELETE /accounts/{account}/note", {.frees_room = true});
     service.command<Chosen>("/choose");
-    service.command<Pay>("/later", {.needs_version = 2});
+    service.command<Odd>("/odd");
+    service.read<OddQuery>("/odd", [](const Ledger&, OddQuery odd) { return OddResult{odd.kind}; });
+    service.read<Filter>("/filter", [](const Ledger&, const Filter& filter) { return filter; });
     service.read<Query>("/accounts/{account}", &Ledger::find);
     service.read("/accounts/all", &Ledger::balances);
     service.read("/note", &Ledger::note);
     service.read<Query>(route, &Ledger::find);
     service.watch<Query>("/changes/{account}", &Ledger::is_above, &Ledger::find,
                          std::chrono::minutes(10));
+    service.watch<Query>("/notes/{account}", &Ledger::is_above, &Ledger::note,
+                         std::chrono::minutes(10));
+    add_each_option(service);
     service.node.export_metrics([] { return "own_metric 1\n"; });
     return service.run();
 }

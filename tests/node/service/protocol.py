@@ -1,15 +1,12 @@
-"""Routes, statuses, retries, and the rules of HTTP."""
+"""Routes, statuses, and the rules of HTTP."""
+import contextlib
 import email.utils
-import os
-import shutil
-import signal
 import socket
 import subprocess
-import sys
 import time
 
-from harness import TIMEOUT, Process, beside, has_own_mounts, run, wait_until
-from served import HOST, PROGRAM, Link, ask, main, message, metrics, start
+from harness import TIMEOUT, beside, wait_until
+from served import PROGRAM, Link, ask, main, message, metrics, start
 
 PAY, ONE = "POST /accounts/ann", '{"amount": 1}'
 CHUNKED = "Transfer-Encoding: chunked"
@@ -41,20 +38,13 @@ def test_wrong_routes():
         assert ended.returncode == 1 and "the route" in ended.stderr, route
 
 
-def test_retries():
-    service = start()
-    key = "Idempotency-Key: k"
-    assert ask("PUT /accounts/ann", "", key)[0] == ask("PUT /accounts/bob", "", key)[0] == 201
-    assert ask(PAY, ONE, key) == ask("POST /accounts/%61nn?amount=2", "", key.lower()) == (200, 1)
-    assert ask("POST /accounts/bob?amount=7", "", key) == (200, 7)
-    assert ask(PAY, ONE, key + "2") == (200, 2)
-    answers = [ask(PAY, ONE, "Client-Id: k", f"Sequence-Number: {number}") for number in "1121"]
-    assert answers[:3] == [(200, 3), (200, 3), (200, 4)]
-    assert answers[3][0] == 409 and answers[3][1]["reason"] == "old_sequence"
-    service.terminate()
-    service.wait(TIMEOUT)
+def test_queries():
     start()
-    assert ask(PAY, ONE, key) == (200, 1)
+    for query, value in [("ids=1&ids=2&ids=1", [1, 2, 1]), ("ids=1", [1]), ("ids=[1,2]", [1, 2]), ("tags=1", ["1"]),
+                         ("tags=a,b&tags=[1]", ["a,b", "[1]"]), ("done=True", True), ("done=False", False), ("done=1", True)]:
+        assert ask(f"GET /filter?{query}")[1][query.split("=")[0]] == value, query
+    for query, words in [("ids=1&ids=x", "/ids/1 must"), ('tags=["a"', "must be a list"), ("done=maybe", "true or false")]:
+        assert words in ask(f"GET /filter?{query}")[1]["error"], query
 
 
 def test_bad_input():
@@ -66,7 +56,7 @@ def test_bad_input():
             (400, "whole", PAY + "?amount=1%00x"),
             (400, "hexadecimal", "GET /accounts/%4"), (400, "UTF-8", "PUT /accounts/%ff"), (400, "no body", "GET /note", "{}"),
             (400, "unknown", "GET /note?x=1"), (400, "unknown", "GET /replicas?x=1"), (404, "POST /accounts/", "POST /accounts/"),
-            (400, "needs_version", "POST /later?account=ann", ONE), (405, "GET, HEAD, POST, PUT", "DELETE /accounts/ann"),
+            (400, "twice", PAY + "?account=bob", ONE), (405, "GET, HEAD, POST, PUT", "DELETE /accounts/ann"),
             (400, "Sequence-Number", PAY, ONE, "Client-Id: a", "Sequence-Number: 1x"),
             (400, "Client-Id", PAY, ONE, "Sequence-Number: 1"),
             (400, "255 bytes", PAY, ONE, "Client-Id: " + "a" * 256, "Sequence-Number: 1"),
@@ -76,7 +66,7 @@ def test_bad_input():
             (409, "forgotten", PAY, ONE, "Client-Id: a", "Sequence-Number: 2"),
             (415, "Encoding", PAY, ONE, "Content-Encoding: gzip"),
             (417, "100-continue", PAY, ONE, "Expect: more"), (413, "too large", PAY, " " * 2**23),
-            (403, "other sites", PAY, ONE, "Sec-Fetch-Site: cross-site"),
+            (403, "other sites", PAY, ONE, "Sec-Fetch-Site: cross-site"), (403, "other sites", PAY, ONE, "Origin: http://a.test"),
             (414, "URL", "GET /" + "x" * 20_000), (431, "header", PAY, ONE, *["A: b"] * 3000)]:
         got, body = ask(*parts)
         assert got == status and words in body["error"], (parts[0][:50], status, words, got, body)
@@ -117,63 +107,23 @@ def test_ordinary_requests():
         assert link.response() == (200, "") and link.has_ended()
 
 
-def test_long_polls():
+def test_poll_of_a_client_that_leaves():
     start()
-    waits, leaves = (Link(message("GET /changes/ann?above=1", "", "A: " + "b" * size)) for size in (1, 10_000))
-    assert ask(PAY, ONE) == ask("GET /changes/ann?above=0") == (200, 1)
-    assert ask("GET /changes/ann?above=1", "", "Prefer: respond-async, wait=1") == (204, None)
-    assert metrics()["http_buffered_bytes"] > 0
-    leaves.close()
-    wait_until(lambda: metrics()["http_buffered_bytes"] == 0, "the poll of the client that has left is gone")
-    assert ask(PAY, ONE) == waits.response() == (200, 2)
-
-
-def test_without_a_majority():
-    start("--election-timeout", "3000", "--timeout", "600000")
-    other = Process([PROGRAM[0], "--dir", "other", "--id", "2", "--join", "--address", f"{HOST}:7001",
-                     "--host", HOST, "--port", "8001"])
-    run([*PROGRAM, "--admin", "add", "2", f"{HOST}:7001"])
-    assert ask(PAY, ONE) == (200, 1)
-    other.send_signal(signal.SIGSTOP)
-    os.waitpid(other.pid, os.WUNTRACED)
-    status, body = ask(PAY, ONE, "Idempotency-Key: k", "Prefer: wait=1")
-    assert (status, body["kind"]) == (504, "unknown")
-    reads = [Link(message("GET /accounts/ann", "", "Prefer: wait=1")) for _ in range(300)]
-    assert {link.response()[0] for link in reads} == {503}
-    patient = [Link(message("GET /accounts/ann")) for _ in range(300)]
-    assert ask("GET /replicas")[0] == 200
-    assert ask("GET /accounts/ann", "", "Prefer: wait=1")[0] == 503
-    other.send_signal(signal.SIGCONT)
-    assert {link.response()[0] for link in patient} == {200}
-    assert ask(PAY, ONE, "Idempotency-Key: k") == ask("GET /accounts/ann") == (200, 2)
-
-
-def test_route_that_frees_room():
-    os.mkdir("data")
-    run(["mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", "data"])
-    try:
-        start()
-        assert ask("PUT /accounts/ann?note=long")[0] == 201
-
-        def is_full():
-            with open("data/filler", "ab") as filler:
-                filler.write(bytes(max(0, shutil.disk_usage("data").free - (6 << 20))))
-            return "no_room" in str(ask(PAY, ONE))
-
-        wait_until(is_full, "ordinary commands are refused")
-        assert ask("DELETE /accounts/ann/note")[0] == 201 and ask("GET /note") == (200, "")
-    finally:
-        run(["umount", "--lazy", "data"])
+    link = Link(message("GET /changes/ann?above=1", "", "A: " + "b" * 10_000))
+    wait_until(lambda: metrics()["http_buffered_bytes"] > 0, "the poll waits")
+    link.close()
+    wait_until(lambda: metrics()["http_buffered_bytes"] == 0, "the poll is gone")
 
 
 def test_stop_answers_the_requests_under_way():
-    service = start()
+    service = start("--election-timeout", "10000")  # It also sets how long a stopping replica finishes its commands.
     poll, idle, slow = Link(message("GET /changes/ann?above=99999999")), Link(), Link(message(PAY, ONE)[:-1])
     statuses = []
 
     def pay(link):
-        while link.fields["Connection"] != "close":
-            statuses.append(link.send(message(PAY, ONE)).response()[0])
+        with contextlib.suppress(ConnectionError):  # A stopping replica closes the connection of a slow client.
+            while link.fields["Connection"] != "close":
+                statuses.append(link.send(message(PAY, ONE)).response()[0])
 
     links = [Link(message(PAY, ONE)) for _ in range(20)]
     statuses += [link.response()[0] for link in links]
@@ -190,5 +140,4 @@ def test_stop_answers_the_requests_under_way():
 
 
 if __name__ == "__main__":
-    if sys.argv[1] != "route_that_frees_room" or has_own_mounts():
-        main(globals())
+    main(globals())

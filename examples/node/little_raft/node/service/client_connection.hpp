@@ -8,6 +8,7 @@
 
 #include "../transport/client_tls.hpp"
 #include "dispatcher.hpp"
+#include "failure_log.hpp"
 #include "request_metrics.hpp"
 #include "settings.hpp"
 
@@ -21,6 +22,7 @@ struct ServerContext {
     Dispatcher& dispatcher;
     RequestMetrics& metrics;
     std::optional<asio::ssl::context>& tls;
+    FailureLog failures;
     std::string date = {};
     bool is_stopping = false;
     std::set<std::shared_ptr<ClientConnection>> connections = {};
@@ -103,7 +105,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     void begin_request() {
         enter(Phase::receiving);
         reader_.emplace(server_.settings.body_bytes_max);
-        exchange_ = std::make_shared<Exchange>(server_.metrics.buffered_bytes);
+        exchange_ = std::make_shared<Exchange>(server_.metrics.memory);
         exchange_->respond = [weak = weak_from_this()](Response response) {
             if (const auto self = weak.lock(); self && self->is_open())
                 self->respond(std::move(response));
@@ -116,9 +118,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
             if (is_surplus_) throw overloaded("this replica has too many connections");
             if (!reader_->has_header() && reader_->read_header(input_, request))
                 server_.dispatcher.admit(*exchange_);
-            // The other half stays for responses, whose commands have been applied.
             const std::size_t bytes = reader_->bytes() + (reader_->is_done() ? 0 : input_.size());
-            if (!exchange_->memory.grow_to(bytes, MemoryShare::total_max / 2))
+            if (!exchange_->memory.grow_request_to(bytes))
                 throw overloaded("too many large requests and responses are under way");
             if (reader_->has_header() && reader_->read_body(input_, request)) {
                 enter(Phase::handling);
@@ -132,8 +133,10 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     }
 
     void respond(Response response) {
-        const Request& request = exchange_->request;
-        if (!exchange_->memory.grow_to(response.body.size())) {
+        const Request request = std::move(exchange_->request);  // It loses its share of the memory.
+        exchange_->target.reset();
+        if (response.status == 500) server_.failures.add(exchange_->endpoint, response.cause);
+        if (!exchange_->memory.change_to_response(response.body.size())) {
             const bool may_have_happened = exchange_->endpoint && exchange_->endpoint->submit;
             response = response_to(
                 overloaded("there is no memory for the response",
@@ -150,6 +153,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     }
 
     void end_response() {
+        if (exchange_->memory.release()) server_.dispatcher.resume_reads();
         exchange_.reset();
         enter(keeps_alive_ ? Phase::idle : Phase::lingering);
         if (!keeps_alive_) {
@@ -193,7 +197,11 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     void write(std::string bytes) {
         writing_.swap(bytes);
         if (writing_.empty()) return;
-        asio::async_write(socket_, asio::buffer(writing_),
+        // By default, Asio writes only 64 KiB in each turn of the loop, and responses pile up.
+        const auto all_that_fits = [](std::error_code error, std::size_t) {
+            return error ? 0 : SIZE_MAX;
+        };
+        asio::async_write(socket_, asio::buffer(writing_), all_that_fits,
                           [self = shared_from_this()](std::error_code error, std::size_t) {
                               if (error) return self->close();
                               self->write(std::exchange(self->unwritten_, {}));

@@ -2,29 +2,38 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_DISPATCHER_HPP
 #define LITTLE_RAFT_NODE_SERVICE_DISPATCHER_HPP
 
+#include "../api/options.hpp"
 #include "../util/crypto.hpp"
 #include "../util/numbers.hpp"
+#include "header_values.hpp"
 #include "reads.hpp"
 
 namespace little_raft::node::detail::web {
 
 class Dispatcher {
  public:
-    /// The context outlives this. An empty token admits everybody. Throws for a wrong route.
+    /// The context and the memory outlive this. An empty token admits everybody.
+    /// Throws for a wrong route.
     Dispatcher(asio::io_context& io, NodeCalls node, const std::vector<Route>& routes,
-               std::string token, Duration timeout)
-        : io_(io), node_(std::move(node)), token_(std::move(token)), timeout_(timeout) {
+               std::string token, const NodeOptions& options, const MessageMemory& memory)
+        : io_(io),
+          node_(std::move(node)),
+          token_(std::move(token)),
+          timeout_(options.timeout),
+          advertised_url_(options.advertise),
+          memory_(memory) {
         for (const Route& route : routes) router_.add(route);
     }
     Dispatcher(const Dispatcher&) = delete;
+
+    const Router& router() const { return router_; }
 
     /// Called before the body is read. Throws Refusal.
     void admit(Exchange& exchange) const {
         if (!token_.empty() && !has_token(exchange.request.authorization.value_or("")))
             throw Refusal(401, "the header Authorization: Bearer TOKEN is missing or wrong",
                           "WWW-Authenticate: Bearer\r\n");
-        const std::optional<std::string>& site = exchange.request.fetch_site;
-        if (token_.empty() && (site == "cross-site" || site == "same-site"))
+        if (token_.empty() && is_from_other_site(exchange.request, advertised_url_))
             throw Refusal(403, "without a token, pages of other sites may not use this service");
         Target target(exchange.request.target);
         exchange.endpoint = &router_.find(exchange.request.method, target);
@@ -48,14 +57,18 @@ class Dispatcher {
             how.timeout = timeout;
             endpoint.submit(arguments, how, responding_to(exchange));
         } else {
-            Reads& reads = reads_.try_emplace(&endpoint, io_, node_).first->second;
-            reads.add(exchange, endpoint.prepare(arguments), timeout,
-                      std::min(endpoint.wait.value_or(Duration{}), patience));
+            Reads& reads = reads_.try_emplace(&endpoint, io_, node_, memory_).first->second;
+            reads.add(exchange, endpoint.prepare(arguments), timeout, patience);
         }
     }
 
     void expire_reads(Time now) {
         for (auto& [endpoint, reads] : reads_) reads.expire(now);
+    }
+
+    /// Called when memory has become free.
+    void resume_reads() {
+        for (auto& [endpoint, reads] : reads_) reads.begin_waiting();
     }
 
  private:
@@ -94,27 +107,23 @@ class Dispatcher {
         return how;
     }
 
-    /// By `Prefer: wait=SECONDS` [RFC 7240 4.3], which may have a fraction here.
-    static Duration patience_of(const Request& request) {
-        std::string preferences = request.preferences;
-        std::erase(preferences, ' ');
-        constexpr std::string_view name = ",wait=";
-        const std::size_t at = preferences.find(name);
-        if (at == preferences.npos) return Duration::max();
-        double seconds = -1;
-        std::from_chars(preferences.data() + at + name.size(),
-                        preferences.data() + preferences.size(), seconds);
-        if (seconds >= 0 && seconds < 1e9)
-            return std::chrono::round<Duration>(std::chrono::duration<double>(seconds));
-        return Duration::max();
-    }
-
     OnReply responding_to(std::shared_ptr<Exchange> exchange) {
         return [this, exchange = std::move(exchange)](MakeReply reply) mutable {
-            asio::post(io_, [to = std::move(exchange), reply = std::move(reply)] {
-                to->respond(answer_of(reply));
-            });
+            post_answer(std::move(exchange), std::move(reply), std::nullopt);
         };
+    }
+
+    /// A batch of answers can fill the memory before the loop sees any write end. So an answer
+    /// waits for further turns, as long as each turn frees memory.
+    void post_answer(std::shared_ptr<Exchange> exchange, MakeReply make_reply,
+                     std::optional<std::size_t> releases) {
+        asio::post(io_, [this, to = std::move(exchange), reply = std::move(make_reply),
+                         releases]() mutable {
+            if (memory_.total >= MessageMemory::total_max && releases != memory_.releases.load())
+                post_answer(std::move(to), std::move(reply), memory_.releases.load());
+            else
+                to->respond(answer_of(reply));
+        });
     }
 
     static Response answer_of(const MakeReply& reply) {
@@ -131,6 +140,8 @@ class Dispatcher {
     Router router_;
     const Endpoint& replicas_ = router_.add({"/replicas", field_names<NoArguments>()});
     const Duration timeout_;
+    const std::string advertised_url_;
+    const MessageMemory& memory_;
     std::map<const Endpoint*, Reads> reads_;
 };
 

@@ -11,8 +11,8 @@
 namespace little_raft::node::detail::web {
 
 class Front {
-    using LinkCheck =
-        detail::LinkCheck<NodeOptions, NodeProgramOptions, NodeStatus, Route, Reply, NodeCalls>;
+    using LinkCheck = detail::LinkCheck<NodeOptions, NodeProgramOptions, NodeStatus, Route, Reply,
+                                        ReadResult, NodeCalls>;
 
  public:
     /// Reads the command line and the files that it names. Exits if that fails.

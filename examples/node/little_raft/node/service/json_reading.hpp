@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_JSON_READING_HPP
 #define LITTLE_RAFT_NODE_SERVICE_JSON_READING_HPP
 
+#include <charconv>
 #include <cmath>
 #include <utility>
 
@@ -15,7 +16,11 @@ struct Place {
     const Place* outer = nullptr;
     std::string_view name = {};
     std::optional<std::size_t> index = {};
+    /// Only the spelling that write_json uses is taken. Where several readings could fit, a strict
+    /// attempt comes first. So a further spelling never changes the meaning of a valid request.
+    bool is_strict = outer && outer->is_strict;
 
+    Place strictly() const { return {outer, name, index, true}; }
     /// Such as /items/0/price.
     std::string path() const {
         return outer ? outer->path() + '/' + (index ? std::to_string(*index) : std::string(name))
@@ -32,9 +37,19 @@ struct Place {
 /// A parameter of the URL has no type until its field is known. No body yields a binary value, so
 /// such a value stands for a parameter.
 inline json as_parameter(std::string_view text) { return json::binary({text.begin(), text.end()}); }
+/// A key that the query repeats is a list of parameters.
+inline bool is_repeated_parameter(const json& value) {
+    return value.is_array() && !value.empty() && value.front().is_binary();
+}
 /// The text as JSON if it may be JSON and is valid, and otherwise as a string. service.cpp defines
 /// this function, so that users' files compile no parser.
 json value_of_parameter(const json& parameter, bool may_be_json);
+
+/// A user's from_json, and then the matching to_json.
+using Conversion = json (*)(const json&);
+/// `kept` is what the conversion has made of `given`. service.cpp defines this function with a
+/// ConversionCheck.
+void require_kept(const json& given, const json& kept, Conversion convert, const Place& place);
 
 /// Throws std::invalid_argument.
 template <class T>
@@ -43,6 +58,14 @@ void read_json(const json& from, T& value, const Place& place);
 template <std::integral T>
 void read_value(const json& from, T& value, const Place& place) {
     constexpr auto min = +std::numeric_limits<T>::min(), max = +std::numeric_limits<T>::max();
+    // JavaScript's numbers have only 53 bits, so its programs send such integers as strings.
+    if constexpr (sizeof(T) == 8) {
+        if (from.is_string() && !place.is_strict) {
+            const auto& text = from.get_ref<const std::string&>();
+            std::from_chars(text.data(), text.data() + text.size(), value);
+            if (std::to_string(value) == text) return;
+        }
+    }
     const auto take = [&](auto number) {
         value = static_cast<T>(number);
         return std::cmp_less_equal(min, number) && std::cmp_less_equal(number, max);
@@ -64,6 +87,7 @@ void read_value(const json& from, T& value, const Place& place) {
         std::abs(from.get<double>()) <= static_cast<double>(std::numeric_limits<T>::max()),
         "is too large");
     value = from.get<T>();
+    place.require(value != 0 || from.get<double>() == 0, "is too close to 0");
 }
 
 inline void read_value(const json& from, bool& value, const Place& place) {
@@ -90,12 +114,19 @@ void read_value(const json& from, std::chrono::duration<Count, Period>& value, c
 template <WallClockTime T>
 void read_value(const json& from, T& value, const Place& place) {
     using Unit = typename T::duration;
-    const auto time = Timestamp::parse(from.is_string() ? from.get<std::string>() : "");
+    std::string text = from.is_string() ? from.get<std::string>() : "";
+    constexpr bool is_date =
+        std::ratio_greater_equal_v<typename T::period, std::chrono::days::period>;
+    if (is_date && !place.is_strict && text.find(':') == text.npos) text += "T00:00:00Z";
+    const std::optional<Timestamp> time = Timestamp::parse(text);
     place.require(time.has_value(), "must be a time such as \"2030-01-31T12:00:00Z\"");
-    place.require(
-        abs(time->seconds) + std::chrono::seconds(1) < std::chrono::duration<double>(Unit::max()),
-        "is too far from the year 1970");
-    value = T(std::chrono::floor<Unit>(time->seconds) + std::chrono::floor<Unit>(time->fraction));
+    const std::optional<Unit> since_epoch = time->as<Unit>();
+    place.require(since_epoch.has_value(), "is too far from the year 1970");
+    if constexpr (std::integral<typename T::rep>)
+        place.require(Timestamp::of(*since_epoch) == time,
+                      is_date ? "must be a date such as \"2030-01-31\", or its midnight in UTC"
+                              : "is more precise than its unit of time");
+    value = T(*since_epoch);
 }
 
 template <JsonStruct T>
@@ -109,33 +140,47 @@ void read_value(const json& from, T& value, const Place& place) {
     }
     web::for_each_field(value, [&]<class Field>(const char* name, Field& field) {
         const Place inner{&place, name};
-        if (const auto found = from.find(name); found != from.end())
-            web::read_json(*found, field, inner);
+        const auto found = from.find(name);
+        if (found == from.end()) return inner.require(is_a<Field, std::optional>, "is missing");
+        if constexpr (NestedOptional<Field>)
+            web::read_json(*found, field.emplace(), inner);
         else
-            inner.require(is_a<Field, std::optional>, "is missing");
+            web::read_json(*found, field, inner);
     });
 }
 
-/// False: the value is meant for another alternative.
 template <class T>
-bool read_alternative(const json& from, T& held, const Place& place) {
+bool try_to_read(const json& from, T& value, const Place& place) {
+    try {
+        web::read_json(from, value, place);
+        return true;
+    } catch (const std::invalid_argument&) {
+        return false;
+    }
+}
+
+/// False: the value is meant for another alternative. The name of a struct leaves no doubt, so a
+/// struct needs no strict attempt.
+template <class T>
+bool read_alternative(const json& from, T& held, const Place& place,
+                      [[maybe_unused]] bool is_strict) {
     if constexpr (JsonStruct<T>) {
         const std::string name = name_of<T>();
         if (!from.contains(name) || from.size() != 1) return false;
         web::read_json(from.front(), held, {&place, name});
+        return true;
     } else {
-        try {
-            web::read_json(from, held, place);
-        } catch (const std::invalid_argument&) {
-            return false;
-        }
+        return web::try_to_read(from, held, is_strict ? place.strictly() : place);
     }
-    return true;
 }
 
 template <class... Types>
 void read_value(const json& from, std::variant<Types...>& value, const Place& place) {
-    if ((web::read_alternative(from, value.template emplace<Types>(), place) || ...)) return;
+    const auto fits = [&](bool is_strict) {
+        return (web::read_alternative(from, value.template emplace<Types>(), place, is_strict) ||
+                ...);
+    };
+    if (fits(true) || (!place.is_strict && fits(false))) return;
     std::string forms;
     ((forms += JsonStruct<Types> ? " {\"" + name_of<Types>() + "\": {...}}" : ""), ...);
     place.refuse("fits no alternative" + (forms.empty() ? "" : ", such as" + forms));
@@ -183,42 +228,66 @@ void read_value(const json& from, T& value, const Place& place) {
         value);
 }
 
-/// `kept` is what a conversion has made of `given`.
-inline void require_kept(const json& given, const json& kept, const Place& place) {
-    if (given.is_object()) {
-        for (const auto& [name, field] : given.get_ref<const json::object_t&>()) {
-            Place{&place, name}.require(kept.contains(name), "is unknown");
-            require_kept(field, kept[name], {&place, name});
-        }
-    } else if (given.is_array() && kept.is_array() && given.size() == kept.size()) {
-        for (std::size_t i = 0; i < given.size(); ++i)
-            require_kept(given[i], kept[i], {&place, {}, i});
-    } else {
-        // The library finds -1 equal to the largest unsigned number.
-        const bool is_same =
-            given == kept && (!kept.is_number_unsigned() || given.get<double>() >= 0);
-        place.require(is_same || (given.is_number() && kept.is_number_float()),
-                      "cannot have that value");
-    }
-}
+inline void read_value(const json& from, json& value, const Place&) { value = from; }
 
 /// Enums, and types with their own from_json and to_json.
 template <class T>
 void read_value(const json& from, T& value, const Place& place) {
-    constexpr bool has_conversion = std::same_as<T, json> || requires {
-        nlohmann::adl_serializer<T>::from_json(from, value);
-    };
     static_assert(
-        has_conversion,
+        HasFromJson<T>,
         "little_raft: list the fields of this type with LITTLE_RAFT_JSON, in its namespace");
-    if constexpr (has_conversion) {
+    if constexpr (HasFromJson<T>) {
+        json kept;
         try {
             value = from.get<T>();
+            kept = web::write_json(value);
         } catch (const std::exception& mistake) {
             place.refuse(std::string("is wrong: ") + mistake.what());
         }
-        require_kept(from, web::write_json(value), place);
+        const Conversion convert = [](const json& other) {
+            return web::write_json(other.get<T>());
+        };
+        require_kept(from, kept, convert, place);
+        if constexpr (std::is_enum_v<T>)
+            if (web::lacks_enumerator(value)) place.refuse("is no enumerator of " + name_of<T>());
     }
+}
+
+template <class T>
+concept JsonArray = (JsonList<T> && !JsonMap<T>) || codec::Tuple<T>;
+
+/// What libraries for URLs write instead of JSON. False: the parameter has no such spelling.
+template <class T>
+bool read_query_spelling(const json& from, [[maybe_unused]] T& value,
+                         [[maybe_unused]] const Place& place) {
+    const std::string text(from.get_binary().begin(), from.get_binary().end());
+    if (text.starts_with('[') || text.starts_with('{')) return false;
+    if constexpr (std::same_as<T, bool>) {
+        value = text == "True" || text == "1";
+        return value || text == "False" || text == "0";
+    } else if constexpr (JsonArray<T>) {
+        if (place.index) return false;  // An item becomes no further list.
+        web::read_value(json::array({from}), value, place);
+        return true;
+    } else if constexpr (is_a<T, std::variant>) {
+        web::read_value(from, value, place);
+        return true;
+    } else {
+        return false;
+    }
+}
+
+template <class T>
+void read_parameter(const json& from, T& value, const Place& place) {
+    if (!place.is_strict && (web::try_to_read(from, value, place.strictly()) ||
+                             web::read_query_spelling(from, value, place)))
+        return;
+    const json parsed = value_of_parameter(from, !std::same_as<T, std::string>);
+    if (parsed.is_structured()) return web::read_value(parsed, value, place);
+    if (web::try_to_read(parsed, value, place)) return;
+    const json text = value_of_parameter(from, false);  // Such as the id "123".
+    if (web::try_to_read(text, value, place)) return;
+    web::read_value(std::is_scalar_v<T> ? parsed : text, value, place);  // It throws the reason.
 }
 
 template <class T>
@@ -227,15 +296,10 @@ void read_json(const json& from, T& value, const Place& place) {
         value.reset();
         if (!from.is_null()) web::read_json(from, value.emplace(), place);
     } else if (from.is_binary()) {
-        const json parsed = value_of_parameter(from, !std::same_as<T, std::string>);
-        try {
-            web::read_value(parsed, value, place);
-        } catch (const std::invalid_argument&) {
-            if (parsed.is_structured()) throw;
-            web::read_value(value_of_parameter(from, false), value,
-                            place);  // Such as the id "123".
-        }
+        web::read_parameter(from, value, place);
     } else {
+        place.require(JsonArray<T> || is_a<T, std::variant> || !is_repeated_parameter(from),
+                      "is given twice");
         web::read_value(from, value, place);
     }
 }

@@ -5,13 +5,21 @@
 #include <nlohmann/json.hpp>
 #include <ranges>
 
-#include "../codec/shape.hpp"
+#include "enum_values.hpp"
 #include "timestamps.hpp"
 
 namespace little_raft::node::detail::web {
 
 using codec::is_a;
 using nlohmann::json;
+
+/// A result that has no exact response. The client gets the text.
+struct Unsendable : std::runtime_error {
+    using runtime_error::runtime_error;
+};
+
+/// A conversion that takes this text shows what it makes of a mistake.
+inline constexpr const char* nonsense = "no such value?";
 
 /// LITTLE_RAFT_JSON lists its fields.
 template <class T>
@@ -33,6 +41,13 @@ concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::durati
 template <class T>
 concept PointsElsewhere = std::is_pointer_v<T> || is_a<T, std::reference_wrapper> ||
     (std::ranges::view<T> && !is_a<T, std::optional>);
+/// As a field, it is missing, null, or a value.
+template <class T>
+concept NestedOptional = is_a<T, std::optional> && is_a<typename T::value_type, std::optional>;
+template <class T>
+concept HasFromJson = requires(const json& from, T& value) {
+    nlohmann::adl_serializer<T>::from_json(from, value);
+};
 
 /// Calls `use(name, field)`.
 template <class T>
@@ -47,6 +62,7 @@ std::string name_of() {
     return std::string(short_name(type_name<T>()));
 }
 
+/// Throws Unsendable. Strings and numbers are checked later, when the JSON becomes text.
 template <class T>
 json write_json(const T& value);
 
@@ -58,12 +74,28 @@ json write_alternative(const T& held) {
         return web::write_json(held);
 }
 
-template <WallClockTime T>
-Timestamp to_timestamp(T time) {
-    using namespace std::chrono;
-    const auto rest = duration_cast<nanoseconds>(time.time_since_epoch() % 1s);
-    const auto whole = duration_cast<seconds>(time.time_since_epoch());
-    return rest < 0s ? Timestamp{whole - 1s, rest + 1s} : Timestamp{whole, rest};
+template <class T>
+json write_struct(const T& value) {
+    json to = json::object();
+    web::for_each_field(value, [&]<class Field>(const char* name, const Field& field) {
+        if constexpr (NestedOptional<Field>)
+            if (!field) return;
+        to[name] = web::write_json(field);
+    });
+    return to;
+}
+
+/// NLOHMANN_JSON_SERIALIZE_ENUM uses its first pair for each value or name that its list lacks.
+template <class T>
+void require_own_name(T value, const json& name) {
+    try {
+        const T named = name.get<T>();
+        if (named == value || named != json(nonsense).get<T>()) return;
+    } catch (const std::exception&) {
+        return;  // The enum has another conversion, perhaps only to JSON.
+    }
+    throw Unsendable(
+        fmt::format("the value {} of {} has no name in JSON", web::number_of(value), name_of<T>()));
 }
 
 template <class T>
@@ -72,15 +104,15 @@ json write_json([[maybe_unused]] const T& value) {
                   "little_raft: a result must not point into the state; return a copy");
     json to;
     if constexpr (JsonStruct<T>) {
-        to = json::object();
-        web::for_each_field(
-            value, [&](const char* name, const auto& field) { to[name] = web::write_json(field); });
+        to = web::write_struct(value);
     } else if constexpr (is_a<T, std::optional>) {
         if (value) to = web::write_json(*value);
     } else if constexpr (is_a<T, std::variant>) {
         to = std::visit([](const auto& held) { return web::write_alternative(held); }, value);
     } else if constexpr (WallClockTime<T>) {
-        to = web::to_timestamp(value).text();
+        const auto time = Timestamp::of(value.time_since_epoch());
+        if (!time) throw Unsendable("a time is outside the years 0 to 9999, or finer than 1 ns");
+        to = time->text();
     } else if constexpr (is_a<T, std::chrono::duration>) {
         to = value.count();
     } else if constexpr (JsonMap<T>) {
@@ -94,6 +126,7 @@ json write_json([[maybe_unused]] const T& value) {
                         value);
     } else if constexpr (std::is_constructible_v<json, const T&>) {
         to = value;
+        if constexpr (std::is_enum_v<T> && HasFromJson<T>) web::require_own_name(value, to);
     } else {
         static_assert(
             std::same_as<T, std::monostate>,

@@ -13,8 +13,18 @@ namespace little_raft::node::detail::web {
 class RequestMetrics {
  public:
     std::atomic<std::size_t> connections = 0;
-    MemoryShare::Total buffered_bytes = 0;
+    MessageMemory memory;
     std::atomic<std::time_t> certificate_expiry = 0;  ///< 0: there is no TLS.
+
+    /// A rate needs an earlier sample, so the counters of the server's failures begin at 0.
+    void add_routes(const Router& router) {
+        const std::lock_guard lock(mutex_);
+        for (const int status : {500, 503, 504}) {
+            routes_[nullptr].statuses[status] = 0;
+            for (const Endpoint& endpoint : router.endpoints())
+                routes_[&endpoint].statuses[status] = 0;
+        }
+    }
 
     void count(const Exchange& exchange, int status) {
         const Duration took = Clock::now() - exchange.began;
@@ -30,8 +40,7 @@ class RequestMetrics {
         std::vector<std::pair<std::string, Histogram>> latencies;
         const std::lock_guard lock(mutex_);
         for (const auto& [endpoint, counts] : routes_) {
-            const std::string route = fmt::format(
-                "route=\"{}\"", endpoint ? endpoint->method + ' ' + endpoint->path : "none");
+            const std::string route = fmt::format("route=\"{}\"", route_name(endpoint));
             for (const auto& [status, count] : counts.statuses)
                 requests.emplace_back(fmt::format("{},status=\"{}\"", route, status), count);
             latencies.emplace_back(route, counts.latency);
@@ -42,7 +51,7 @@ class RequestMetrics {
                        "From a request's first byte until its response is ready.", latencies);
         out.gauge("http_connections", "Open connections of clients.", connections.load());
         out.gauge("http_buffered_bytes", "Large requests and responses in memory.",
-                  buffered_bytes.load());
+                  memory.total.load());
         if (certificate_expiry != 0)
             out.gauge("client_certificate_expiry_timestamp_seconds",
                       "When the certificate of the clients' port expires.",

@@ -15,8 +15,8 @@ namespace little_raft::node::detail::web {
 struct Request {
     std::string method, target, body;
     std::optional<std::string> authorization, idempotency_key, client_id, sequence_number,
-        fetch_site;
-    std::string preferences;  ///< The values of Prefer.
+        fetch_site, host, origin;
+    std::string preferences, forwarded_hosts;  ///< The lists in Prefer and X-Forwarded-Host.
     bool keeps_alive = false, expects_continue = false;
 };
 
@@ -24,6 +24,18 @@ inline bool equals_in_any_case(std::string_view a, std::string_view b) {
     return a.size() == b.size() &&
            boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
 }
+
+/// A string_body that reserves no memory for bytes that are only announced.
+struct GrowingBody : boost::beast::http::string_body {
+    using Reserving = boost::beast::http::string_body::reader;
+
+    struct reader : Reserving {
+        using Reserving::Reserving;
+        static void init(const boost::optional<std::uint64_t>&, boost::system::error_code& error) {
+            error = {};
+        }
+    };
+};
 
 /// Its functions remove what they have read from the input, and throw Refusal.
 class RequestReader {
@@ -37,12 +49,8 @@ class RequestReader {
 
     bool has_header() const { return parser_.is_header_done(); }
     bool is_done() const { return parser_.is_done(); }
-    /// The memory that the request takes, with the body that it has announced.
-    std::size_t bytes() const {
-        const auto announced =
-            static_cast<std::size_t>(has_header() ? parser_.content_length().value_or(0) : 0);
-        return header_bytes_ + std::max(announced, parser_.get().body().capacity());
-    }
+    /// What has arrived of the request.
+    std::size_t bytes() const { return header_bytes_ + parser_.get().body().size(); }
 
     /// The parser gets only a whole header, because its fields take far more memory than their
     /// text.
@@ -51,7 +59,11 @@ class RequestReader {
         if (!input.empty() && !std::isalpha(static_cast<unsigned char>(input.front())))
             throw Refusal(400, "the request is no plain HTTP");
         if (!find_end_of_header(input)) return false;
-        header_bytes_ = put(input);
+        try {
+            header_bytes_ = put(input);
+        } catch (const std::length_error&) {
+            throw Refusal(431, "a folded line of the header is too long");
+        }
         input.erase(0, header_bytes_);
         if (!has_header()) throw Refusal(400, "the request is malformed");
         take_header(request);
@@ -59,6 +71,10 @@ class RequestReader {
     }
 
     bool read_body(std::string& input, Request& request) {
+        // Before Boost 1.86, a part of the shortest body trips a wrong assertion of the parser.
+        constexpr std::string_view shortest = "0\r\n\r\n";
+        const bool has_begun = lines_after_data_ > 0 || !parser_.get().body().empty();
+        if (parser_.chunked() && !has_begun && input.size() < shortest.size()) return false;
         std::string_view rest = input;
         for (std::size_t used = 1; !is_done() && used > 0 && !rest.empty();
              rest.remove_prefix(used))
@@ -121,7 +137,7 @@ class RequestReader {
         auto& header = parser_.get();
         request.method = std::string(header.method_string());
         request.target = std::string(header.target());
-        std::optional<std::string> host, encoding;
+        std::optional<std::string> encoding;
         for (const auto& field : header) {
             const std::string_view name(field.name_string().data(), field.name_string().size());
             const std::string_view value(field.value().data(), field.value().size());
@@ -130,7 +146,8 @@ class RequestReader {
                 if (to) throw Refusal(400, fmt::format("the header {} is given twice", wanted));
                 to = value;
             };
-            take("Host", host);
+            take("Host", request.host);
+            take("Origin", request.origin);
             take("Transfer-Encoding", encoding);
             take("Authorization", request.authorization);
             take("Idempotency-Key", request.idempotency_key);
@@ -138,10 +155,13 @@ class RequestReader {
             take("Client-Id", request.client_id);
             take("Sequence-Number", request.sequence_number);
             if (field.name() == Field::prefer) request.preferences.append(",").append(value);
+            if (equals_in_any_case(name, "X-Forwarded-Host"))
+                request.forwarded_hosts.append(",").append(value);
             request.expects_continue |= field.name() == Field::expect && header.version() > 10;
             require_supported(field.name(), value);
         }
-        if (!host && header.version() > 10) throw Refusal(400, "the header Host is missing");
+        if (!request.host && header.version() > 10)
+            throw Refusal(400, "the header Host is missing");
         // A proxy could see the end of such a body elsewhere [RFC 9112 6.1].
         if (encoding && (!parser_.chunked() || header.version() == 10))
             throw Refusal(400, "the length of the body is unclear");
@@ -162,7 +182,7 @@ class RequestReader {
                           "this service has no entity tags; put the condition into the command");
     }
 
-    boost::beast::http::request_parser<boost::beast::http::string_body> parser_;
+    boost::beast::http::request_parser<GrowingBody> parser_;
     std::uint64_t body_bytes_max_;
     std::size_t searched_ = 0, header_bytes_ = 0;
     std::ptrdiff_t lines_after_data_ = 0;

@@ -4,6 +4,7 @@
 
 #include <boost/beast/http/status.hpp>
 
+#include "../util/unicode.hpp"
 #include "routes.hpp"
 
 namespace little_raft::node::detail::web {
@@ -12,6 +13,7 @@ struct Response {
     int status = 200;
     std::string body = {};
     std::string fields = {};  ///< Further lines of the header.
+    std::string cause = {};   ///< Of the status 500, for the log.
 };
 
 /// A request that is wrong, and has had no effect. Any other std::invalid_argument gives 400.
@@ -23,16 +25,46 @@ struct Refusal : std::invalid_argument {
     std::string fields;
 };
 
+/// Throws Unsendable for the first value to which `is_wrong` applies.
+inline void require_none(const json& value, const auto& is_wrong, const char* why,
+                         const Place& place = {}) {
+    if (is_wrong(value))
+        throw Unsendable((place.outer ? "the field " + place.path() : "the value") + ' ' + why);
+    if (value.is_object())
+        for (const auto& [name, field] : value.get_ref<const json::object_t&>())
+            require_none(field, is_wrong, why, {&place, name});
+    if (value.is_array())
+        for (std::size_t i = 0; i < value.size(); ++i)
+            require_none(value[i], is_wrong, why, {&place, {}, i});
+}
+
+/// Throws Unsendable.
 inline std::string body_of(const json& value) {
-    return value.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
+    const auto is_not_finite = [](const json& part) {
+        return part.is_number_float() && !std::isfinite(part.get<double>());
+    };
+    const auto is_no_text = [](const json& part) {
+        return part.is_string() && !is_utf8(part.get_ref<const std::string&>());
+    };
+    require_none(value, is_not_finite, "is infinite or no number");
+    try {
+        return value.dump() + '\n';
+    } catch (const json::type_error&) {
+        require_none(value, is_no_text, "is no UTF-8");
+        throw Unsendable("a key is no UTF-8");
+    }
 }
 
 inline Response failure(int status, const NodeError& error, std::string fields = {}) {
     constexpr std::size_t text_max = 1000;  // It may quote the request.
-    return {status,
-            body_of({{"error", std::string(error.what()).substr(0, text_max)},
-                     {"kind", error.kind_name()},
-                     {"reason", error.reason_name()}}),
+    std::string text = std::string(error.what()).substr(0, text_max);
+    // The node's text has the fault that stopped the replica, which may name files.
+    if (error.reason() == Reason::stopping)
+        text = error.may_have_happened() ? "outcome unknown: this replica stops"
+                                         : "not done: this replica stops";
+    const json body = {
+        {"error", text}, {"kind", error.kind_name()}, {"reason", error.reason_name()}};
+    return {status, body.dump(-1, ' ', false, json::error_handler_t::replace) + '\n',
             std::move(fields)};
 }
 
@@ -58,8 +90,8 @@ inline Response response_to(const Reply& reply) {
     if (reply.status / 100 == 2) return {reply.status, body_of(reply.value)};
     // Clients would retry after 503, and follow a redirection.
     if (reply.status / 100 != 4)
-        throw std::logic_error(fmt::format("the http_status of {} is {}, and not 2xx or 4xx",
-                                           reply.type, reply.status));
+        throw Unsendable(fmt::format("the http_status of {} is {}, and not 2xx or 4xx", reply.type,
+                                     reply.status));
     const bool has_text = reply.value.contains("error") && reply.value["error"].is_string();
     return {reply.status, body_of({{"error", has_text ? reply.value["error"] : json(reply.type)},
                                    {"kind", "rejected"},
@@ -69,13 +101,16 @@ inline Response response_to(const Reply& reply) {
 
 /// Called in a handler. After a command was submitted, no failure may look like wrong input.
 inline Response response_to_exception(bool was_submitted = false) {
-    std::string text = "an exception";
+    // The text of an unexpected exception may name files, so only the log gets it.
+    std::string text = "an exception", told = "an exception was thrown; see the replica's log";
     try {
         throw;
     } catch (const NodeError& error) {
         return response_to(error);
     } catch (const Refusal& refusal) {
         return response_to(refusal);
+    } catch (const Unsendable& why) {
+        text = told = std::string("the result cannot be sent: ") + why.what();
     } catch (const std::exception& thrown) {
         text = thrown.what();
         if (!was_submitted && dynamic_cast<const std::invalid_argument*>(&thrown))
@@ -85,7 +120,11 @@ inline Response response_to_exception(bool was_submitted = false) {
     } catch (...) {
         text += " that is no std::exception";
     }
-    return failure(500, {NodeError::unknown, text});
+    if (was_submitted) told = "the command was applied, but " + told;
+    Response response = failure(
+        500, {NodeError::unknown, told, was_submitted ? Reason::answer_is_gone : Reason::other});
+    response.cause = std::move(text);
+    return response;
 }
 
 /// As in [RFC 9110 5.6.7]. strftime would follow the program's locale.

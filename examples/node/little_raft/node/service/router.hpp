@@ -32,8 +32,7 @@ inline std::string decode_percents(std::string_view text) {
         is_ascii &= byte < 0x80;
         decoded += static_cast<char>(byte);
     }
-    if (!is_ascii && JsonParser::parse(body_of(decoded)) != decoded)
-        throw Refusal(400, "the URL is no UTF-8");
+    if (!is_ascii && !is_utf8(decoded)) throw Refusal(400, "the URL is no UTF-8");
     return decoded;
 }
 
@@ -98,7 +97,11 @@ class Endpoint : public Route {
             if (!all.is_object()) throw Refusal(400, "the body must be a JSON object");
             // The body may repeat a parameter, as when a client puts back what it has read.
             const auto [found, is_new] = all.emplace(name, as_parameter(text));
-            if (!is_new && *found != text && found->dump() != text)
+            if (is_new || *found == text) return;
+            if (found->is_binary() && !parameters_.contains(name)) *found = json::array({*found});
+            if (is_repeated_parameter(*found))
+                found->push_back(as_parameter(text));
+            else if (found->dump() != text)
                 throw Refusal(400, "the field /" + name + " is given twice");
         };
         for (const auto& [name, place] : parameters_) add(name, target.segments[place]);
@@ -135,6 +138,11 @@ class Endpoint : public Route {
     std::map<std::string, std::size_t> parameters_;     // With the places of their segments.
 };
 
+/// For metrics and the log. A request may have no endpoint.
+inline std::string route_name(const Endpoint* endpoint) {
+    return endpoint ? endpoint->method + ' ' + endpoint->path : "none";
+}
+
 class Router {
  public:
     /// Throws std::invalid_argument.
@@ -143,6 +151,8 @@ class Router {
         if (!is_new) throw std::invalid_argument("the route '" + found->pattern + "' exists twice");
         return *found;
     }
+
+    const std::set<Endpoint>& endpoints() const { return endpoints_; }
 
     /// Throws Refusal.
     const Endpoint& find(std::string_view method, const Target& target) const {

@@ -4,6 +4,7 @@
 
 #include "../api/result.hpp"
 #include "json_reading.hpp"
+#include "result_size.hpp"
 
 namespace little_raft::node::detail::web {
 
@@ -18,10 +19,15 @@ struct Reply {
 using MakeReply = std::function<Reply()>;
 using OnReply = UniqueFunction<void(MakeReply)>;
 
+struct ReadResult {
+    MakeReply reply = {};
+    std::size_t bytes = 0;  ///< See bytes_in().
+};
+
 /// A read with its arguments. Both functions take the machine.
 struct Reading {
     std::function<bool(const void*)> holds;
-    std::function<MakeReply(const void*)> look;
+    std::function<ReadResult(const void*)> look;
 };
 
 /// It has `submit` or `prepare`. Both throw std::invalid_argument for wrong arguments.
@@ -76,6 +82,18 @@ Reply reply_with(const T& value) {
         return {web::write_json(value)};
 }
 
+/// An exception of a user's to_json must not look like wrong input, or like an error of the call.
+template <class T>
+Reply convert_result(const T& result) {
+    try {
+        return web::reply_with(result);
+    } catch (const Unsendable&) {
+        throw;
+    } catch (const std::exception& thrown) {
+        throw std::runtime_error(thrown.what());
+    }
+}
+
 /// Even a moved NodeError shares its text with the original. ThreadSanitizer does not see the count
 /// of those references, and reports a race if two threads hold them.
 inline MakeReply reply_to_error(const NodeError& error) {
@@ -91,18 +109,20 @@ MakeReply reply_to_command(NodeResult<T> result) {
             result.value();
             return Reply{};
         } else {
-            return web::reply_with(result.value());
+            return web::convert_result(result.value());
         }
     };
 }
 
 template <class T>
-MakeReply reply_to_read(T result) {
-    return [result = std::move(result)] {
+ReadResult reply_to_read(T result) {
+    const std::size_t bytes = web::bytes_in(result);
+    auto reply = [result = std::move(result)] {
         if constexpr (is_a<T, std::optional>)
             if (!result) throw std::out_of_range("the result is empty");
-        return web::reply_with(result);
+        return web::convert_result(result);
     };
+    return {std::move(reply), bytes};
 }
 
 /// The user's function may leave out the arguments.

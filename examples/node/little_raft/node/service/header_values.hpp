@@ -1,0 +1,67 @@
+// What the headers Prefer and Origin of a request mean.
+#ifndef LITTLE_RAFT_NODE_SERVICE_HEADER_VALUES_HPP
+#define LITTLE_RAFT_NODE_SERVICE_HEADER_VALUES_HPP
+
+#include "request_reader.hpp"
+
+namespace little_raft::node::detail::web {
+
+/// The items of a list [RFC 9110 5.6], without blanks and quotes.
+inline std::vector<std::string> items_of_header(std::string_view text) {
+    std::vector<std::string> items(1);
+    bool is_quoted = false;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        if (text[at] == '"')
+            is_quoted = !is_quoted;
+        else if (is_quoted && text[at] == '\\')
+            items.back() += text.substr(++at, 1);
+        else if (!is_quoted && text[at] == ',')
+            items.emplace_back();
+        else if (text[at] != ' ' && text[at] != '\t')
+            items.back() += text[at];
+    }
+    return items;
+}
+
+/// By the first `Prefer: wait=SECONDS` [RFC 7240 2, 4.3], which may have a fraction here.
+inline Duration patience_of(const Request& request) {
+    if (request.preferences.empty()) return Duration::max();
+    constexpr std::string_view name = "wait=";
+    for (const std::string& item : items_of_header(request.preferences)) {
+        if (!equals_in_any_case(item.substr(0, name.size()), name)) continue;
+        double seconds = -1;
+        std::from_chars(item.data() + name.size(), item.data() + item.size(), seconds);
+        if (seconds >= 0 && seconds < 1e9)
+            return std::chrono::round<Duration>(std::chrono::duration<double>(seconds));
+        break;
+    }
+    return Duration::max();
+}
+
+/// The host of a URL or of a header, with the port unless it is the default port.
+inline std::string_view host_in(std::string_view text, std::string_view default_port) {
+    if (const std::size_t at = text.find("://"); at != text.npos) text.remove_prefix(at + 3);
+    text = text.substr(0, text.find('/'));
+    if (text.ends_with(default_port)) text.remove_suffix(default_port.size());
+    return text;
+}
+
+/// Over plain HTTP, browsers send Sec-Fetch-Site only to localhost and loopback addresses. A proxy
+/// may rewrite Host. A page cannot set X-Forwarded-Host without a preflight, which is refused.
+inline bool is_from_other_site(const Request& request, const std::string& advertised_url) {
+    if (request.fetch_site == "cross-site" || request.fetch_site == "same-site") return true;
+    if (!request.origin || request.fetch_site == "same-origin" || request.fetch_site == "none")
+        return false;
+    const std::string_view port = request.origin->starts_with("https:") ? ":443" : ":80";
+    std::vector<std::string> own = items_of_header(request.forwarded_hosts);
+    own.insert(own.end(), {request.host.value_or(""), advertised_url});
+    return request.origin == "null" ||
+           std::none_of(own.begin(), own.end(), [&](const std::string& name) {
+               return !name.empty() &&
+                      equals_in_any_case(host_in(name, port), host_in(*request.origin, port));
+           });
+}
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_HEADER_VALUES_HPP

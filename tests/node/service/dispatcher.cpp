@@ -1,0 +1,83 @@
+// Many responses at once, without a node or a socket. No test waits for real time.
+#include "little_raft/node/service/dispatcher.hpp"
+
+#include <doctest/doctest.h>
+
+namespace {
+
+namespace web = little_raft::node::detail::web;
+using little_raft::Clock;
+using little_raft::Duration;
+
+constexpr std::chrono::seconds timeout(1);
+
+struct Bench {
+    explicit Bench(const web::Route& route)
+        : dispatcher(io, calls(), {route}, "", {.timeout = timeout}, memory) {}
+
+    web::NodeCalls calls() {
+        web::NodeCalls node;
+        node.read = [this](auto look, Duration, auto done) {
+            reads.emplace_back([this, look, done] {
+                look(&machine);
+                done(nullptr);
+            });
+        };
+        return node;
+    }
+
+    /// Each response counts as 1 MiB, and its write ends in the next turn of the loop.
+    void send(int count, const char* method, const char* preferences = "") {
+        for (int i = 0; i < count; ++i) {
+            const auto exchange = exchanges.emplace_back(std::make_shared<web::Exchange>(memory));
+            exchange->request.method = method;
+            exchange->request.target = "/a";
+            exchange->request.preferences = preferences;
+            exchange->respond = [this, share = &exchange->memory](const web::Response& response) {
+                ++statuses[response.status];
+                lacked_memory |= !share->change_to_response(1 << 20);
+                asio::post(io, [share] { share->release(); });
+            };
+            dispatcher.admit(*exchange);
+            dispatcher.handle(exchange);
+        }
+    }
+
+    int machine = 0;
+    web::MessageMemory memory;
+    asio::io_context io{1};
+    std::vector<std::function<void()>> reads;
+    std::vector<std::shared_ptr<web::Exchange>> exchanges;
+    std::map<int, int> statuses;
+    bool lacked_memory = false;
+    web::Dispatcher dispatcher;
+};
+
+}  // namespace
+
+TEST_CASE("polls_keep_their_turn_while_other_polls_are_served") {
+    const auto is_zero = [](int machine) { return machine == 0; };
+    Bench bench(web::make_read_route<int, web::NoArguments>("/a", is_zero, is_zero, timeout));
+    bench.send(30, "GET");
+    bench.send(5, "GET", "wait=1");
+    const little_raft::Time sent = Clock::now();
+    bench.reads.front()();
+    bench.io.run();
+    CHECK(bench.statuses[200] == 1);
+
+    bench.dispatcher.expire_reads(sent + timeout);
+    CHECK(bench.statuses[503] == 5);
+    bench.dispatcher.expire_reads(Clock::now() + timeout);
+    CHECK(bench.statuses[503] == 35 - std::ssize(bench.reads));
+}
+
+TEST_CASE("a_batch_of_large_answers_waits_for_the_first_writes") {
+    const auto submit = [](const auto&, const auto&, web::OnReply done) {
+        done([] { return web::Reply{}; });
+    };
+    Bench bench({"/a", {}, submit});
+    bench.send(250, "POST");
+    bench.io.run();
+    CHECK(bench.statuses[200] == 250);
+    CHECK_FALSE(bench.lacked_memory);
+}

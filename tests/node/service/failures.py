@@ -1,0 +1,57 @@
+"""What clients and operators are told when the service fails."""
+import contextlib
+import os
+import pathlib
+
+from harness import TIMEOUT, wait_until
+from served import Link, ask, main, message, metrics, start, started
+
+
+def logged(words):
+    return [line for line in pathlib.Path("ledger.log").read_text().splitlines() if words in line]
+
+
+def test_failures_are_counted_and_logged():
+    start()
+    counter, counts = 'http_requests_total{{route="{}",status="{}"}}'.format, metrics()
+    for route in ("none", "POST /choose", "GET /note"):
+        assert {counts[counter(route, status)] for status in (500, 503, 504)} == {0}
+    for _ in range(20):
+        status, body = ask("GET /accounts/broken%0Asecond")
+        assert status == 500 and "/var" not in body["error"]
+    assert metrics()[counter("GET /accounts/{account}", 500)] == 20
+    assert ask("GET /odd?kind=0")[0] == 500
+    wait_until(lambda: logged("GET /odd"), "the failure of another route is logged")
+    assert 0 < len(logged(r"GET /accounts/{account} has failed: cannot read /var/broken\x0asecond")) < 10
+
+
+def test_results_that_cannot_be_sent():
+    start()
+    for kind, words in enumerate(["/text is no UTF-8", "/ratio is infinite", "see the replica's log"]):
+        for reason, *parts in [("other", f"GET /odd?kind={kind}"), ("answer_is_gone", "POST /odd", {"kind": kind})]:
+            status, body = ask(*parts)
+            assert (status, body["kind"], body["reason"]) == (500, "unknown", reason) and words in body["error"], body
+    for line, body in [("POST /odd", {"kind": 3}), ("GET /odd?kind=3", "")]:
+        status, body = ask(line, body)
+        assert status == 400 and "no enumerator" in body["error"]
+
+
+def test_fault_names_no_file():
+    service = start()
+    poll = Link(message("GET /changes/ann?above=99999999"))
+    assert ask("GET /changes/ann") == (200, 0)
+    os.rename("data", "moved")
+
+    def has_failed():
+        with contextlib.suppress(ConnectionError):  # The replica may find the fault by itself.
+            assert "data" not in str(ask("POST /accounts/ann?amount=1"))
+        return logged("has stopped")
+
+    wait_until(has_failed, "a write fails")
+    assert poll.response()[1]["error"] == "not done: this replica stops"
+    assert service.wait(TIMEOUT) != 0 and "data" in logged("has stopped")[0]
+    started.remove(service)
+
+
+if __name__ == "__main__":
+    main(globals())

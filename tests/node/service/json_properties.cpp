@@ -1,0 +1,135 @@
+// A value of each type in the guide's table is sent and read exactly, or the attempt fails.
+#include <doctest/doctest.h>
+#include <rapidcheck.h>
+
+#include "little_raft/node/service/json_parser.hpp"
+#include "little_raft/node/service/responses.hpp"
+#include "order.hpp"
+
+namespace {
+
+namespace web = little_raft::node::detail::web;
+namespace chrono = std::chrono;
+
+struct Everything {
+    std::tuple<bool, std::int8_t, std::int64_t, std::uint64_t, float> numbers;
+    std::optional<std::optional<std::string>> edit;
+    std::vector<std::variant<std::monostate, orders::Card, std::int64_t, std::string>> mixed;
+    std::map<std::string, double> named;
+    std::map<int, std::set<int>> numbered;
+    std::pair<chrono::sys_time<chrono::nanoseconds>, chrono::sys_days> times;
+    std::array<chrono::milliseconds, 2> durations = {};
+    orders::Speed speed = {};
+    orders::Size size = {};
+    orders::Money price;
+    web::json any;
+
+    bool operator==(const Everything&) const = default;
+};
+LITTLE_RAFT_JSON(Everything, numbers, edit, mixed, named, numbered, times, durations, speed, size,
+                 price, any)
+
+std::uint64_t draw_bits() { return *rc::gen::resize(100, rc::gen::arbitrary<std::uint64_t>()); }
+bool once_in(unsigned count) { return draw_bits() % count == 1; }
+
+template <std::integral T>
+T draw_integer() {
+    if (once_in(4))
+        return once_in(2) ? std::numeric_limits<T>::min() : std::numeric_limits<T>::max();
+    const auto bits = static_cast<std::int64_t>(draw_bits());
+    return static_cast<T>(bits >> draw_bits() % 64);
+}
+
+/// It makes a value, and notes whether JSON has a text for that value.
+struct Generator {
+    bool is_sendable = true;
+
+    bool spoils() {
+        const bool does = once_in(30);
+        is_sendable &= !does;
+        return does;
+    }
+
+    std::string text() {
+        if (spoils()) return once_in(2) ? "a\xff" : "\xed\xa0\x80";
+        if (once_in(3)) return std::to_string(draw_integer<std::int64_t>());
+        std::string drawn;
+        while (once_in(2))
+            little_raft::node::detail::append_utf8(
+                drawn, static_cast<char32_t>(draw_bits() % (once_in(2) ? 0xd800 : 128)));
+        return drawn;
+    }
+
+    template <class T, class Bits>
+    T real() {
+        const T drawn = spoils() ? std::numeric_limits<T>::infinity()
+                                 : std::bit_cast<T>(static_cast<Bits>(draw_bits()));
+        is_sendable &= std::isfinite(drawn);
+        return drawn;
+    }
+
+    chrono::sys_days day() {
+        const chrono::sys_days first = chrono::year(0) / 1 / 1, last = chrono::year(9999) / 12 / 31;
+        if (spoils()) return once_in(2) ? first - chrono::days(1) : chrono::sys_days::max();
+        return std::clamp(chrono::sys_days(chrono::days(draw_integer<int>())), first, last);
+    }
+
+    Everything everything() {
+        Everything all;
+        all.numbers = {once_in(2), draw_integer<std::int8_t>(), draw_integer<std::int64_t>(),
+                       draw_integer<std::uint64_t>(), real<float, std::uint32_t>()};
+        if (once_in(2)) all.edit.emplace(once_in(2) ? std::optional(text()) : std::nullopt);
+        all.mixed = {
+            {}, orders::Card{draw_integer<std::uint8_t>()}, draw_integer<std::int64_t>(), text()};
+        if (once_in(2)) all.named[text()] = real<double, std::uint64_t>();
+        while (once_in(2)) all.numbered[draw_integer<int>()].insert(draw_integer<int>());
+        all.times.first += chrono::nanoseconds(draw_integer<std::int64_t>());
+        all.times.second = day();
+        all.durations[1] = chrono::milliseconds(draw_integer<std::int64_t>());
+        all.speed =
+            spoils() ? orders::Speed::unlisted : static_cast<orders::Speed>(draw_bits() % 2);
+        all.size = static_cast<orders::Size>(draw_bits() % 3);
+        all.price.cents = draw_integer<std::uint16_t>();
+        all.any = web::json::array({text(), real<double, std::uint64_t>(), nullptr});
+        return all;
+    }
+};
+
+template <class T>
+void require_exact_or_refused(const web::json& given, bool fits) {
+    T value{};
+    RC_ASSERT(web::try_to_read(given, value, {}) == fits);
+    if (fits) RC_ASSERT(web::write_json(value).dump() == given.dump());
+}
+
+}  // namespace
+
+TEST_CASE("json_values_are_sent_exactly_or_not_at_all") {
+    CHECK(rc::check([] {
+        Generator generator;
+        const Everything value = generator.everything();
+        if (!generator.is_sendable) {
+            RC_ASSERT_THROWS_AS(web::body_of(web::write_json(value)), web::Unsendable);
+            return;
+        }
+        const std::string text = web::body_of(web::write_json(value));
+        RC_LOG(text);
+        const bool is_same = web::arguments_as<Everything>(web::JsonParser::parse(text)) == value;
+        RC_ASSERT(is_same);
+    }));
+}
+
+TEST_CASE("json_values_are_read_exactly_or_not_at_all") {
+    CHECK(rc::check([] {
+        const auto number = draw_integer<std::int64_t>();
+        require_exact_or_refused<std::int8_t>(number, std::in_range<std::int8_t>(number));
+        require_exact_or_refused<std::uint64_t>(number, number >= 0);
+        require_exact_or_refused<orders::Foreign>({{"size", number}}, number >= 0);
+        require_exact_or_refused<orders::Size>(number & 7, (number & 7) < 3);
+        const chrono::hours hours(number % 10'000'000);
+        const web::json time = web::write_json(chrono::sys_seconds(hours));
+        require_exact_or_refused<chrono::sys_days>(time, hours.count() % 24 == 0);
+        require_exact_or_refused<chrono::sys_time<chrono::nanoseconds>>(
+            time, chrono::abs(hours) <= chrono::floor<chrono::hours>(chrono::nanoseconds::max()));
+    }));
+}
