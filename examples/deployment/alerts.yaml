@@ -50,6 +50,12 @@ groups:
         expr: rate(little_raft_overload_refusals_total{job="locks"}[2m]) > 0
         for: 5m
         annotations: {summary: "This replica keeps refusing calls, because it gets more than the cluster can do"}
+      - alert: RequestsFail  # Only a NodeService has this metric.
+        expr: >-
+          sum by (job, instance) (rate(little_raft_http_requests_total{job="locks", status=~"5.."}[2m]))
+          > 0.05 * sum by (job, instance) (rate(little_raft_http_requests_total{job="locks"}[2m]))
+        for: 5m
+        annotations: {summary: "More than 5% of this replica's responses have a status of 5xx"}
       - alert: CertificateExpires
         expr: little_raft_certificate_expiry_timestamp_seconds{job="locks"} - time() < 7 * 86400
         annotations: {summary: "The certificate ends within a week"}

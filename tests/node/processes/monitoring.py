@@ -29,12 +29,14 @@ def test_promtool(c):
 
 
 CLIENT_EXPIRY = "little_raft_client_certificate_expiry_timestamp_seconds"
+REQUESTS = "little_raft_http_requests_total"
+SERVED, REFUSED, FAILED = (f'http_requests_total status="{status}"' for status in (200, 404, 500))
 # The series of a healthy replica for 20 minutes, in promtool's notation, with a value for each minute.
 HEALTHY = {"up": "1x20", "ready": "1x20", "member_connected": "1x20", "term": "40x20", "diverged_members": "0x20",
            "snapshot_failures": "0x20", "certificate_expiry_timestamp_seconds": f"{8 * 86400}x20",
            "disk_free_bytes": "900x20", "disk_wanted_bytes": "100x20", "disk_full": "0x20", "member_clock_lead_seconds": "0x20",
            "disk_size_bytes": "1000x20", "contradicted": "0x20", "overload_refusals_total": "0x20",
-           CLIENT_EXPIRY: f"{8 * 86400}x20"}
+           CLIENT_EXPIRY: f"{8 * 86400}x20", SERVED: "0+100x20", FAILED: "0x20"}
 GONE = {name: values.replace("x20", "x5 stale") for name, values in HEALTHY.items()}
 DOWN = GONE | {"up": "1x5 0x14"}
 # What three replicas report other than HEALTHY, and the alerts that fire after 12 minutes.
@@ -53,6 +55,8 @@ SITUATIONS = {
     "snapshots fail": ([{"snapshot_failures": "0x5 1+1x14"}, {}, {}], ["SnapshotsFail"]),
     "overload": ([{"overload_refusals_total": "0x3 100+100x16"}, {}, {}], ["ReplicaOverloaded"]),
     "one burst is refused": ([{"overload_refusals_total": "0x8 5000x11"}, {}, {}], []),
+    "requests fail": ([{FAILED: "0x3 10+10x16"}, {}, {}], ["RequestsFail"]),
+    "few, brief or wrong requests fail": ([{FAILED: "0+2x20"}, {FAILED: "0x10 500x9"}, {REFUSED: "0+100x20"}], []),
     "a snapshot frees room": ([{"disk_free_bytes": "900x10 50 50 900x7"}, {}, {}], []),
     "little room": ([{"disk_free_bytes": "900x3 50x16"}, {}, {}], ["DiskNearlyFull"]),
     "a small state": ([{"disk_free_bytes": "900x3 150x16", "disk_wanted_bytes": "1x20"}, {}, {}], ["DiskNearlyFull"]),
@@ -64,10 +68,12 @@ SITUATIONS = {
 
 
 def promtool_test(name, replicas, alerts):
-    def full_name(metric):
-        return metric if metric in ("up", CLIENT_EXPIRY) else f"little_raft_{metric}"
+    def selector(key, instance):
+        metric, _, label = key.partition(" ")
+        prefix = "" if metric in ("up", CLIENT_EXPIRY) else "little_raft_"
+        return f'{prefix}{metric}{{job="locks", instance="{instance}", {label}}}'
 
-    series = [{"series": f'{full_name(metric)}{{job="locks", instance="{i}"}}', "values": values}
+    series = [{"series": selector(metric, i), "values": values}
               for i, changes in enumerate(replicas) for metric, values in (HEALTHY | changes).items()]
     firing = {"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "12m",
               "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]}
@@ -95,7 +101,7 @@ def test_alert_rules_name_real_metrics(c):
     c.trust = ["--tls-ca", "tls/ca", "--tls-cert", "tls/cert", "--tls-key", "tls/key"]
     start_all(c)
     served = re.findall(r"^little_raft_\w+", get(c, 1, "/metrics")[1], re.MULTILINE)
-    assert set(re.findall(r"little_raft_\w+", RULES)) <= {*served, CLIENT_EXPIRY}  # See ../service/clients.py.
+    assert set(re.findall(r"little_raft_\w+", RULES)) <= {*served, CLIENT_EXPIRY, REQUESTS}  # See ../service.
 
 
 def test_status_page(c):
