@@ -23,11 +23,18 @@
 
 namespace kv_tests {
 
+/// A system may grant a namespace and then refuse its use, as Ubuntu 24.04 does.
+[[noreturn]] inline void skip_if_refused(const std::string& what) {
+    if (errno != EPERM && errno != EACCES && errno != EROFS) fail_errno(what);
+    const std::string why = strerror(errno);
+    throw Skip("needs privileges in its namespaces: " + what + ": " + why);
+}
+
 inline void write_file(const std::string& path, const std::string& text) {
     int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC);
     ssize_t written = fd < 0 ? -1 : ::write(fd, text.data(), text.size());
     if (fd >= 0) close(fd);
-    if (written != static_cast<ssize_t>(text.size())) fail_errno("write " + path);
+    if (written != static_cast<ssize_t>(text.size())) skip_if_refused("write " + path);
 }
 
 /// Gives this process a user, network and mount namespace of its own, in which it is root. To be
@@ -48,7 +55,7 @@ inline void enter_own_namespaces() {
     // What is mounted here is not seen elsewhere.
     if (mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0) return;
     if (errno == EINVAL) throw Skip("needs / to be a mount point, which it is not in a chroot");
-    fail_errno("mount /");
+    skip_if_refused("mount /");
 }
 
 /// How a link treats packets in one direction.
@@ -66,11 +73,11 @@ class Wire {
         int home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
         if (home < 0) fail_errno("/proc/self/ns/net");
         for (std::size_t node = 0; node <= nodes; ++node) {
-            if (node > 0 && unshare(CLONE_NEWNET) != 0) fail_errno("unshare");
+            if (node > 0 && unshare(CLONE_NEWNET) != 0) skip_if_refused("unshare");
             namespaces_.push_back(open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
             devices_.push_back(open_device(address(node)));
         }
-        if (setns(home, CLONE_NEWNET) != 0) fail_errno("setns");
+        if (setns(home, CLONE_NEWNET) != 0) skip_if_refused("setns");
         close(home);
         carrier_ = std::thread([this] { carry(); });
     }
@@ -99,7 +106,7 @@ class Wire {
 
  private:
     static void configure(int control, unsigned long request, ifreq& interface, const char* what) {
-        if (ioctl(control, request, &interface) != 0) fail_errno(what);
+        if (ioctl(control, request, &interface) != 0) skip_if_refused(what);
     }
 
     static void bring_up(int control, const char* name) {

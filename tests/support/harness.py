@@ -96,7 +96,8 @@ def has_own_mounts(flags: str = "-rm") -> bool:
     """Restarts the script in a namespace where it may mount small disks. Returns False if the system does not allow that."""
     if "OWN_MOUNTS" in os.environ:
         return True
-    if subprocess.run(["unshare", flags, "true"], timeout=TIMEOUT).returncode == 0:
+    # A system may grant the namespace, and then refuse to mount in it.
+    if subprocess.run(["unshare", flags, "mount", "-t", "tmpfs", "tmpfs", tempfile.gettempdir()], timeout=TIMEOUT).returncode == 0:
         os.execvpe("unshare", ["unshare", flags, sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
     print("skipped: there are no namespaces of users, to mount a small disk")
     return False
