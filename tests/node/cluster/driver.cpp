@@ -194,6 +194,28 @@ TEST_CASE("driver_begins_a_cluster_with_its_identity_and_then_raises_the_version
     }
 }
 
+TEST_CASE("driver_begins_a_cluster_soon_after_its_last_founder_has_started") {
+    DrivenCluster cluster;
+    for (const std::uint64_t id : {1u, 2u, 3u}) cluster.options(id).test_hooks.is_new = false;
+    for (const std::uint64_t id : {1u, 3u}) cluster.start(id);
+    const auto has_leader = [&] { return cluster.leader() != 0; };
+    CHECK(!cluster.within(20s, has_leader));
+    cluster.start(2);
+    REQUIRE(cluster.within(3s, has_leader));
+    cluster[cluster.leader()].propose("x");
+    CHECK(cluster.within(100ms, [&] { return cluster[2].text == "x"; }));
+}
+
+TEST_CASE("driver_of_a_removed_leader_has_a_successor_before_any_election_timeout") {
+    Ending removal;
+    DrivenCluster cluster;
+    cluster.found();
+    cluster[1].remove({1}, removal);
+    REQUIRE(cluster.within(200ms, [&] { return cluster.leader() > 1; }));
+    cluster[cluster.leader()].propose("x");
+    CHECK(cluster.within(100ms, [&] { return cluster[2].text == "x"; }));
+}
+
 TEST_CASE("driver_commits_without_waiting_for_a_timer") {
     using enum simulation::Volume::Appends;
     for (const auto appends : {through_cache, direct_in_job, direct_on_loop}) {

@@ -37,14 +37,13 @@ struct Probe {
     std::atomic<int> waiting = 0;
 };
 
-/// A command is the time that it takes, in milliseconds. Its timer fires after the third command.
+/// Its timer fires after the third command.
 struct Blocking {
     static constexpr bool node_has_thread = true;
     using Command = int;
 
-    int apply(Command milliseconds) {
+    int apply(Command) {
         probe->enter(true);
-        std::this_thread::sleep_for(1ms * milliseconds);
         return ++count;
     }
     std::optional<std::chrono::system_clock::time_point> next_timer() const {
@@ -145,16 +144,15 @@ TEST_CASE("machine_thread_leaves_callbacks_to_the_loop") {
     CHECK(names.get_future().get() == "raft machine, raft loop");
 }
 
-TEST_CASE("machine_thread_with_slow_batches_causes_no_election") {
-    BlockingCluster site(3,
-                         [](std::size_t, NodeOptions& options) { options.election_timeout = 1s; });
-    auto& nodes = site.nodes;
-    const std::size_t leader = nodes.leader();
-    const Term term = nodes[leader].status().raft.term;
-    std::vector<std::future<int>> answers;
-    for (int i = 0; i < 3; ++i) answers.push_back(nodes[leader].submit(3000));
-    for (auto& answer : answers) CHECK(answer.get() > 0);
-    CHECK(nodes[nodes.leader()].status().raft.term == term);
+TEST_CASE("machine_thread_leaves_the_loop_free_during_a_batch") {
+    BlockingCluster site(1,
+                         [](std::size_t, NodeOptions& options) { options.election_timeout = 1h; });
+    Node<Blocking>& learner = site.nodes[site.nodes.add_learner()];
+    std::future<int> held = site.hold_command(0);
+    CHECK(learner.submit(0).get() == 2);
+    CHECK(learner.read(count_of).get() == 2);
+    site.probes[0].holds = Probe::nothing;
+    CHECK(held.get() == 1);
 }
 
 TEST_CASE("machine_thread_that_hangs_on_the_leader_causes_a_handover") {

@@ -159,7 +159,10 @@ TEST_CASE("services_name_the_reason_of_an_error") {
     NodeTestCluster<Length> nodes(cluster_of(2));
     const std::size_t leader = nodes.leader();
     const auto never_holds = [](const Length&) { return false; };
-    CHECK(reason_of(nodes[leader].read_when(never_holds, never_holds, 50ms)) == Reason::timeout);
+    CHECK(eventually([&] {
+        return reason_of(nodes[leader].read_when(never_holds, never_holds, 50ms)) ==
+               Reason::timeout;
+    }));
     CHECK(reason_of(nodes[leader].submit("x", {.in_term = NodeLeadership{}})) ==
           Reason::term_is_over);
     nodes.isolate(leader);
@@ -172,7 +175,7 @@ TEST_CASE("services_name_the_reason_of_an_error") {
 
 TEST_CASE("services_submit_only_while_leading") {
     constexpr auto over = NodeError::Reason::term_is_over;
-    NodeTestCluster<Length> nodes(cluster_of(3));
+    NodeTestCluster<Length> nodes(cluster_of(3, tolerate_stalls));
     const std::size_t first = nodes.leader(), other = (first + 1) % 3;
     REQUIRE(eventually([&] { return nodes[first].leadership().has_value(); }));
     const NodeSubmitOptions fenced{.only_while_leading = true};

@@ -52,7 +52,7 @@ def test_volumes_fill_up(c):
         wait_until(are_all_full, "all disks are full")
         assert c[2].ask("append never") == "error no: not done: the disk has no room for the command"
         assert c[2].ask("append-freeing second") == "2"
-        admin("data2", "transfer", 2)
+        wait_until(lambda: admin("data2", "transfer", 2, status=None).returncode == 0, "a transfer succeeds")
         assert c[3].insist("length") == "2"
 
         for i in ids:

@@ -84,6 +84,7 @@ def test_new_authority(c):
     put_in_force(old := issue("old", "first"))
     shutil.copytree(old, "kept")
     c.trust = FILES
+    c.election_timeout = "1500"  # The timeout of a handshake grows with it.
     c.start_all()
     with Workload(c) as load:
         def restart():
@@ -149,10 +150,11 @@ def test_bad_certificates(c):
               ("cert", None, "there is no file")]
 
     def start(i, directory):
+        """Replicas i and 10 + i form a cluster. One cluster of all would need 90 handshakes at once."""
         c.trust = [word.replace("live", directory) for word in FILES]
-        return c.start(i, c.members(range(1, len(faults) + 2)))
+        return c.start(i, c.members([i % 10, 10 + i % 10]))
 
-    c.election_timeout = "1500"  # The timeout of a handshake grows with it, and 90 handshakes run at once.
+    c.election_timeout = "1500"  # The timeout of a handshake grows with it.
     for i in range(1, len(faults) + 1):
         put_in_force(good, f"live{i}")
         start(i, f"live{i}")
@@ -171,8 +173,9 @@ def test_bad_certificates(c):
     for i, (_, _, why) in enumerate(faults, 1):
         c[i].says("the earlier certificate stays in force")
         assert why in c[i].log, c[i].log
-    start(len(faults) + 1, "good").insist("append word")  # The cluster begins only when all have connected.
-    assert all(replica.log.count("stays in force") == 1 and "read again" not in replica.log for replica in c.all[:-1])
+    for partner in [start(10 + i, "good") for i in list(c)]:
+        partner.insist("append word")
+    assert all(replica.log.count("stays in force") == 1 and "read again" not in replica.log for replica in c.all[:len(faults)])
     shutil.copytree(good, "files1", dirs_exist_ok=True)
     c[1].says("was read again")
 

@@ -353,6 +353,18 @@ TEST_CASE("a_wrong_clock_fires_no_timer_after_a_witness_has_died") {
     CHECK(cluster.has_timer(wrong));
 }
 
+TEST_CASE("machine_thread_with_slow_batches_causes_no_election") {
+    Setup setup = default_setup();
+    setup.has_thread = true;
+    Trial cluster(setup);
+    const ReplicaId leader = cluster.leader();
+    const Term term = cluster.status(leader).raft.term;
+    cluster.begin_load(on(leader, {.calls = 3, .cost = 3s, .timeout = 1min}));
+    cluster.run_for(20s);
+    CHECK(cluster.endings().answered == 3);
+    CHECK(cluster.status(leader).raft.term.value == term.value);
+}
+
 TEST_CASE("a_replica_is_not_live_only_if_it_alone_hangs") {
     Setup setup = default_setup();
     setup.has_thread = setup.combines_features = true;
