@@ -108,7 +108,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     add_custom_target(${program}_and_server DEPENDS little_raft_kv_server ${program})
 endforeach()
 
-# These keep both processors busy, and check that the leader stays.
+# These keep both processors busy.
 set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES PROCESSORS 4)
 
 # The check of histories must fail where nothing is replicated.

@@ -14,8 +14,7 @@ TEST_CASE("snapshot_hangs") {
         REQUIRE(client.call({"INCR", "n"}).text == ":" + std::to_string(++count));
     };
     auto snapshot_index = [&] { return raft_field(cluster, 0, "snapshot_index"); };
-    while (read_file(cluster.log(0)).find("snapshot_begun") == std::string::npos && count < 200)
-        increment();
+    while (std::stoi(raft_field(cluster, 0, "last_applied")) < 100) increment();
     REQUIRE(wait_until([&] { return snapshot_index() != "0"; }));
     std::string last = snapshot_index();
 

@@ -38,7 +38,7 @@ class Run {
 
     /// The last line that it prints, once it has ended well.
     std::string outcome() {
-        auto ended = process_.reap(20s);
+        auto ended = process_.reap(patience);
         bool well = ended && ended->code == 0;
         CHECK_MESSAGE(well, text());
         std::string line = tail_of(output_, 1);
@@ -87,11 +87,7 @@ TEST_CASE("clients") {
         runs.push_back(run(program, {"failover", program.name}, true));
     for (std::size_t i = 0; i < runs.size(); ++i) {
         std::string key = programs()[i].name;
-        bool counts = wait_until(
-            [&] {
-                return ask(cluster, leader, {"EXISTS", key}).is(":1");
-            },
-            20s);
+        bool counts = wait_until([&] { return ask(cluster, leader, {"EXISTS", key}).is(":1"); });
         REQUIRE_MESSAGE(counts, key, ": ", runs[i].text());
     }
     cluster.process(leader).kill_now();
@@ -163,7 +159,7 @@ TEST_CASE("clients_forwarding") {
         for (std::size_t i = 0; i < all.size(); ++i) {
             auto count = [&] { return ask(cluster, follower, {"GET", all[i].name}).text; };
             const std::string before = count();
-            REQUIRE_MESSAGE(wait_until([&] { return count() != before; }, 20s), runs[i].text());
+            REQUIRE_MESSAGE(wait_until([&] { return count() != before; }), runs[i].text());
         }
     };
     all_go_on();
@@ -222,7 +218,7 @@ TEST_CASE("moved_ipv6") {
     close(socket_fd);
     if (bound != 0) throw Skip("this machine has no IPv6");
 
-    Cluster cluster({.host = "::1"});
+    Cluster cluster({.host = "::1", .keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % cluster.size();
     Reply reply = Client(cluster.client_address(follower)).call({"SET", "a", "1"});
     std::string port = std::to_string(cluster.client_address(leader).port);

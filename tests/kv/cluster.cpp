@@ -17,6 +17,8 @@ std::vector<std::string> Cluster::command_of(std::size_t i, const std::filesyste
         by_default("--id", std::to_string(i + 1));
     if (options_.forwards) command.emplace_back("--forward-writes");
     by_default("--bind", client_address(i).host);
+    by_default("--write-timeout", std::to_string(patience.count()));
+    if (options_.keeps_leader) by_default("--election-timeout", endless_timeout);
     by_default("--election-timeout", std::to_string(election_timeout_max.count() / 2));
     by_default("--secret-file", secret_.string());
     return command;
@@ -42,6 +44,18 @@ void Cluster::start(std::size_t i, bool joins) { start(i, first_start_of(i, join
 
 void Cluster::start_again(std::size_t i) { start(i, std::vector<std::string>{}); }
 
+/// A sole voter that restarts leads without waiting for its election timeout.
+void Cluster::grow_from_one_replica() {
+    start(0, {"--election-timeout", "100", "--bootstrap", "1=" + full_address(0)});
+    wait_for_leader();
+    process(0).kill_now();
+    start_again(0);
+    for (std::size_t i = 1; i < options_.replicas; ++i) start(i, /*joins=*/true);
+    for (std::size_t i = 1; i < options_.replicas; ++i)
+        change_anyhow(*this, {"RAFT", "ADD", std::to_string(i + 1), full_address(i)});
+    for (std::size_t i = 0; i < options_.replicas; ++i) ask(*this, i, {"GET", "nothing"});
+}
+
 Process Cluster::start_impostor(std::size_t i, const std::vector<std::string>& arguments) const {
     std::filesystem::path files = files_.path() / "impostor";
     std::filesystem::remove_all(files);
@@ -52,8 +66,8 @@ Process Cluster::start_impostor(std::size_t i, const std::vector<std::string>& a
 
 namespace {
 
-/// It outlasts a stall of a busy machine, and the server's own timeout for a write.
-constexpr Milliseconds reply_limit = 10s;
+/// It leaves time for a second attempt.
+constexpr Milliseconds reply_limit = patience / 2;
 
 /// `choose_replica` is called for each attempt.
 Reply insist(Cluster& cluster, const std::function<std::size_t()>& choose_replica,
@@ -104,14 +118,32 @@ std::string field(const std::string& text, const std::string& name) {
 }  // namespace
 
 void hand_over_to(Cluster& cluster, std::size_t replica) {
+    // Nothing is written meanwhile, because that could make the successor's log too short to win.
+    const auto has_role = [&](std::size_t i) { return raft_field(cluster, i, "role") == "leader"; };
     bool leads = wait_until([&] {
-        std::size_t leader = cluster.wait_for_leader();
-        if (leader == replica) return true;
-        Client(cluster.client_address(leader), 1s)
-            .call({"RAFT", "TRANSFER", std::to_string(replica + 1)});
-        return wait_until([&] { return cluster.leader() == replica; }, election_timeout_max);
+        for (std::size_t i = 0; i < cluster.size(); ++i)
+            if (i != replica && has_role(i))
+                Client(cluster.client_address(i))
+                    .call({"RAFT", "TRANSFER", std::to_string(replica + 1)});
+        return wait_until([&] { return has_role(replica); }, election_timeout_max) &&
+               cluster.leader() == replica;
     });
     if (!leads) throw std::runtime_error("no transfer has succeeded" + cluster.logs());
+}
+
+void change_anyhow(Cluster& cluster, const std::vector<std::string>& command) {
+    bool adds = command.at(1) == "ADD";
+    bool changed = wait_until([&] {
+        std::size_t leader = cluster.wait_for_leader();
+        Client(cluster.client_address(leader), 5s).call(command);
+        const std::string status = info(cluster, leader, "raft");
+        const std::string shown = field(status, "member_" + command.at(2));
+        return field(status, "members_change") == "no" &&
+               (shown.find("votes=yes") != std::string::npos) == adds;
+    });
+    if (!changed)
+        throw std::runtime_error(command.at(1) + " " + command.at(2) + " is not done in time" +
+                                 cluster.logs());
 }
 
 std::string raft_field(Cluster& cluster, std::size_t replica, const std::string& name) {

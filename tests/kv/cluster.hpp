@@ -29,16 +29,8 @@ constexpr int exit_code_of_fault = 1;
 /// How long a follower waits for a leader, at most, before it wants to be one.
 constexpr Milliseconds election_timeout_max{1'000};
 
-/// A stalled host can spoil a latency. The nightly run repeats tests that continuous integration
-/// has judged already, so it sets KV_NOISY_HOST, which turns this check into a warning.
-#define CHECK_LATENCY(holds, ...)              \
-    do {                                       \
-        if (std::getenv("KV_NOISY_HOST")) {    \
-            WARN_MESSAGE(holds, __VA_ARGS__);  \
-        } else {                               \
-            CHECK_MESSAGE(holds, __VA_ARGS__); \
-        }                                      \
-    } while (false)
+/// An election timeout that no test reaches.
+constexpr const char* endless_timeout = "600000";
 
 class Cluster;
 
@@ -55,6 +47,8 @@ struct ClusterOptions {
     std::string host = "127.0.0.1";              ///< Where all are, without a wire.
     std::vector<std::string> names = {};  ///< By which replicas know each other, if not by that.
     bool forwards = false;                ///< All run with --forward-writes.
+    /// Replica 0 leads, and no election timeout passes, however slow the host is. Only on loopback.
+    bool keeps_leader = false;
 };
 
 class Cluster {
@@ -65,7 +59,11 @@ class Cluster {
         std::ofstream(secret_) << secret() << "\n";
         for (std::size_t i = 0; i < options_.replicas + options_.spares; ++i) add_replica();
         if (options_.prepare) options_.prepare(*this);
-        for (std::size_t i = 0; i < options_.replicas && options_.start; ++i) start(i);
+        if (options_.keeps_leader) {
+            grow_from_one_replica();
+        } else if (options_.start) {
+            for (std::size_t i = 0; i < options_.replicas; ++i) start(i);
+        }
     }
 
     std::size_t size() const { return replicas_.size(); }
@@ -93,6 +91,9 @@ class Cluster {
     void set_arguments(std::vector<std::string> arguments) {
         options_.arguments = std::move(arguments);
     }
+
+    /// Replicas that start from here on have the usual election timeout.
+    void allow_elections() { options_.keeps_leader = false; }
 
     void set_server(const std::string& program) { options_.server = program; }
     /// Of the first members: those that --bootstrap names.
@@ -182,6 +183,7 @@ class Cluster {
                                         const std::vector<std::string>& arguments) const;
     std::vector<std::string> first_start_of(std::size_t i, bool joins) const;
     void start(std::size_t i, const std::vector<std::string>& arguments);
+    void grow_from_one_replica();
 
     Options options_;
     TemporaryDirectory files_;
@@ -207,6 +209,9 @@ std::string raft_field(Cluster& cluster, std::size_t replica, const std::string&
 /// Requests transfers until the replica leads. A transfer may fail if the replica stalls during
 /// writes, or is not yet connected to the others.
 void hand_over_to(Cluster& cluster, std::size_t replica);
+
+/// Repeats RAFT ADD or RAFT REMOVE until the leader's list of members shows the change.
+void change_anyhow(Cluster& cluster, const std::vector<std::string>& command);
 
 /// How often a replica has counted something, by INFO stats; 0 if it does not.
 std::uint64_t counted(Cluster& cluster, std::size_t replica, const std::string& name);

@@ -146,7 +146,7 @@ std::vector<std::string> run_line_by_line(const Script& script, const Address& s
             connection = std::make_unique<RawConnection>(server);
         } else {
             connection->send(line.bytes);
-            reply = line.closes ? connection->receive_to_end(20s) : connection->receive_reply(20s);
+            reply = line.closes ? connection->receive_to_end() : connection->receive_reply();
         }
         replies.push_back(reply.value_or("(no reply)"));
     }
@@ -167,9 +167,9 @@ std::vector<std::string> run_pipelined(const Script& script, const Address& serv
             const Line& line = script.lines[i];
             std::optional<std::string> reply = std::string();
             if (line.closes) {
-                reply = connection.receive_to_end(20s);
+                reply = connection.receive_to_end();
             } else if (!line.new_connection) {
-                reply = connection.receive_reply(20s);
+                reply = connection.receive_reply();
             }
             replies.push_back(reply.value_or("(no reply)"));
         }
@@ -241,6 +241,11 @@ std::vector<std::string> random_command(std::mt19937_64& random) {
     // Most commands have two to four words.
     std::size_t more = std::binomial_distribution<std::size_t>(8, 0.3)(random);
     for (std::size_t i = 0; i < more; ++i) words.push_back(pick(others));
+    for (std::size_t i = 2; i < words.size(); ++i) {
+        const bool is_lifetime =
+            words[0] == "EXPIRE" || words[i - 1] == "EX" || words[i - 1] == "PX";
+        if (is_lifetime && (words[i] == "1" || words[i] == "10000")) words[i] = "1000000";
+    }
     return words;
 }
 
@@ -248,7 +253,7 @@ std::vector<std::string> random_command(std::mt19937_64& random) {
 
 TEST_CASE("random_commands") {
     Redis redis;
-    Cluster cluster({});
+    Cluster cluster({.keeps_leader = true});
     Address leader = cluster.client_address(cluster.wait_for_leader());
     std::mt19937_64 random(settings.seed);
     Script script = read_script(test_paths::in_sources("tests/kv/commands.txt"));
@@ -281,7 +286,7 @@ TEST_CASE("random_commands") {
 TEST_CASE("commands") {
     Script script = read_script(test_paths::in_sources("tests/kv/commands.txt"));
     Redis redis;
-    Cluster cluster({});
+    Cluster cluster({.keeps_leader = true});
     Address leader = cluster.client_address(cluster.wait_for_leader());
 
     int one_by_one =

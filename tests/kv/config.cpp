@@ -47,14 +47,14 @@ class Configured {
     std::string ask(const std::vector<std::string>& command) {
         Reply reply;
         bool answers = wait_until([&] {
-            reply = Client(address_, 5s).call(command);
+            reply = Client(address_).call(command);
             return reply.state == Reply::answered || !process_.is_running();
         });
         return answers ? reply.text : "(no answer)";
     }
 
     std::optional<int> exit_code() {
-        std::optional<Ended> ended = process_.reap(10s);
+        std::optional<Ended> ended = process_.reap(patience);
         return ended ? ended->code : std::nullopt;
     }
 
@@ -240,10 +240,9 @@ TEST_CASE("config_directory") {
         std::ofstream(before / "raft.db") << "";
         std::string config = (files.path() / "kv.conf").string();
         std::ofstream(config) << "dir=" << text;
-        auto ran = run_command(
-            {"env", "-C", files.path().string(),
-             std::filesystem::absolute(settings.server).string(), "--id=1", "--config=" + config},
-            10s);
+        auto ran = run_command({"env", "-C", files.path().string(),
+                                std::filesystem::absolute(settings.server).string(), "--id=1",
+                                "--config=" + config});
         CHECK_MESSAGE(ran.code == 2, ran.output);
         CHECK_MESSAGE(ran.output.find(config + ":1: dir") != std::string::npos, ran.output);
     }
@@ -306,10 +305,9 @@ TEST_CASE("secret_file") {
     CHECK(kv::to_secret("two\r\nlines\r\n") == "two\nlines");
     CHECK(kv::to_secret(" \"quoted\" # all of it \t\n") == " \"quoted\" # all of it");
     for (const auto& [path, status] : {std::pair{"/", 1}, {"/dev/zero", 2}}) {
-        Ran ran = run_command(
-            {settings.server, "--id=1", "--bootstrap=1=127.0.0.1:" + std::to_string(free_port()),
-             std::string("--secret-file=") + path},
-            10s);
+        Ran ran = run_command({settings.server, "--id=1",
+                               "--bootstrap=1=127.0.0.1:" + std::to_string(free_port()),
+                               std::string("--secret-file=") + path});
         CHECK_MESSAGE(ran.code == status, ran.output);
     }
     // What is no text counts byte by byte.

@@ -123,6 +123,7 @@ TEST_CASE("power_in_a_reused_segment") {
 
 TEST_CASE("syncs") {
     Cluster cluster({.broken_disks = true});
+    REQUIRE(write(cluster, {"SET", "synced", "before"}).is("+OK"));
     std::size_t leader = cluster.wait_for_leader();
     auto followers = [&](auto&& use) {
         for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -130,7 +131,6 @@ TEST_CASE("syncs") {
         }
     };
     Client client(cluster.client_address(leader), 2s);
-    REQUIRE(client.call({"SET", "synced", "before"}).is("+OK"));
     followers([](BrokenDisk& disk) { disk.hang(); });
     // Only the leader can sync: whatever it answers, it is not that the write is done.
     Reply reply = client.call({"SET", "synced", "after"});
@@ -149,9 +149,7 @@ TEST_CASE("syncs") {
     });
     CHECK_MESSAGE(goes_on, "one disk that hangs stops all", cluster.logs());
     cluster.disk(leader).mend();
-    CHECK(Client(cluster.client_address(cluster.wait_for_leader()))
-              .call({"GET", "synced"})
-              .is("$again"));
+    CHECK(ask(cluster, cluster.wait_for_leader(), {"GET", "synced"}).is("$again"));
 }
 
 TEST_CASE("second_signal_beside_a_hung_disk") {
@@ -168,7 +166,7 @@ TEST_CASE("start_syncs") {
     // Nothing is written after the start, since no election comes.
     Cluster cluster({.replicas = 1, .broken_disks = true});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
-    cluster.set_arguments({"--election-timeout", "600000"});
+    cluster.set_arguments({"--election-timeout", endless_timeout});
     const std::filesystem::path directory = cluster.directory(0), around = directory.parent_path();
     BrokenDisk& disk = cluster.disk(0);
     auto restart = [&] {
@@ -293,17 +291,24 @@ struct Written {
 
     void write() const {
         Client client(cluster.client_address(cluster.wait_for_leader()));
-        for (int i = 0; i < count; ++i) REQUIRE(client.call({"SET", key(i), value(i)}).is("+OK"));
+        for (int i = 0; i < count; ++i) {
+            const std::vector<std::string> set{"SET", key(i), value(i)};
+            if (!client.call(set).is("+OK")) REQUIRE(::kv_tests::write(cluster, set).is("+OK"));
+        }
+        REQUIRE(wait_until([&] { return exists(cluster.directory(replica) / "snapshot"); }));
     }
 
     /// False while it does not serve.
     bool is_served() const {
-        Client client(cluster.client_address(replica), 2s);
+        std::vector<std::string> command{"MGET"};
+        std::string expected;
         for (int i = 0; i < count; ++i) {
-            Reply reply = client.call({"GET", key(i)});
-            if (!reply.starts_with("$") && !reply.is("nil")) return false;
-            CHECK_MESSAGE(reply.is("$" + value(i)), key(i), " is read as ", reply.show());
+            command.push_back(key(i));
+            expected += (i == 0 ? "[$" : ", $") + value(i);
         }
+        const Reply reply = Client(cluster.client_address(replica), 2s).call(command);
+        if (!reply.starts_with("[")) return false;
+        CHECK_MESSAGE(reply.is(expected + "]"), "the keys are read as ", reply.text);
         return true;
     }
 };

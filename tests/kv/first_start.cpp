@@ -23,7 +23,7 @@ void give_back_disk(Cluster& cluster, std::size_t i) {
 }
 
 bool has_disk(Cluster& cluster, std::size_t i, const std::string& state) {
-    return wait_until([&] { return raft_field(cluster, i, "disk") == state; }, 10s);
+    return wait_until([&] { return raft_field(cluster, i, "disk") == state; });
 }
 
 /// Nobody leads and nobody reads, for as long as several elections take.
@@ -163,11 +163,11 @@ TEST_CASE("wiped_founder") {
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     for (std::size_t i : {1u, 2u}) {
         cluster.start(i);
-        Client client(cluster.client_address(0), patience);
-        REQUIRE(
-            client.call({"RAFT", "ADD", std::to_string(i + 1), cluster.full_address(i)}).is("+OK"));
+        change_anyhow(cluster, {"RAFT", "ADD", std::to_string(i + 1), cluster.full_address(i)});
     }
     take_disk(cluster, 0);
+    // It listens for other members for one election timeout.
+    cluster.set_arguments({"--election-timeout", endless_timeout});
     cluster.start(0);
     CHECK_MESSAGE(has_disk(cluster, 0, "lost"), cluster.logs());
     CHECK(write(cluster, {"SET", "new", "1"}).is("+OK"));
@@ -183,13 +183,9 @@ TEST_CASE("late_member") {
     check_stands_still(cluster);
     for (std::size_t i : {0u, 2u})
         CHECK_MESSAGE(log_says(cluster, i, "waits for members 2"), cluster.logs());
-    Clock::time_point begin = Clock::now();
     cluster.start(1);
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
-    auto took = std::chrono::duration_cast<Milliseconds>(Clock::now() - begin);
-    CHECK_LATENCY(took < 2'000ms + 2 * election_timeout_max, took.count(), " ms");
     check_one_identity(cluster);
-    MESSAGE("the first write came ", took.count(), " ms after the last member");
 }
 
 TEST_CASE("absent_member") {

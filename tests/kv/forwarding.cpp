@@ -99,20 +99,26 @@ void check_crash(Cluster& cluster) {
 
 }  // namespace
 
+TEST_CASE("forwarding_commands") {
+    Cluster cluster({.arguments = {"--maxmemory", std::to_string(growth_limit)},
+                     .forwards = true,
+                     .keeps_leader = true});
+    constexpr std::size_t follower = 1;
+    check_commands(cluster, follower);
+    check_pipelining(cluster, follower);
+    const std::string replication = info(cluster, follower, "replication");
+    CHECK(replication.find("role:slave") != replication.npos);
+    CHECK(replication.find("slave_read_only:0") != replication.npos);
+}
+
 TEST_CASE("forwarding") {
-    Cluster cluster(
-        {.arguments = {"--maxmemory", std::to_string(growth_limit), "--write-timeout", "60000"},
-         .forwards = true});
+    Cluster cluster({.arguments = {"--maxmemory", std::to_string(growth_limit)}, .forwards = true});
     const std::size_t first = cluster.wait_for_leader();
     const std::size_t second = (first + 1) % 3, third = (first + 2) % 3;
-    check_commands(cluster, second);
-    check_pipelining(cluster, second);
+    REQUIRE(ask(cluster, third, {"GET", "nothing"}).is("nil"));
     cluster.process(third).kill_now();
     check_growth_is_limited(cluster, second);
     check_write_before_snapshot(cluster, third);
-    const std::string replication = info(cluster, second, "replication");
-    CHECK(replication.find("role:slave") != replication.npos);
-    CHECK(replication.find("slave_read_only:0") != replication.npos);
 
     // No replica's clients notice a planned change, whatever its role before and after.
     {
@@ -133,7 +139,9 @@ TEST_CASE("forwarding") {
 }
 
 TEST_CASE("forwarding_timeout") {
-    Cluster cluster({.arguments = {"--write-timeout", "200"}, .forwards = true});
+    // A write must time out before the others replace a stopped leader.
+    Cluster cluster(
+        {.arguments = {"--write-timeout", "200", "--election-timeout", "2000"}, .forwards = true});
     const std::size_t leader = cluster.wait_for_leader(), follower = (leader + 1) % 3;
     CHECK(ask(cluster, follower, {"SET", "k", "first"}).is("+OK"));
 

@@ -100,7 +100,8 @@ void check_impostor_is_refused(Cluster& cluster, const std::vector<std::string>&
         std::this_thread::sleep_for(50ms);
     }
     CHECK_MESSAGE(impostor.is_running(), "the impostor has ended", cluster.logs());
-    CHECK_MESSAGE(refusals(cluster, place) > refused, "nobody counts that it was refused");
+    CHECK_MESSAGE(wait_until([&] { return refusals(cluster, place) > refused; }),
+                  "nobody counts that it was refused");
     impostor.kill_now();
 }
 
@@ -117,7 +118,7 @@ TEST_CASE("strangers") {
         for (std::size_t i = 0; i < cluster.size(); ++i) {
             connections.push_back(std::make_unique<RawConnection>(cluster.peer_address(i)));
             REQUIRE(connections.back()->is_connected());
-            connections.back()->send(bytes, 10s);
+            connections.back()->send(bytes);
         }
     }
     // Nobody who says nothing sound is waited for without end.
@@ -167,7 +168,7 @@ TEST_CASE("tls") {
     std::mt19937_64 random(settings.seed);
     for (const std::string& bytes : what_strangers_send(random)) {
         RawConnection connection(cluster.peer_address(0));
-        connection.send(bytes, 10s);
+        connection.send(bytes);
         connection.finish_sending();
         std::optional<std::string> answer = connection.receive_to_end();
         REQUIRE_MESSAGE(answer, "not hung up on: ", printable(bytes, 50));
@@ -183,11 +184,10 @@ TEST_CASE("tls") {
     check_impostor_is_refused(cluster, theirs.certify("impostor", &ours));
     for (std::size_t i = 0; i < cluster.size(); ++i) {
         if (i == impostors_place) continue;
-        std::string log = read_file(cluster.log(i));
         CHECK_MESSAGE(
-            log.find("refused a connection from 127.0.0.1: TLS: its certificate is refused: ") !=
-                log.npos,
-            log);
+            log_says(cluster, i,
+                     "refused a connection from 127.0.0.1: TLS: its certificate is refused: "),
+            cluster.logs());
     }
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("garbage") {
         RawConnection connection(cluster.client_address(random() % cluster.size()));
         REQUIRE_MESSAGE(connection.is_connected(), cluster.logs());
         std::string bytes = garbled_requests(random);
-        connection.send(bytes, 10s);
+        connection.send(bytes);
         connection.finish_sending();
         CHECK_MESSAGE(connection.closes_within(patience), "not hung up on: ", printable(bytes));
     }

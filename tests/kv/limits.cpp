@@ -82,7 +82,7 @@ TEST_CASE("limit_requests") {
     single.cluster.wait_for_leader();
     auto answer_to = [&](const std::string& bytes) {
         RawConnection connection(single.address);
-        connection.send(bytes, 5s);
+        connection.send(bytes);
         return connection.receive_to_end().value_or("(it did not close)");
     };
     std::string largest(900'000, 'x');
@@ -135,8 +135,7 @@ TEST_CASE("limit_pipeline") {
 TEST_CASE("limit_under_way") {
     // As one loads much at a time: more than the server lets wait, while its disk takes nothing. It
     // reads on when it can, and refuses none.
-    Cluster cluster(
-        {.replicas = 1, .arguments = {"--write-timeout", "60000"}, .broken_disks = true});
+    Cluster cluster({.replicas = 1, .broken_disks = true});
     cluster.wait_for_leader();
     constexpr int count = 200'000;
     RawConnection loads(cluster.client_address(0));
@@ -221,7 +220,7 @@ TEST_CASE("limit_output_of_many") {
     CHECK(all);
     // One that does not is told nothing in the place of a reply: what was done was done.
     RawConnection deaf(single.address);
-    deaf.send(encode({"SET", "a", "1"}) + repeated(encode({"GET", "large"}), 10 * count), 100ms);
+    deaf.send(encode({"SET", "a", "1"}) + repeated(encode({"GET", "large"}), 10 * count));
     CHECK(wait_until([&] { return Client(single.address).call({"GET", "a"}).is("$1"); }));
     CHECK(deaf.receive_bytes(5) == "+OK\r\n");
 }
@@ -253,9 +252,14 @@ TEST_CASE("half_closed") {
 TEST_CASE("without_a_majority_all_are_told") {
     // A key expires meanwhile, and more is asked than can wait.
     Cluster cluster({.arguments = {"--write-timeout", "1000"}});
-    std::size_t leader = cluster.wait_for_leader();
+    std::size_t leader = 0;
+    REQUIRE(wait_until([&] {
+        leader = cluster.wait_for_leader();
+        return Client(cluster.client_address(leader))
+            .call({"SET", "short", "1", "PX", "200"})
+            .is("+OK");
+    }));
     Address address = cluster.client_address(leader);
-    REQUIRE(Client(address).call({"SET", "short", "1", "PX", "200"}).is("+OK"));
     for (std::size_t i = 0; i < cluster.size(); ++i)
         if (i != leader) cluster.process(i).signal(SIGSTOP);
     constexpr int count = 60'000;
@@ -267,7 +271,7 @@ TEST_CASE("without_a_majority_all_are_told") {
         if (!reply || !reply->starts_with("-")) break;
     }
     CHECK(told == count);
-    CHECK(Client(address, 5s).call({"SET", "a", "1"}).state == Reply::answered);
+    CHECK(Client(address).call({"SET", "a", "1"}).state == Reply::answered);
 }
 
 TEST_CASE("limit_memory") {
@@ -420,7 +424,7 @@ TEST_CASE("settings") {
     for (const Mistake& mistake : mistakes) {
         std::vector<std::string> command{settings.server};
         command.insert(command.end(), mistake.arguments.begin(), mistake.arguments.end());
-        Ran ran = run_command(command, 10s);
+        Ran ran = run_command(command);
         std::string shown;
         for (const std::string& word : mistake.arguments) shown += word + " ";
         CHECK_MESSAGE(ran.code == mistake.code, shown, "\n", ran.output);

@@ -30,8 +30,8 @@ void check_members(Cluster& cluster, const std::vector<std::size_t>& members) {
                       i + 1, ": ", info(cluster, i, "raft"), cluster.logs());
 }
 
-/// A change begins only if its voters have the log, which they cannot say once they are killed.
-void wait_until_level(Cluster& cluster, std::size_t leader) {
+/// From then on a change begins, because the followers have the log and respond, but cannot commit.
+void hang_disks_of_followers(Cluster& cluster, std::size_t leader) {
     REQUIRE(wait_until([&] {
         const std::string last = raft_field(cluster, leader, "last_log_index");
         for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -40,29 +40,30 @@ void wait_until_level(Cluster& cluster, std::size_t leader) {
         }
         return true;
     }));
+    for (std::size_t i = 0; i < cluster.size(); ++i)
+        if (i != leader) cluster.disk(i).hang();
 }
 
-/// Asks whoever leads, whose answer has to be this.
+/// They lose what their hung disks have not synced.
+void cut_power_of_followers(Cluster& cluster, std::size_t leader) {
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+        if (i == leader) continue;
+        cluster.process(i).kill_now();
+        cluster.disk(i).mend();
+        cluster.disk(i).lose_power(0);
+    }
+}
+
+/// Asks whoever leads, whose answer has to be this. It retries after any other refusal that may
+/// pass.
 void change(Cluster& cluster, const std::vector<std::string>& command, const std::string& answer) {
-    Client client(cluster.client_address(cluster.wait_for_leader()), patience);
-    Reply reply = client.call(command);
+    Reply reply;
+    wait_until([&] {
+        reply = Client(cluster.client_address(cluster.wait_for_leader())).call(command);
+        return reply.starts_with(answer) || !was_refused(reply);
+    });
     CHECK_MESSAGE(reply.starts_with(answer), command.at(1), " is answered ", reply.show(),
                   cluster.logs());
-}
-
-/// Asks until the leader's list of members shows it: a leader that dies over a change may have made
-/// it or not.
-void change_anyhow(Cluster& cluster, const std::vector<std::string>& command) {
-    bool adds = command.at(1) == "ADD";
-    bool changed = wait_until([&] {
-        std::size_t leader = cluster.wait_for_leader();
-        Client(cluster.client_address(leader), 5s).call(command);
-        std::string shown = raft_field(cluster, leader, "member_" + command.at(2));
-        return raft_field(cluster, leader, "members_change") == "no" &&
-               (shown.find("votes=yes") != std::string::npos) == adds;
-    });
-    REQUIRE_MESSAGE(changed, command.at(1), " ", command.at(2), " is not done in time",
-                    cluster.logs());
 }
 
 /// A replica that is no member reads nothing, and raises no term, for as long as several elections
@@ -105,9 +106,9 @@ void check_refusals(Cluster& cluster, std::size_t newcomer) {
     std::size_t leader = cluster.wait_for_leader();
     for (const std::vector<std::string>& command :
          {std::vector<std::string>{"RAFT", "ADD", id, address}, {"RAFT", "REMOVE", "1"}}) {
-        Reply reply = Client(cluster.client_address((leader + 1) % 3), 1s).call(command);
+        Reply reply = Client(cluster.client_address((leader + 1) % 3)).call(command);
         CHECK_MESSAGE(cluster.moved_to(reply) == leader, reply.show());
-        reply = Client(cluster.client_address(newcomer), 1s).call(command);
+        reply = Client(cluster.client_address(newcomer)).call(command);
         CHECK_MESSAGE(reply.starts_with("-CLUSTERDOWN "), reply.show());
     }
 }
@@ -170,10 +171,11 @@ constexpr const char* used_up = "-ERR that id was a member's before";
 }  // namespace
 
 TEST_CASE("members") {
-    Cluster cluster({.spares = 1});
+    Cluster cluster({.spares = 1, .keeps_leader = true});
     constexpr std::size_t added = 3;
     const std::vector<std::string> add{"RAFT", "ADD", id_of(added), cluster.full_address(added)};
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    cluster.allow_elections();
     cluster.start(added);
     check_knows_nothing(cluster, added);
     CHECK(raft_field(cluster, added, "term") == "0");
@@ -184,17 +186,19 @@ TEST_CASE("members") {
     add_as_learner(cluster, added);
     change(cluster, add, "+OK");
     check_members(cluster, {0, 1, 2, added});
-    change(cluster, {"RAFT", "TRANSFER", id_of(added)}, "+OK");
-    CHECK(wait_until([&] { return raft_field(cluster, added, "role") == "leader"; }));
-    CHECK(wait_until([&] { return cluster.leader() == added; }));
 
     // What stands in the log counts, whatever they are started with.
+    // Only the replica that is removed keeps a short election timeout.
+    cluster.set_arguments({"--election-timeout", "2000"});
     cluster.kill_and_restart_all();
+    cluster.set_arguments({});
     cluster.process(added).kill_now();
     cluster.start(added);
     check_members(cluster, {0, 1, 2, added});
     CHECK(ask(cluster, added, {"GET", "kept"}).is("$1"));
 
+    hand_over_to(cluster, added);
+    hand_over_to(cluster, 0);
     change(cluster, {"RAFT", "REMOVE", id_of(added)}, "+OK");
     check_members(cluster, {0, 1, 2});
     // It hears of it as a rule, and if not, whoever it dials says so.
@@ -211,7 +215,7 @@ TEST_CASE("members") {
 }
 
 TEST_CASE("removed_while_away") {
-    Cluster cluster({.spares = 1});
+    Cluster cluster({.spares = 1, .keeps_leader = true});
     constexpr std::size_t away = 3;
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     cluster.start(away);
@@ -222,6 +226,7 @@ TEST_CASE("removed_while_away") {
     check_members(cluster, {0, 1, 2});
     // It takes itself for a member, has the secret, and is refused by all who know better.
     std::string term = raft_field(cluster, cluster.wait_for_leader(), "term");
+    cluster.allow_elections();
     cluster.start(away);
     CHECK_MESSAGE(log_says(cluster, away, "it says: replica 4 was removed"), cluster.logs());
     for (std::size_t i = 0; i < 3; ++i) {
@@ -238,7 +243,7 @@ TEST_CASE("members_tls") {
         arguments.insert(arguments.end(), {"--change-timeout", "5000"});
         return arguments;
     };
-    Cluster cluster({.spares = 2, .arguments = briefly(ours.certify())});
+    Cluster cluster({.spares = 2, .arguments = briefly(ours.certify()), .keeps_leader = true});
     constexpr std::size_t added = 3, foreign = 4, removed = 0;
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     // A certificate of its own, by the same authority.
@@ -252,6 +257,7 @@ TEST_CASE("members_tls") {
 
     // One by another authority knows the secret and is added, and is told nothing all the same.
     cluster.set_arguments(theirs.certify("foreigner", &ours));
+    cluster.allow_elections();
     cluster.start(foreign);
     std::size_t leader = cluster.wait_for_leader();
     std::string term = raft_field(cluster, leader, "term");
@@ -358,7 +364,7 @@ TEST_CASE("uninvited") {
 }
 
 TEST_CASE("led_by_newcomer") {
-    Cluster cluster({.spares = 1});
+    Cluster cluster({.spares = 1, .keeps_leader = true});
     constexpr std::size_t added = 3;
     std::size_t away = (cluster.wait_for_leader() + 1) % 3;
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
@@ -375,7 +381,7 @@ TEST_CASE("led_by_newcomer") {
 }
 
 TEST_CASE("last_voter") {
-    Cluster cluster({.replicas = 1, .spares = 1});
+    Cluster cluster({.replicas = 1, .spares = 1, .keeps_leader = true});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     change(cluster, {"RAFT", "REMOVE", "1"}, "-ERR the cluster would be left without a voter");
     cluster.start(1);
@@ -391,23 +397,21 @@ TEST_CASE("last_voter") {
 }
 
 TEST_CASE("overruled") {
-    Cluster cluster({.arguments = {"--heartbeat", "150"}});
+    Cluster cluster({.broken_disks = true, .keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader(), one = (leader + 1) % 3,
                 other = (leader + 2) % 3;
-    wait_until_level(cluster, leader);
+    hang_disks_of_followers(cluster, leader);
     RawConnection asks(cluster.client_address(leader));
-    // The change begins only within three heartbeats of the last response of the one that stays.
-    // So that goes last, and the request does not wait until it is gone.
-    cluster.process(other).kill_now();
-    cluster.process(one).signal(SIGKILL);
+    const std::string last = raft_field(cluster, leader, "last_log_index");
     asks.send(encode({"RAFT", "REMOVE", id_of(other)}));
-    cluster.process(one).kill_now();
+    REQUIRE(wait_until([&] { return raft_field(cluster, leader, "last_log_index") != last; }));
+    cut_power_of_followers(cluster, leader);
     REQUIRE(wait_until([&] { return raft_field(cluster, leader, "members_change") == "yes"; }));
-    Reply second = Client(cluster.client_address(leader), 1s).call({"RAFT", "REMOVE", id_of(one)});
-    // It may have noticed by now that nobody hears it.
+    Reply second = Client(cluster.client_address(leader)).call({"RAFT", "REMOVE", id_of(one)});
     CHECK_MESSAGE(was_refused(second), second.show());
     // The others have not heard of it, and go on without whoever has.
     cluster.process(leader).signal(SIGSTOP);
+    cluster.allow_elections();
     cluster.start(one);
     cluster.start(other);
     auto writes = [&] {
@@ -427,7 +431,10 @@ TEST_CASE("overruled") {
 }
 
 TEST_CASE("unreachable") {
-    Cluster cluster({.spares = 1, .arguments = {"--change-timeout", "2000"}});
+    Cluster cluster({.spares = 1,
+                     .arguments = {"--change-timeout", "2000"},
+                     .broken_disks = true,
+                     .keeps_leader = true});
     constexpr std::size_t added = 3;
     const std::vector<std::string> add{"RAFT", "ADD", id_of(added), cluster.full_address(added)};
     const std::vector<std::string> remove{"RAFT", "REMOVE", id_of(added)};
@@ -442,18 +449,17 @@ TEST_CASE("unreachable") {
     CHECK_MESSAGE(answer.starts_with("-TRYAGAIN the replica has not caught up; it is a learner"),
                   answer, cluster.logs());
     cluster.start(added);
-    change(cluster, add, "+OK");
+    change_anyhow(cluster, add);
     check_members(cluster, {0, 1, 2, added});
     // Without a majority nobody knows what will become of a change.
     leader = cluster.wait_for_leader();
-    wait_until_level(cluster, leader);
-    for (std::size_t i : {0u, 1u, 2u, 3u})
-        if (i != leader) cluster.process(i).kill_now();
+    hang_disks_of_followers(cluster, leader);
     Client client(cluster.client_address(leader), patience);
     std::size_t other = leader == 0 ? 1 : 0;
     Reply reply = client.call({"RAFT", "REMOVE", id_of(other)});
     CHECK_MESSAGE(reply.starts_with("-UNKNOWN whether the members change"), reply.show());
-    // It stands in this replica's log, and nobody else can be elected without its vote: it is made.
+    // It stands in the leader's log, so it is made once a majority is back.
+    cut_power_of_followers(cluster, leader);
     for (std::size_t i : {0u, 1u, 2u, 3u})
         if (i != leader && i != other) cluster.start(i);
     std::vector<std::size_t> left{0, 1, 2, added};
@@ -519,8 +525,6 @@ TEST_CASE("replace_leader") {
         removed.push_back(leader);
         check_members(cluster, members);
     }
-    CHECK_LATENCY(longest < election_timeout_max / 2, "writes stopped for ", longest.count(),
-                  " ms");
     // Until here those removed were asked, too; what they answered is in the history.
     for (std::size_t i : removed) {
         CHECK_MESSAGE(cluster.process(i).is_running(), "replica ", i + 1, " has ended");

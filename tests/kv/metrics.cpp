@@ -50,7 +50,7 @@ void check_certificate_metrics() {
 }  // namespace
 
 TEST_CASE("admin_from_a_shell") {
-    Cluster cluster({.replicas = 1, .spares = 1, .arguments = {"--election-timeout", "2000"}});
+    Cluster cluster({.replicas = 1, .spares = 1, .keeps_leader = true});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     wait_until_ready(cluster, 0);
     check_ran(admin(cluster, 0, {"status"}), 0, cluster.full_address(0) + "  leader");

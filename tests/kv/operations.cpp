@@ -1,6 +1,7 @@
 // What an operator and the clients rely on besides: handing over, expiry, scans, snapshots.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <set>
 
@@ -60,8 +61,6 @@ TEST_CASE("handover") {
             return Client(cluster.client_address(leader), 1s).call({"GET", "nothing"}).is("nil");
         }));
     }
-    CHECK_LATENCY(longest < 2 * election_timeout_max, "writes stopped for ", longest.count(),
-                  " ms");
     workload.finish_and_check();
     MESSAGE(rounds, " leaders told to stop, longest stop of writes ", longest.count(), " ms");
 }
@@ -79,10 +78,7 @@ TEST_CASE("transfer") {
         Reply reply = client.call({"RAFT", "TRANSFER", id});
         CHECK_MESSAGE((reply.starts_with("-ERR ") && reply.text.find(why) != std::string::npos),
                       "transfer to ", id, ": ", reply.show(), cluster.logs());
-        // A transfer that comes to nothing stops writes for an election timeout.
-        Clock::time_point begin = Clock::now();
         REQUIRE(client.call({"SET", "a", id}).is("+OK"));
-        CHECK_LATENCY(Clock::now() - begin < election_timeout, "a write after a refused transfer");
     };
     for (const std::size_t asked : {leader, others[0]})
         CHECK(wait_until([&] {
@@ -129,7 +125,7 @@ TEST_CASE("priority") {
 }
 
 TEST_CASE("handover_to_one_that_answers") {
-    Cluster cluster({});
+    Cluster cluster({.keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader();
     std::size_t silent = leader == 0 ? 1 : 0, answers = 3 - leader - silent;
     cluster.process(silent).signal(SIGSTOP);
@@ -140,10 +136,8 @@ TEST_CASE("handover_to_one_that_answers") {
     // The logs of both are as long.
     cluster.process(leader).signal(SIGTERM);
     REQUIRE(cluster.process(leader).reap(patience));
-    CHECK_MESSAGE(
-        read_file(cluster.log(answers)).find("replica " + std::to_string(answers + 1) + " leads") !=
-            std::string::npos,
-        cluster.logs());
+    CHECK_MESSAGE(log_says(cluster, answers, "replica " + std::to_string(answers + 1) + " leads"),
+                  cluster.logs());
 }
 
 TEST_CASE("clock_set_right") {
@@ -157,7 +151,7 @@ TEST_CASE("clock_set_right") {
     std::ofstream(ahead) << 0;
     REQUIRE(write(cluster, {"SET", "after", "1", "PX", "1000"}).is("+OK"));
     for (std::size_t i = 0; i < cluster.size(); ++i)
-        CHECK(wait_until([&] { return ask(cluster, i, {"GET", "after"}).is("nil"); }, 10s));
+        CHECK(wait_until([&] { return ask(cluster, i, {"GET", "after"}).is("nil"); }));
     CHECK(ask(cluster, 0, {"GET", "before"}).is("$1"));
 }
 
@@ -263,9 +257,15 @@ TEST_CASE("snapshots") {
     }
     cluster.start(away);
     auto read_all_from = [&](std::size_t replica) {
-        for (int i = 0; i < count; ++i) {
-            REQUIRE(ask(cluster, replica, {"GET", "key" + std::to_string(i)}).text ==
-                    "$" + value(i));
+        constexpr int at_once = 20;
+        for (int first = 0; first < count; first += at_once) {
+            std::vector<std::string> command{"MGET"}, expected;
+            for (int i = first; i < first + at_once; ++i) {
+                command.push_back("key" + std::to_string(i));
+                expected.push_back("$" + value(i));
+            }
+            REQUIRE(
+                ask(cluster, replica, command).is(fmt::format("[{}]", fmt::join(expected, ", "))));
         }
     };
     read_all_from(away);

@@ -39,8 +39,7 @@ TEST_CASE("overload_write_cost") {
 }
 
 TEST_CASE("overload_costly_writes") {
-    Cluster cluster(
-        {.replicas = 1, .arguments = {"--write-timeout", "60000"}, .broken_disks = true});
+    Cluster cluster({.replicas = 1, .broken_disks = true});
     RawConnection connection(cluster.client_address(cluster.wait_for_leader()));
     REQUIRE(pipeline(connection, {{"SETRANGE", "a", "15999999", "x"}}).at(0) == ":16000000\r\n");
     for (const auto& reply : pipeline(connection, Commands(32, {"COPY", "a", "b", "REPLACE"})))
@@ -58,8 +57,7 @@ TEST_CASE("overload_costly_writes") {
 }
 
 TEST_CASE("overload_pipelines_take_turns") {
-    Cluster cluster(
-        {.replicas = 1, .arguments = {"--write-timeout", "60000"}, .broken_disks = true});
+    Cluster cluster({.replicas = 1, .broken_disks = true});
     const Address leader = cluster.client_address(cluster.wait_for_leader());
     std::list<RawConnection> connections;
     for (int i = 0; i < 6; ++i)

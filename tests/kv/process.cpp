@@ -21,11 +21,7 @@ struct Server {
         return before;
     }
     bool takes_writes() const {
-        return wait_until(
-            [&] {
-                return Client(address, 1s).call({"SET", "a", "1"}).is("+OK");
-            },
-            10s);
+        return wait_until([&] { return Client(address, 1s).call({"SET", "a", "1"}).is("+OK"); });
     }
 
     TemporaryDirectory files;

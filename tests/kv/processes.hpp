@@ -187,8 +187,13 @@ class Process {
     pid_t pid() const { return pid_; }
     bool is_running() { return pid_ > 0 && !reap(0ms); }
 
+    /// After SIGSTOP, it returns only when all threads have stopped.
     void signal(int number) const {
-        if (pid_ > 0) ::kill(pid_, number);
+        if (pid_ <= 0) return;
+        ::kill(pid_, number);
+        siginfo_t state{};
+        if (number == SIGSTOP)
+            waitid(P_PID, static_cast<id_t>(pid_), &state, WSTOPPED | WEXITED | WNOWAIT);
     }
 
     /// kill -9, and gone when this returns.

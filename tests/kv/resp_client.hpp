@@ -243,7 +243,7 @@ struct Reply {
 /// A client of one server by hiredis. It connects when it is needed and again after a failure.
 class Client {
  public:
-    explicit Client(Address address, Milliseconds limit = 5s, std::string password = {})
+    explicit Client(Address address, Milliseconds limit = patience, std::string password = {})
         : address_(std::move(address)), limit_(limit), password_(std::move(password)) {}
 
     Reply call(const std::vector<std::string>& words) {

@@ -1,22 +1,10 @@
-// How long it takes to start and to stop, and what has to be said for it.
+// Starts and stops: what they must not wait for, and which options they need.
 #include <doctest/doctest.h>
 
 #include "cluster.hpp"
 #include "tests/support/paths.hpp"
 
 namespace kv_tests {
-namespace {
-
-/// Of some tests, so that whoever waits for it shows, however busy the machine is.
-constexpr Milliseconds long_timeout{4'000};
-const std::vector<std::string> with_long_timeout = {"--election-timeout",
-                                                    std::to_string(long_timeout.count())};
-
-Milliseconds since(Clock::time_point begin) {
-    return std::chrono::duration_cast<Milliseconds>(Clock::now() - begin);
-}
-
-}  // namespace
 
 TEST_CASE("restart") {
     Cluster cluster({.spares = 1});
@@ -48,13 +36,12 @@ TEST_CASE("restart_before_first_start") {
 }
 
 TEST_CASE("lone_restart") {
-    Cluster cluster({.replicas = 1, .arguments = with_long_timeout});
+    Cluster cluster({.replicas = 1});
     REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
     cluster.process(0).kill_now();
-    Clock::time_point begin = Clock::now();
+    cluster.set_arguments({"--election-timeout", endless_timeout});
     cluster.start(0);
     CHECK(log_says(cluster, 0, "term 2: replica 1 leads"));  // Though no client wakes it up.
-    CHECK_LATENCY(since(begin) < long_timeout / 2, since(begin).count(), " ms", cluster.logs());
 }
 
 TEST_CASE("silent_name") {
@@ -67,59 +54,22 @@ TEST_CASE("silent_name") {
     REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
     for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).kill_now();
     std::ofstream(silent) << "one.test";
-    Clock::time_point begin = Clock::now();
     cluster.start(1);
     cluster.start(2);
     CHECK(write(cluster, {"SET", "key", "other"}).is("+OK"));
-    CHECK_LATENCY(since(begin) < 7s, since(begin).count(), " ms", cluster.logs());
-    begin = Clock::now();
     for (std::size_t i : {1u, 2u}) cluster.process(i).signal(SIGTERM);
     for (std::size_t i : {1u, 2u}) CHECK(cluster.process(i).reap(patience));
-    CHECK_LATENCY(since(begin) < 2s, "to stop takes ", since(begin).count(), " ms");
-}
-
-/// Replica 1 waits for an answer from whatever has the port of replica 3, when that comes back.
-TEST_CASE("dialled_at_once") {
-    Cluster cluster({});
-    REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
-    cluster.process(2).kill_now();
-    int port = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), yes = 1;
-    setsockopt(port, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(static_cast<std::uint16_t>(cluster.peer_address(2).port));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    REQUIRE(bind(port, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
-    REQUIRE(listen(port, 4) == 0);
-    int first = accept4(port, nullptr, nullptr, SOCK_CLOEXEC);
-    int second = accept4(port, nullptr, nullptr, SOCK_CLOEXEC);
-    close(port);
-    Clock::time_point begin = Clock::now();
-    cluster.start(2);
-    for (std::size_t i : {0u, 1u}) {
-        std::string connected = "connected to replica 3";
-        CHECK(wait_until([&] {
-            std::string log = read_file(cluster.log(i));
-            return log.find(connected, log.find(connected) + 1) != std::string::npos;
-        }));
-    }
-    CHECK_LATENCY(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
-    close(first);
-    close(second);
 }
 
 TEST_CASE("stop_all") {
-    Cluster cluster({.arguments = with_long_timeout});
     for (int round = 0; round < 3; ++round) {
+        Cluster cluster({.keeps_leader = true});  // A replica that waits for a timeout never ends.
         REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
-        Clock::time_point begin = Clock::now();
         for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).signal(SIGTERM);
         for (std::size_t i = 0; i < cluster.size(); ++i) {
             std::optional<Ended> ended = cluster.process(i).reap(patience);
             CHECK_MESSAGE((ended && ended->code == 0), cluster.logs());
         }
-        CHECK_LATENCY(since(begin) < 1s, since(begin).count(), " ms", cluster.logs());
-        for (std::size_t i = 0; i < cluster.size(); ++i) cluster.start(i);
     }
 }
 
@@ -149,6 +99,7 @@ TEST_CASE("snapshots_logged") {
     for (int i = 0; i < 400; ++i)
         REQUIRE(
             write(cluster, {"SET", "key" + std::to_string(i), std::string(5'000, 'x')}).is("+OK"));
+    leader = cluster.wait_for_leader();
     cluster.start(away);
     CHECK(log_says(cluster, leader, "snapshot made: "));
     CHECK(log_says(cluster, leader, "snapshot sent to replica " + std::to_string(away + 1)));

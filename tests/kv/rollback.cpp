@@ -9,20 +9,6 @@ namespace {
 
 constexpr std::size_t leader = 0, follower = 1, third = 2;
 
-/// Only a leader that has stayed can notice a loss. So no replica has an election timeout that
-/// could pass. A sole member that restarts leads without that timeout.
-void grow_with_a_lasting_leader(Cluster& cluster) {
-    cluster.wait_for_leader();
-    cluster.set_arguments({"--election-timeout", "600000"});
-    cluster.kill_and_restart_all();
-    for (std::size_t i : {follower, third}) {
-        cluster.start(i);
-        const std::string id = std::to_string(i + 1);
-        REQUIRE(write(cluster, {"RAFT", "ADD", id, cluster.full_address(i)}).is("+OK"));
-    }
-    for (std::size_t i : {follower, third}) REQUIRE(ask(cluster, i, {"EXISTS", "kept"}).is(":0"));
-}
-
 /// The follower loses a write that it has acknowledged. The third replica is down during that
 /// write, so it lacks the write too.
 void roll_back(Cluster& cluster) {
@@ -47,8 +33,7 @@ bool reports_lost_disk(Cluster& cluster) {
 }  // namespace
 
 TEST_CASE("disk_goes_back_in_time") {
-    Cluster cluster({.replicas = 1, .spares = 2});
-    grow_with_a_lasting_leader(cluster);
+    Cluster cluster({.keeps_leader = true});  // Only a leader that has stayed can notice a loss.
     roll_back(cluster);
     REQUIRE_MESSAGE(reports_lost_disk(cluster), cluster.logs());
     CHECK(log_says(cluster, follower, "its disk went back in time"));
@@ -66,7 +51,7 @@ TEST_CASE("disk_goes_back_in_time") {
         return run_command(words);
     };
     CHECK(run_offline("--inspect").output.find("went back in time") != std::string::npos);
-    cluster.set_arguments({});
+    cluster.allow_elections();
     cluster.start(follower);
     cluster.start(third);
     CHECK(reports_lost_disk(cluster));

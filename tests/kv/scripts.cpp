@@ -275,9 +275,9 @@ TEST_CASE("script_sandbox") {
 }
 
 TEST_CASE("script_flood") {
-    Cluster cluster({.arguments = {"--election-timeout", "1500"}});
+    Cluster cluster({.keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader();
-    std::string term = raft_field(cluster, leader, "term"), flood;
+    std::string flood;
     for (int i = 0; i < 1'000; ++i) flood += encode({"EVAL", "while true do end", "0"});
     RawConnection endless(cluster.client_address(leader));
     REQUIRE(endless.send(flood));
@@ -286,7 +286,9 @@ TEST_CASE("script_flood") {
     for (int i = 1; i <= 5; ++i)
         CHECK(client.call({"EVAL", "return redis.call('incr', 'n')", "0"}).text ==
               ":" + std::to_string(i));
-    CHECK(raft_field(cluster, leader, "term") == term);
+    // The other client has not waited for the flood.
+    constexpr std::uint64_t steps_of_one = 8'000'000;
+    CHECK(std::stoull(raft_field(cluster, leader, "script_steps")) < 100 * steps_of_one);
 }
 
 TEST_CASE("script_address_limit") {

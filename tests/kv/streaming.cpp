@@ -11,9 +11,8 @@ namespace {
 
 constexpr std::size_t value_bytes = 100'000;
 
-/// A long pipeline of large values may take its time on a busy machine.
 std::vector<std::string> snapshot_every(const std::string& writes) {
-    return {"--snapshot-every", writes, "--write-timeout", "60000", "--heartbeat", "10"};
+    return {"--snapshot-every", writes, "--heartbeat", "10"};
 }
 
 /// Sends the commands at once, and requires that none fails.
@@ -71,7 +70,7 @@ std::string run_offline(const std::filesystem::path& directory, std::size_t repl
                         std::vector<std::string> words) {
     words.insert(words.begin(),
                  {settings.server, "--id", std::to_string(replica + 1), "--dir", directory});
-    const Ran ran = run_command(words);
+    const Ran ran = run_command(words, 5 * patience);  // It may write a large state.
     CHECK_MESSAGE(ran.code == 0, ran.output);
     return ran.output;
 }
@@ -238,7 +237,7 @@ TEST_CASE("streaming_in_proportion") {
         cluster.set_arguments(std::move(arguments));
         cluster.start(0);
     };
-    restart({"--write-timeout", "60000"});
+    restart({});
     for (int round = 0; round < 30; ++round)
         pipeline(cluster, 10'000, [](int) { return std::vector<std::string>{"DEL", "x"}; });
     const std::string saved_at = raft_field(cluster, 0, "snapshot_index");

@@ -62,7 +62,7 @@ class Traitor {
         std::string tag = hmac(key_ + std::to_string(sent_++), bytes).substr(0, 16);
         send_raw(big_endian(bytes.size() + tag.size()) + bytes + tag);
     }
-    void send_raw(const std::string& bytes) { connection_.send(bytes, 10s); }
+    void send_raw(const std::string& bytes) { connection_.send(bytes); }
     bool is_hung_up_on() { return connection_.closes_within(patience); }
 
  private:
@@ -175,11 +175,9 @@ std::vector<std::string> absurd_messages() {
 
 /// Of writes that are forwarded twice, late, for another term or not as clients ask, none is
 /// logged.
-void check_forwarded_writes(Cluster& cluster) {
-    REQUIRE(wait_until([&] {
-        Client(cluster.client_address(cluster.wait_for_leader())).call({"RAFT", "TRANSFER", "1"});
-        return cluster.leader() == victim;
-    }));
+void check_forwarded_writes() {
+    Cluster cluster({.keeps_leader = true});
+    cluster.process(place).kill_now();
     const std::uint64_t term = std::stoull(raft_field(cluster, victim, "term")), first = 1ULL << 48;
     auto note = [](std::uint64_t of_term, std::uint64_t number, const kv::Words& words) {
         std::string bytes = "note " + message({0, of_term, 7, number});
@@ -225,11 +223,11 @@ void check_goes_on(Cluster& cluster) {
 }  // namespace
 
 TEST_CASE("traitor") {
+    check_forwarded_writes();
     Cluster cluster({});
     cluster.wait_for_leader();
     cluster.process(place).kill_now();
     cluster.wait_for_leader();
-    check_forwarded_writes(cluster);
     std::size_t before = peak_bytes(cluster.process(victim));
     for (const std::string& bytes : no_messages()) {
         auto traitor = enter(cluster);
@@ -306,14 +304,13 @@ TEST_CASE("version_unknown") {
 }
 
 TEST_CASE("usurper") {
-    Cluster cluster({});
+    Cluster cluster({.keeps_leader = true});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     std::size_t leader = cluster.wait_for_leader();
     const std::string term = raft_field(cluster, leader, "term");
-    // Only those who know the leader stand by it.
+    std::vector<std::uint64_t> earlier_guests;
     for (std::size_t i = 0; i < cluster.size(); ++i)
-        REQUIRE(wait_until(
-            [&] { return raft_field(cluster, i, "leader") == std::to_string(leader + 1); }));
+        earlier_guests.push_back(counted(cluster, i, "peer_guests"));
     constexpr std::uint64_t never_member = 9;
     const std::string address = "127.0.0.1:" + std::to_string(free_port());
     for (std::uint64_t ahead : {0u, 1u, 10u}) {
@@ -330,15 +327,14 @@ TEST_CASE("usurper") {
         }
     }
     check_goes_on(cluster);
-    CHECK_MESSAGE(cluster.leader() == leader, cluster.logs());
+    CHECK_MESSAGE(cluster.wait_for_leader() == leader, cluster.logs());
     for (std::size_t i = 0; i < cluster.size(); ++i) {
         CHECK_MESSAGE(raft_field(cluster, i, "term") == term, cluster.logs());
-        CHECK(counted(cluster, i, "peer_guests") == 3);
+        CHECK(counted(cluster, i, "peer_guests") == earlier_guests[i] + 3);
         // Of each later term four: to vote at the leader's wish, and whatever leaders say.
         CHECK(counted(cluster, i, "peer_ignored") == 8);
-        std::string log = read_file(cluster.log(i));
-        CHECK_MESSAGE(log.find("replica 9 at " + address) != log.npos, log);
-        CHECK_MESSAGE(log.find("is no member that this one knows of") != log.npos, log);
+        CHECK_MESSAGE(log_says(cluster, i, "replica 9 at " + address), cluster.logs());
+        CHECK_MESSAGE(log_says(cluster, i, "is no member that this one knows of"), cluster.logs());
     }
 }
 
@@ -353,8 +349,8 @@ TEST_CASE("forged_lines") {
         std::string log = read_file(cluster.log(0));
         CHECK_MESSAGE(log.find(std::string(end) + forged) == log.npos, log);
     }
-    std::string log = read_file(cluster.log(0));
-    CHECK_MESSAGE(log.find("of cluster 'kv'\\x0a" + forged + "' from 127.0.0.1") != log.npos, log);
+    CHECK_MESSAGE(log_says(cluster, 0, "of cluster 'kv'\\x0a" + forged + "' from 127.0.0.1"),
+                  cluster.logs());
 }
 
 }  // namespace kv_tests

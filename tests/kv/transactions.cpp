@@ -67,7 +67,9 @@ TEST_CASE("transactions") {
 
     // A key that expires has changed.
     RawConnection watcher(address);
-    pipeline(watcher, {{"SET", "brief", "1", "PX", "500"}, {"WATCH", "brief"}});
+    const Commands watch{
+        {"UNWATCH"}, {"SET", "brief", "1", "PX", "500"}, {"WATCH", "brief"}, {"EXISTS", "brief"}};
+    REQUIRE(wait_until([&] { return pipeline(watcher, watch).back() == ":1\r\n"; }));
     REQUIRE(wait_until([&] { return other.call({"GET", "brief"}).is("nil"); }));
     CHECK(pipeline(watcher, {{"MULTI"}, {"INCR", "paid"}, {"EXEC"}}).back() == "*-1\r\n");
 
