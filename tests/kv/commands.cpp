@@ -125,7 +125,9 @@ std::string members_of(const std::string& reply) {
     return sorted;
 }
 
-bool agree(const std::string& relation, const std::string& a, const std::string& b) {
+/// The two replies were given within `took`, so times to live may differ by that and by rounding.
+bool agree(const std::string& relation, const std::string& a, const std::string& b,
+           Clock::duration took) {
     if (a == b) return true;
     if (relation.empty() || a.empty() || b.empty() || a[0] != b[0]) return false;
     if (relation == "kind")
@@ -133,7 +135,8 @@ bool agree(const std::string& relation, const std::string& a, const std::string&
     if (relation == "error")
         return a[0] == '-' && a.substr(0, a.find(' ')) == b.substr(0, b.find(' '));
     if (relation == "members") return a[0] == '*' && members_of(a) == members_of(b);
-    return a[0] == ':' && std::abs(std::stol(a.substr(1)) - std::stol(b.substr(1))) <= 5;
+    return a[0] == ':' &&
+           std::abs(std::stol(a.substr(1)) - std::stol(b.substr(1))) <= took / 1s + 2;
 }
 
 /// One reply a line of the script; all up to the end where the server closes.
@@ -178,16 +181,19 @@ std::vector<std::string> run_pipelined(const Script& script, const Address& serv
     return replies;
 }
 
-int compare(const Script& script, const std::vector<std::string>& ours,
-            const std::vector<std::string>& theirs) {
+int compare(const Script& script, decltype(run_pipelined)& run, const Address& server,
+            const Address& redis) {
+    const Clock::time_point began = Clock::now();
+    const std::vector<std::string> theirs = run(script, redis), ours = run(script, server);
+    const Clock::duration took = Clock::now() - began;
     int compared = 0;
     for (std::size_t i = 0; i < script.lines.size(); ++i) {
         const Line& line = script.lines[i];
         if (line.new_connection) continue;
         ++compared;
         auto relation = script.relations.find(line.command);
-        bool same =
-            agree(relation == script.relations.end() ? "" : relation->second, ours[i], theirs[i]);
+        bool same = agree(relation == script.relations.end() ? "" : relation->second, ours[i],
+                          theirs[i], took);
         CHECK_MESSAGE(same, "commands.txt:", line.number, ": ", line.text.substr(0, 100),
                       "\n  kv_server: ", printable(ours[i]),
                       "\n  redis:     ", printable(theirs[i]));
@@ -275,8 +281,8 @@ TEST_CASE("random_commands") {
             std::string our = ours.receive_reply().value_or("(no reply)");
             std::string their = theirs.receive_reply().value_or("(no reply)");
             const Line& line = script.lines[i];
-            REQUIRE_MESSAGE(agree(script.relations[line.command], our, their), "command ", i, ": ",
-                            line.text, "\n  kv_server: ", printable(our),
+            REQUIRE_MESSAGE(agree(script.relations[line.command], our, their, /*took=*/3s),
+                            "command ", i, ": ", line.text, "\n  kv_server: ", printable(our),
                             "\n  redis:     ", printable(their));
         }
     }
@@ -289,10 +295,8 @@ TEST_CASE("commands") {
     Cluster cluster({.keeps_leader = true});
     Address leader = cluster.client_address(cluster.wait_for_leader());
 
-    int one_by_one =
-        compare(script, run_line_by_line(script, leader), run_line_by_line(script, redis.address));
-    int pipelined =
-        compare(script, run_pipelined(script, leader), run_pipelined(script, redis.address));
+    int one_by_one = compare(script, run_line_by_line, leader, redis.address);
+    int pipelined = compare(script, run_pipelined, leader, redis.address);
     MESSAGE(one_by_one, " replies compared with redis-server's one by one, ", pipelined,
             " pipelined");
 }
