@@ -97,7 +97,8 @@ def has_own_mounts(flags: str = "-rm") -> bool:
     if "OWN_MOUNTS" in os.environ:
         return True
     # A system may grant the namespace, and then refuse to mount in it.
-    if subprocess.run(["unshare", flags, "mount", "-t", "tmpfs", "tmpfs", tempfile.gettempdir()], timeout=TIMEOUT).returncode == 0:
+    probe = ["unshare", flags, "mount", "-t", "tmpfs", "tmpfs", tempfile.gettempdir()]
+    if subprocess.run(probe, timeout=TIMEOUT).returncode == 0:
         os.execvpe("unshare", ["unshare", flags, sys.executable, *sys.argv], {**os.environ, "OWN_MOUNTS": "1"})
     print("skipped: there are no namespaces of users, to mount a small disk")
     return False
