@@ -784,9 +784,9 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
     M machine_;
     session_detail::Table<Answer> table_;
     std::optional<std::string_view> fault_;
-    LITTLE_RAFT_NO_UNIQUE_ADDRESS
-        std::conditional_t<snapshotting, std::optional<Snapshot<SessionState<Answer>>>, NoAnswer>
-            saved_;  // The sessions in the latest snapshot.
+    using SavedSessions =
+        std::conditional_t<snapshotting, std::optional<Snapshot<SessionState<Answer>>>, NoAnswer>;
+    LITTLE_RAFT_NO_UNIQUE_ADDRESS SavedSessions saved_;  // The sessions in the latest snapshot.
 };
 
 /// After a mistake in M, a Replica compiles no call of Sessions<M>, so no other error follows.

@@ -91,11 +91,10 @@ leg_monitoring() { build_and_test monitoring; }
 leg_playground() { examples/playground/run test; }
 leg_planted() { tests/mutants/run; }
 leg_alone() { tests/build/alone; }
-leg_services() { KV_NOISY_HOST=1 KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
+leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 
 # The commands in tests/README.md.
 leg_plain-cmake() {
-    local -x KV_NOISY_HOST=1
     need_for_build node kv
     cmake -B .build/plain -G Ninja -DCMAKE_BUILD_TYPE=Quick
     cmake --build .build/plain -j 2 --target tests_properties
@@ -234,7 +233,7 @@ test_services_with() { # SANITIZERS
     run_each test_sanitized_node test_sanitized_server
 }
 
-leg_sanitized-services() { KV_NOISY_HOST=1 run_each 'test_services_with address,undefined' 'test_services_with thread'; }
+leg_sanitized-services() { run_each 'test_services_with address,undefined' 'test_services_with thread'; }
 
 test_long_header_tests_with_asan() {
     compiler=clang++ sanitize=address,undefined stdlib=libc++ build_and_test "${long_header_tests[@]}"
