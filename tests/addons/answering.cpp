@@ -90,6 +90,22 @@ struct SleepingReplica {
     const Outcomes& outcomes;
 };
 
+/// Stands for a replica that sleeps while another thread makes a call.
+struct CallingReplica {
+    void start(auto& notifier) {
+        std::thread client([&] {
+            std::this_thread::sleep_for(20ms);
+            call();
+        });
+        const Time deadline = Clock::now() + 10s;
+        notifier.wait_until(deadline);
+        was_woken = Clock::now() < deadline;
+        client.join();
+    }
+    std::function<void()> call;
+    bool was_woken = false;
+};
+
 auto note_in(Outcomes& outcomes) {
     return [&outcomes](Outcome outcome, const void*) { outcomes.push_back(outcome); };
 }
@@ -324,4 +340,66 @@ TEST_CASE("start answers the clients of several threads, and refuses calls after
     Outcomes outcomes;
     host.machine->submit(0, 1h, note_in(outcomes));
     CHECK(outcomes == Outcomes{Outcome::no_effect});
+}
+
+TEST_CASE("each kind of call wakes start") {
+    Machine machine;
+    CallingReplica replica;
+    SUBCASE("a transition") {
+        replica.call = [&] { machine.submit(1, 1h, {}); };
+    }
+    SUBCASE("a read") {
+        replica.call = [&] { machine.read(1h, {}); };
+    }
+    machine.start(replica);
+    CHECK(replica.was_woken);
+}
+
+TEST_CASE("each kind of call is refused after a stop, until the replica runs again") {
+    Outcomes outcomes;
+    Machine machine;
+    auto count_refusals = [&] {
+        outcomes.clear();
+        machine.submit(1, 1h, note_in(outcomes));
+        machine.read(1h, note_in(outcomes));
+        return outcomes.size();
+    };
+    for (int run = 0; run < 2; ++run) {
+        CallingReplica replica{[&] { CHECK(count_refusals() == 0); }};
+        machine.start(replica);
+        CHECK(count_refusals() == 2);
+    }
+    IdleReplica replica;
+    machine.poll(replica, Clock::now());
+    CHECK(count_refusals() == 0);
+}
+
+TEST_CASE("a read ends at its timeout, or when the replica abandons it") {
+    Outcomes outcomes;
+    Machine machine;
+    IdleReplica replica;
+    machine.read(1s, note_in(outcomes));
+    const auto taken = machine.get_pending_reads();
+    CHECK(machine.poll(replica, Time(10s)) == Time(11s));
+    SUBCASE("the timeout") { machine.poll(replica, Time(11s)); }
+    SUBCASE("abandoned") { machine.abandon_read(taken.at(0)); }
+    machine.apply_read(taken.at(0));
+    CHECK(outcomes == Outcomes{Outcome::no_effect});
+}
+
+TEST_CASE("each state of a transition gives its outcome at once") {
+    const std::map<TransitionState, Outcomes> expected{
+        {TransitionState::queued, {}},
+        {TransitionState::committed, {}},
+        {TransitionState::abandoned_not_leader, {Outcome::no_effect}},
+        {TransitionState::abandoned_overloaded, {Outcome::no_effect}},
+        {TransitionState::abandoned_conflict_with_leader, {Outcome::no_effect}},
+        {TransitionState::outcome_unknown, {Outcome::unknown}}};
+    for (const auto& row : expected) {
+        Outcomes outcomes;
+        Machine machine;
+        machine.submit(1, 1h, note_in(outcomes));
+        machine.register_transition_state(machine.get_pending_transitions().at(0).id, row.first);
+        CHECK(outcomes == row.second);
+    }
 }
