@@ -7,6 +7,7 @@
 #include <string>
 #include <unordered_set>
 
+#include "../../examples/answering.hpp"
 #include "../../examples/file_storage.hpp"
 #include "../testing/contracts.hpp"
 #include "../testing/swarm.hpp"
@@ -21,6 +22,7 @@ enum class Twist {
     encoding_loses_amount,
     storage_loses_amount,
     loses_connection,
+    loses_sign_of_id,
     refuses_timeout_now,
     fee_if_client_waits,
     applies_at_submission,
@@ -178,6 +180,32 @@ struct Wire {
     std::vector<Mail> inbox = {};
 };
 
+struct Till {
+    struct Transition {
+        int amount = 0;
+    };
+    int apply_transition(Transition payment) { return sum += payment.amount; }
+    int sum = 0;
+};
+
+using Payment = lr::RaftCall<Till::Transition>;
+
+void fields(auto& bytes, Payment& payment) {
+    std::uint64_t id = twist == Twist::loses_sign_of_id ? payment.id << 1 >> 1 : payment.id;
+    bytes(id, payment.transition.amount);
+    if (payment.id == 0) payment.id = id;  // The payment is being decoded.
+}
+
+struct TillTest : Subject<lr::AnsweringMachine<Till>> {
+    using Message = lr::MessageOf<Machine>;
+    static Payment transition(Random&, std::uint64_t id) { return {id, {1}}; }
+    static int state(const Till& till) { return till.sum; }
+    static std::string encode(const Message& message) { return lr::encode(message); }
+    static std::optional<Message> decode(std::string_view bytes) {
+        return lr::decode<Message>(bytes);
+    }
+};
+
 Check check_wire(Twist chosen, std::uint64_t rounds = 20) {
     twist = chosen;
     Wire one, two{&one};
@@ -234,6 +262,22 @@ TEST_CASE("a storage that forgets a field is named") {
     fails(check_storage<BankTest>(), "a field of a transition is lost");
 }
 
+TEST_CASE("an encoding and a storage must keep all bits of an AnsweringMachine's ids") {
+    auto open = [](MemoryDisk& disk) {
+        return std::make_unique<lr::FileStorage<Payment, lr::Noop, MemoryDisk>>(disk);
+    };
+    twist = Twist::none;
+    passes_silently(check_serialization<TillTest>({.rounds = 10}));
+    passes_silently(check_storage_on_memory_disk<TillTest>(open, few_crashes.contract));
+    twist = Twist::loses_sign_of_id;
+    fails(check_serialization<TillTest>(), "these differ afterwards: entries");
+    fails(check_storage_on_memory_disk<TillTest>(open), "but must hold");
+}
+
+TEST_CASE("a zero byte in a string does not cut off a report") {
+    CHECK(detail::printed(std::string{'a', 0, 'b'}) == R"("a\0b")");
+}
+
 TEST_CASE("a lost field without an effect causes only a warning") {
     passes_silently(check_bank(Twist::loses_connection, 5));
     warns(check_serialization<BankTest>(), "a field of a transition is lost");
@@ -263,6 +307,7 @@ TEST_CASE("ids from a counter cause a warning") {
 
 TEST_CASE("a transport that loses or repeats messages systematically causes a warning") {
     warns(check_wire(Twist::loses_large_chunks), "snapshot_chunk_bytes");
+    warns(check_wire(Twist::loses_large_chunks, 2), "with 16 KiB of content");
     warns(check_wire(Twist::loses_large_appends), "append_bytes_max");
     warns(check_wire(Twist::refuses_timeout_now), "no message of the kind TimeoutNow");
     warns(check_wire(Twist::keeps_inbox), "clears its list");
@@ -312,6 +357,11 @@ TEST_CASE("values without an operator== are compared field by field") {
     CHECK(likeness_of({}, value) == Likeness::different);
     CHECK(likeness_of(std::vector{true}, {false}) == Likeness::different);
     CHECK(likeness_of(std::unordered_set{1, 2}, {2, 1}) != Likeness::different);
+    struct Handle {
+        int number;
+        void operator&() const = delete;
+    };
+    CHECK(likeness_of<std::variant<Handle>>(Handle{1}, Handle{2}) == Likeness::different);
     CHECK(likeness_of(std::make_shared<int>(), {}) == Likeness::unknown);
     CHECK(likeness_of(std::filesystem::path("a"), {}) == Likeness::unknown);
 }

@@ -143,17 +143,27 @@ class TransportTrial {
     /// Tries the largest messages that a replica with default options sends.
     void warn_of_large_messages(std::string& text) {
         const Options<DigestMachine> usual;
-        bool carries_all = carries({{}, {}, {}, full_append(usual.append_bytes_max)});
+        if (suits(usual.append_bytes_max, usual.snapshot_chunk_bytes) || !fault_.empty()) return;
+        std::uint64_t lost = 1024;
+        while (lost < usual.snapshot_chunk_bytes &&
+               suits(std::min<std::uint64_t>(lost, usual.append_bytes_max), lost))
+            lost *= 2;
+        add_warning(text, "the transport loses large messages, with " +
+                              std::to_string(lost / 1024) +
+                              " KiB of content, so a follower may never catch up. Set "
+                              "Options::snapshot_chunk_bytes and Options::append_bytes_max to at "
+                              "most half of that, "
+                              "give the transition a get_size, and refuse larger transitions.");
+    }
+
+    /// Whether the transport carries the largest messages that these limits allow.
+    bool suits(std::uint64_t append_bytes, [[maybe_unused]] std::uint64_t chunk_bytes) {
         if constexpr (little_raft::detail::ByteString<typename Traits::D>) {
             Chunk chunk{};
-            chunk.data = draw_bytes<typename Traits::D>(random_, usual.snapshot_chunk_bytes);
-            carries_all = carries_all && carries({{}, {}, {}, chunk});
+            chunk.data = draw_bytes<typename Traits::D>(random_, chunk_bytes);
+            if (!carries({{}, {}, {}, chunk})) return false;
         }
-        if (carries_all || !fault_.empty()) return;
-        add_warning(text,
-                    "the transport loses large messages, so a follower may never catch up. Set "
-                    "Options::snapshot_chunk_bytes and Options::append_bytes_max well below its "
-                    "limit, give the transition a get_size, and refuse larger transitions.");
+        return carries({{}, {}, {}, full_append(append_bytes)});
     }
 
     Append full_append(std::uint64_t bytes_max) {

@@ -133,6 +133,7 @@ std::vector<StorageCall<S>> draw_poll(const Stored<S>& before, Random& random,
             call.entries.push_back({term, draw_config<S>(random)});
             if (!random.one_in(4)) {
                 earlier.push_back(draw_after<S>(earlier, random, ++number));
+                detail::widen_id(earlier.back());
                 call.entries.back().command = earlier.back();
             }
         }

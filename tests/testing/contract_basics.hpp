@@ -22,6 +22,11 @@
 #include "subject.hpp"
 #include "warning.hpp"
 
+namespace little_raft {
+template <class T>
+struct RaftCall;  // See answering.hpp.
+}  // namespace little_raft
+
 namespace little_raft::testing {
 
 /// The result of a check of one type, such as check_machine or check_storage.
@@ -108,6 +113,14 @@ bool changes_new_machine(const std::vector<typename SubjectTraits<S>::T>& transi
     for (auto* machine : {changed.get(), unchanged.get()}) SubjectTraits<S>::await_state(*machine);
     return !SubjectTraits<S>::equal(*changed, *unchanged);
 }
+
+/// The kit's ids are small, but those of an AnsweringMachine use all 64 bits.
+template <class T>
+void widen_id(RaftCall<T>& call) {
+    call.id = ~call.id;
+}
+template <class T>
+void widen_id(T&) {}
 
 /// A subject that sees the state gets a machine that has applied `earlier`.
 template <class S>

@@ -102,7 +102,8 @@ std::vector<typename SubjectTraits<S>::LogEntry> draw_entries(Random& random, st
         entries.push_back({Term{draw_number(random)}, draw_config<S>(random)});
         if (random.one_in(4)) continue;
         if (state) SubjectTraits<S>::await_state(*state);
-        const auto transition = SubjectTraits<S>::transition(random, ++number, {}, state.get());
+        auto transition = SubjectTraits<S>::transition(random, ++number, {}, state.get());
+        detail::widen_id(transition);
         if (state) SubjectTraits<S>::apply(*state, transition, {Term{1}, Index{i + 1}});
         entries.back().command = transition;
     }

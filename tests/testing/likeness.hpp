@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <memory>
 #include <tuple>
 #include <type_traits>
 #include <variant>
@@ -48,10 +49,12 @@ template <class Value>
 Likeness likeness_of_standard([[maybe_unused]] const Value& a, [[maybe_unused]] const Value& b) {
     if constexpr (IsOrExtendsVariant<Value>) {
         if (a.index() != b.index()) return Likeness::different;
-        const void* other = std::visit([](const auto& held) -> const void* { return &held; }, b);
+        const void* other =
+            std::visit([](const auto& held) -> const void* { return std::addressof(held); }, b);
         return std::visit(
             [&](const auto& held) {
-                return detail::likeness_of(held, *static_cast<decltype(&held)>(other));
+                return detail::likeness_of(held,
+                                           *static_cast<decltype(std::addressof(held))>(other));
             },
             a);
     } else if constexpr (Iterable<Value> && !RangeOfItself<Value>) {

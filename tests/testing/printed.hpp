@@ -74,6 +74,13 @@ concept RangeOfItself = requires(const Value& value) {
     requires std::is_same_v<std::remove_cvref_t<decltype(*std::begin(value))>, Value>;
 };
 
+/// A zero byte would cut off a report that is printed as a C string.
+inline void print_quoted(std::ostream& out, std::string_view text) {
+    out << '"';
+    for (const char& letter : text) out << (letter == 0 ? "\\0" : std::string_view(&letter, 1));
+    out << '"';
+}
+
 /// Prints numbers, strings, times, types with an operator<<, and plain structs, containers, tuples,
 /// variants and optionals of these. Any other value is a question mark.
 ///
@@ -92,7 +99,7 @@ void print_value(std::ostream& out, const Value& value) {
     if constexpr (is_unasked && PointerOrArray<Value>) {
         out << '?';
     } else if constexpr (std::is_convertible_v<const Value&, std::string_view>) {
-        out << '"' << std::string_view(value) << '"';
+        print_quoted(out, std::string_view(value));
     } else if constexpr (std::is_arithmetic_v<Value> && requires { out << +value; }) {
         out << +value;
     } else if constexpr (MayStream<Value, is_unasked>) {
