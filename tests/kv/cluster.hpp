@@ -104,9 +104,9 @@ class Cluster {
     Process start_impostor(std::size_t i, const std::vector<std::string>& arguments) const;
 
     /// The replica that takes writes, if there is one. It is asked for what changes nothing.
-    std::optional<std::size_t> leader() {
+    std::optional<std::size_t> leader(Milliseconds limit = 1s) {
         for (std::size_t i = 0; i < size(); ++i) {
-            Client client(client_address(i), 1s);
+            Client client(client_address(i), limit);
             auto leads = [&] {
                 return client.call({"INFO", "replication"}).text.find("role:master") !=
                        std::string::npos;
@@ -118,7 +118,12 @@ class Cluster {
 
     std::size_t wait_for_leader() {
         std::optional<std::size_t> found;
-        if (!wait_until([&] { return (found = leader()).has_value(); })) {
+        // A slow host may need more than a second for a commit, so the limit grows with the wait.
+        const Clock::time_point begin = Clock::now();
+        const auto limit = [&] {
+            return 1s + std::chrono::ceil<Milliseconds>(Clock::now() - begin) / 4;
+        };
+        if (!wait_until([&] { return (found = leader(limit())).has_value(); })) {
             throw std::runtime_error("no leader in time" + logs());
         }
         return *found;

@@ -112,7 +112,9 @@ TEST_CASE("forwarding_commands") {
 }
 
 TEST_CASE("forwarding") {
-    Cluster cluster({.arguments = {"--maxmemory", std::to_string(growth_limit)}, .forwards = true});
+    Cluster cluster(
+        {.arguments = {"--maxmemory", std::to_string(growth_limit), "--election-timeout", "2000"},
+         .forwards = true});
     const std::size_t first = cluster.wait_for_leader();
     const std::size_t second = (first + 1) % 3, third = (first + 2) % 3;
     REQUIRE(ask(cluster, third, {"GET", "nothing"}).is("nil"));

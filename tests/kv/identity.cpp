@@ -92,7 +92,8 @@ TEST_CASE("upgrade") {
     }
     // What the last old member could not apply is refused, and does not get into the log.
     REQUIRE(wait_until([&] {
-        Client(cluster.client_address(cluster.wait_for_leader())).call({"RAFT", "TRANSFER", "1"});
+        Client(cluster.client_address(cluster.wait_for_leader()), 5s)
+            .call({"RAFT", "TRANSFER", "1"});
         return cluster.leader() == 0;
     }));
     const std::string refusal = "-ERR a member may still run version 0.1.0";

@@ -70,6 +70,9 @@ TEST_CASE("stop_all") {
             std::optional<Ended> ended = cluster.process(i).reap(patience);
             CHECK_MESSAGE((ended && ended->code == 0), cluster.logs());
         }
+        cluster.allow_elections();
+        for (std::size_t i = 0; i < cluster.size(); ++i) cluster.start_again(i);
+        CHECK(ask(cluster, 0, {"GET", "key"}).is("$value"));
     }
 }
 

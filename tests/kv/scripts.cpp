@@ -288,7 +288,9 @@ TEST_CASE("script_flood") {
               ":" + std::to_string(i));
     // The other client has not waited for the flood.
     constexpr std::uint64_t steps_of_one = 8'000'000;
-    CHECK(std::stoull(raft_field(cluster, leader, "script_steps")) < 100 * steps_of_one);
+    const auto steps = [&] { return std::stoull(raft_field(cluster, leader, "script_steps")); };
+    CHECK(steps() < 100 * steps_of_one);
+    CHECK(wait_until([&] { return steps() >= steps_of_one; }));
 }
 
 TEST_CASE("script_address_limit") {

@@ -83,7 +83,7 @@ TEST_CASE("transactions") {
 }
 
 TEST_CASE("transactions_replicated") {
-    Cluster cluster({.arguments = {"--snapshot-every", "20", "--election-timeout", "1500"}});
+    Cluster cluster({.arguments = {"--snapshot-every", "20"}, .keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader(), away = (leader + 1) % cluster.size();
     CHECK(ask(cluster, away, {"GET", "a"}).is("nil"));
     RawConnection follower(cluster.client_address(away));
@@ -117,6 +117,7 @@ TEST_CASE("transactions_replicated") {
     CHECK(pipeline(lucky, {{"MULTI"}, {"EVALSHA", sha, "1", "lucky"}, {"EXEC"}}).back() ==
           "*1\r\n+OK\r\n");
     std::string expected = "[nil, " + ask(cluster, leader, {"GET", "lucky"}).text + "]";
+    cluster.set_arguments({"--snapshot-every", "20", "--election-timeout", "1500"});
     for (bool restarts : {false, true}) {
         if (restarts) cluster.kill_and_restart_all();
         for (std::size_t i = 0; i < cluster.size(); ++i)
