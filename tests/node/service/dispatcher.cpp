@@ -71,6 +71,35 @@ TEST_CASE("polls_keep_their_turn_while_other_polls_are_served") {
     CHECK(bench.statuses[503] == 35 - std::ssize(bench.reads));
 }
 
+TEST_CASE("clients_that_leave_give_back_the_memory_of_their_results") {
+    const auto holds = [](int) { return true; };
+    const auto look = [](int) { return std::string(1 << 20, 'x'); };
+    Bench bench(web::make_read_route<int, web::NoArguments>("/a", holds, look, {}));
+    for (int count = 1; count <= 10; ++count) {
+        bench.send(1, "GET");
+        bench.reads.back()();
+        bench.exchanges.back()->is_abandoned = true;
+        bench.io.restart();
+        bench.io.run();
+        REQUIRE(bench.statuses[200] == count);
+    }
+}
+
+TEST_CASE("an_exchange_gives_back_its_memory_after_any_step") {
+    web::MessageMemory memory;
+    for (int steps = 1; steps <= 4; ++steps) {
+        {
+            web::MemoryShare share(memory);
+            CHECK(share.grow_request_to(10'000));
+            if (steps > 1) CHECK(share.grow_request_to(20'000));
+            if (steps > 2) CHECK(share.change_to_response(30'000));
+            if (steps > 3) CHECK(share.release());
+        }
+        CHECK(memory.total == 0);
+        CHECK(memory.requests == 0);
+    }
+}
+
 TEST_CASE("a_batch_of_large_answers_waits_for_the_first_writes") {
     const auto submit = [](const auto&, const auto&, web::OnReply done) {
         done([] { return web::Reply{}; });

@@ -36,6 +36,45 @@ enum class Flags { none, read, write };
 enum class Marked { low, high };
 LITTLE_RAFT_JSON_NUMBER(Marked)
 
+enum class Signed : std::int8_t { lowest = -128, unknown = -1, no, yes, highest = 127 };
+enum class Byte : std::uint8_t { no, yes, highest = 255 };
+enum class Letter : char { no, yes, minus = '-', open = '{', other = 'x' };
+enum class Wide : std::int64_t { lowest = -129, no = 0, yes, highest = 256 };
+enum class Switch : bool { no, yes };
+
+template <class T>
+std::vector<int> accepted_numbers() {
+    std::vector<int> accepted;
+    for (int number = -129; number <= 256; ++number)
+        if (read_as<T>(std::to_string(number)) == std::to_string(number))
+            accepted.push_back(number);
+    return accepted;
+}
+
+enum class Rank { first = 1, second };
+struct Ranks {
+    Rank given = Rank::first, zero = {}, unset = Rank{-1};
+};
+
+/// nlohmann-json converts the value.
+template <class T>
+struct Converted {
+    T value = {};
+    friend void from_json(const web::json& from, Converted& to) { from.get_to(to.value); }
+    friend void to_json(web::json& to, const Converted& from) { to = from.value; }
+};
+
+/// Its conversion takes either case, and takes a mistake for "no".
+struct Vote {
+    bool is_yes = false;
+};
+void from_json(const web::json& from, Vote& to) { to.is_yes = from == "yes" || from == "YES"; }
+void to_json(web::json& to, const Vote& from) { to = from.is_yes ? "yes" : "no"; }
+struct Ballot {
+    Vote vote;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Ballot, vote)
+
 static_assert(web::PointsElsewhere<std::string_view> && web::PointsElsewhere<std::span<int>>);
 
 }  // namespace
@@ -97,6 +136,52 @@ TEST_CASE("json_refuses_a_number_only_for_a_list_of_choices") {
     CHECK_NOTHROW(web::require_enumerators(baskets));
     baskets[0]->size = orders::Size{3};
     CHECK_THROWS_WITH(web::require_enumerators(baskets), "3 is no enumerator of Size");
+}
+
+TEST_CASE("json_knows_the_enumerators_of_8_bits_and_refuses_no_other_enumerator") {
+    CHECK(accepted_numbers<Signed>() == std::vector{-128, -1, 0, 1, 127});
+    CHECK(accepted_numbers<Byte>() == std::vector{0, 1, 255});
+    CHECK(accepted_numbers<Wide>() == std::vector{-129, 0, 1, 256});
+    CHECK(read_as<std::vector<Letter>>("[0,1,45,120,123]") == "[0,1,45,120,123]");
+    CHECK_FALSE(web::lacks_enumerator(Switch::yes));
+}
+
+TEST_CASE("json_allows_a_field_without_an_enumerator_only_its_default") {
+    CHECK_NOTHROW(web::require_enumerators(Ranks{}));
+    CHECK_THROWS_WITH(web::require_enumerators(Ranks{.given = Rank{0}}),
+                      "0 is no enumerator of Rank");
+    CHECK_THROWS_WITH(web::require_enumerators(Ranks{.zero = Rank{-1}}),
+                      "-1 is no enumerator of Rank");
+}
+
+TEST_CASE("json_conversions_drop_no_items_and_no_digits") {
+    CHECK(read_as<Converted<std::array<int, 3>>>("[255,0,0,255]") ==
+          "the field /3 cannot have that value");
+    CHECK(read_as<Converted<std::array<orders::Money, 1>>>(R"(["1","2"])") ==
+          "the field /1 cannot have that value");
+    CHECK(read_as<Converted<std::set<std::string>>>(R"(["b","a","b"])") == R"(["a","b"])");
+    for (const char* rounded : {"9007199254740993.0", "-9223372036854775809"})
+        CHECK(read_as<Converted<std::int64_t>>(rounded) == "the body cannot have that value");
+}
+
+TEST_CASE("json_finds_a_mistake_among_any_number_of_normalized_values") {
+    using List = Converted<std::vector<Vote>>;
+    using Map = Converted<std::map<std::string, Vote>>;
+    for (const int count : {1, 8, 9, 64, 65, 200}) {
+        web::json list, map;
+        for (int i = 0; i < count; ++i) {
+            list.push_back("YES");
+            map[fmt::format("w{}", i)] = "YES";
+        }
+        CHECK(read_as<List>(list.dump()).starts_with('['));
+        CHECK(read_as<Map>(map.dump()).starts_with('{'));
+        list.push_back(map["x"] = "yse");
+        CHECK(read_as<List>(list.dump()) ==
+              fmt::format("the field /{} cannot have that value", count));
+        CHECK(read_as<Map>(map.dump()) == "the field /x cannot have that value");
+        map["vote"] = "YES";
+        CHECK(read_as<Ballot>(map.dump()) == "the field /w0 is unknown");
+    }
 }
 
 TEST_CASE("json_conversions_may_normalize_but_lose_nothing") {

@@ -22,6 +22,8 @@ inline bool is_kept(const json& given, const json& kept) {
     if (given.is_array() && kept.is_array())
         return std::equal(given.begin(), given.end(), kept.begin(), kept.end(), is_kept);
     if (given.is_number() && kept.is_number_float()) return std::isfinite(kept.get<double>());
+    // The parser may have rounded such a number, so it is no exact integer.
+    if (given.is_number_float() && std::abs(given.get<double>()) >= 0x1p53) return false;
     return given == kept &&
            (!kept.is_number() || (given.get<double>() < 0) == (kept.get<double>() < 0));
 }
@@ -81,14 +83,19 @@ class ConversionCheck {
         place.require(!is_cast, "cannot have that value");
         if (!kept || given.is_primitive() || given.empty()) probe(path, place);
         if (given.is_primitive()) return;
-        const bool is_collection =
-            given.size() > (given.is_array() ? tuple_size_max : struct_size_max);
+        // Many unknown fields do not turn a struct into a collection.
+        const std::size_t size = kept && kept->is_object() ? kept->size() : given.size();
+        const bool is_collection = size > (given.is_array() ? tuple_size_max : struct_size_max);
         for (const auto& part : given.items())
             check(part.value(), path.to(part.key(), is_collection), {&place, part.key()});
     }
 
-    /// A set sorts its items, and drops repeated items.
+    /// A set sorts its items, and drops repeated items. An array or a tuple ignores surplus items.
     void check_list(const json& given, const json& kept, const Path& path, const Place& place) {
+        if (given.size() > kept.size()) {
+            const std::size_t last = given.size() - 1;
+            probe({path.exact / last, path.shared / "last"}, {&place, {}, last});
+        }
         const std::set<std::string> kept_items = items_of(kept);
         if (kept_items == items_of(given)) return;
         const bool has_same_size = given.size() == kept.size();

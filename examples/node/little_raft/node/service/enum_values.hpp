@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <ranges>
+#include <utility>
 
 #include "../codec/shape.hpp"
 
@@ -13,12 +15,12 @@ namespace little_raft::node::detail::web {
 
 /// Programs also use enums as flags or as numbers, whose values need no enumerators.
 template <class T>
-concept MayBeNumber = std::is_convertible_v<T, std::underlying_type_t<T>> || requires(T value) {
-    value | value;
-} || requires(T value) {
-    value& value;
-} || requires(T value) {
-    value |= value;
+concept MayBeNumber = std::is_convertible_v<T, std::underlying_type_t<T>> || requires(T a, T b) {
+    a | b;
+} || requires(T a, T b) {
+    a& b;
+} || requires(T a, T b) {
+    a |= b;
 } || requires {
     little_raft_json_number(std::type_identity<T>());
 };
@@ -28,6 +30,28 @@ auto number_of(T value) {
     return +static_cast<std::underlying_type_t<T>>(value);
 }
 
+/// Bit N is set if the compiler has no name for the value First + N.
+template <class T, int First, std::size_t... N>
+std::uint64_t unnamed_from(std::index_sequence<N...>) {
+    std::string signature =
+        signature_with_values<enum_with_value<T>(static_cast<std::size_t>(First) + N)...>();
+    std::erase(signature, '-');  // The parser knows no negative numbers.
+    return ~parse_enumerators(signature);
+}
+
+/// The compiler must be asked about each value. These values cover each enum of 8 bits.
+template <class T>
+bool is_known_as_unnamed(T value) {
+    constexpr std::make_index_sequence<enumerator_limit> block;
+    static const std::array unnamed = {unnamed_from<T, -128>(block), unnamed_from<T, -64>(block),
+                                       unnamed_from<T, 0>(block),    unnamed_from<T, 64>(block),
+                                       unnamed_from<T, 128>(block),  unnamed_from<T, 192>(block)};
+    const auto number = web::number_of(value);
+    if (std::cmp_less(number, -128) || std::cmp_greater(number, 255)) return false;
+    const std::size_t at = static_cast<std::size_t>(number) + 128;
+    return (unnamed.at(at / enumerator_limit) >> at % enumerator_limit & 1) != 0;
+}
+
 /// True only if the enum is a list of consecutive choices, and certainly lacks the value.
 template <class T>
 bool lacks_enumerator([[maybe_unused]] T value) {
@@ -35,24 +59,25 @@ bool lacks_enumerator([[maybe_unused]] T value) {
         return false;
     } else {
         static const std::uint64_t named = enumerators_of<T>();
-        const auto number = static_cast<std::uint64_t>(web::number_of(value));
         const int count = std::popcount(named);
         return count >= 2 && std::countr_one(named >> std::countr_zero(named)) == count &&
-               number < enumerator_limit && (named >> number & 1) == 0;
+               web::is_known_as_unnamed(value);
     }
 }
 
 /// A user's from_json hides its enums from read_json. So this function visits the parts of a
-/// command as the codec does. It allows 0, which a field has if no client can set it.
+/// command as the codec does. It allows a field's default value, which stays if no client can set
+/// the field. `blank` points to that value. Without it, the default is 0.
 template <class T>
-void require_enumerators([[maybe_unused]] const T& value) {
+void require_enumerators([[maybe_unused]] const T& value,
+                         [[maybe_unused]] const T* blank = nullptr) {
     [[maybe_unused]] const auto in_each = [](const auto&... parts) {
         (web::require_enumerators(parts), ...);
     };
     if constexpr (codec::EncodesItself<T> || std::same_as<T, std::string>) {
         return;
     } else if constexpr (std::is_enum_v<T>) {
-        if (value != T{} && web::lacks_enumerator(value))
+        if (value != (blank ? *blank : T{}) && web::lacks_enumerator(value))
             throw std::invalid_argument(fmt::format(
                 "{} is no enumerator of {}", web::number_of(value), short_name(type_name<T>())));
     } else if constexpr (codec::is_a<T, std::optional>) {
@@ -64,7 +89,12 @@ void require_enumerators([[maybe_unused]] const T& value) {
     } else if constexpr (codec::Tuple<T>) {
         std::apply(in_each, value);
     } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
-        node::with_fields(value, in_each);
+        static const T defaults{};
+        node::with_fields(value, [&](const auto&... fields) {
+            node::with_fields(blank ? *blank : defaults, [&](const auto&... blanks) {
+                (web::require_enumerators(fields, std::addressof(blanks)), ...);
+            });
+        });
     }
 }
 
