@@ -56,6 +56,14 @@ struct Ranks {
     Rank given = Rank::first, zero = {}, unset = Rank{-1};
 };
 
+struct NestedRanks {
+    std::optional<Rank> maybe = Rank{-1};
+    std::variant<int, Rank> either = Rank{-1};
+    std::vector<Rank> list = {Rank{-1}};
+    std::pair<int, Rank> pair = {0, Rank{-1}};
+    std::vector<bool> bits = {true};
+};
+
 /// nlohmann-json converts the value.
 template <class T>
 struct Converted {
@@ -152,6 +160,15 @@ TEST_CASE("json_allows_a_field_without_an_enumerator_only_its_default") {
                       "0 is no enumerator of Rank");
     CHECK_THROWS_WITH(web::require_enumerators(Ranks{.zero = Rank{-1}}),
                       "-1 is no enumerator of Rank");
+}
+
+TEST_CASE("json_knows_the_defaults_within_containers") {
+    CHECK_NOTHROW(web::require_enumerators(NestedRanks{}));
+    for (const NestedRanks& wrong :
+         {NestedRanks{.maybe = Rank{0}}, NestedRanks{.either = Rank{0}},
+          NestedRanks{.list = {Rank::first, Rank{0}}}, NestedRanks{.pair = {1, Rank{0}}}})
+        CHECK_THROWS_WITH(web::require_enumerators(wrong), "0 is no enumerator of Rank");
+    CHECK(web::default_of<std::reference_wrapper<int>>() == nullptr);
 }
 
 TEST_CASE("json_conversions_drop_no_items_and_no_digits") {
