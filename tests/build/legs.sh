@@ -212,7 +212,9 @@ leg_asan-services() {
 
 leg_tsan() {
     compiler=clang++ sanitize=thread
-    build_and_test start answering file_storage example_counter
+    build_and_test start file_storage example_counter
+    build answering
+    run_directly answering --test-case-exclude='each call ends once*' # That property test is long, and has a single thread.
 }
 
 leg_tsan-services-build() {

@@ -4,9 +4,11 @@ import re
 import resource
 import select
 
+import harness
 from harness import wait_until
 from served import Link, ask, frozen, main, message, metrics, outcomes, start
 
+harness.TIMEOUT = 300  # A sanitized service on a crowded host needs minutes for 50 MB of JSON.
 PAY = "POST /accounts/ann?amount=1"
 LARGE = message(PAY, " " * 1_000_000 + "{}")
 

@@ -12,7 +12,8 @@ import subprocess
 import sys
 import time
 
-from harness import TIMEOUT, Process, reserve_network, scratch_directory, wait_until
+import harness
+from harness import Process, reserve_network, scratch_directory, wait_until
 
 HOST = f"{reserve_network()}.1"
 PROGRAM = [sys.argv[2], "--dir", "data", "--id", "1", "--members", f"1={HOST}:7000", "--host", HOST, "--http", f"{HOST}:8080"]
@@ -48,7 +49,7 @@ def stop_all():
     for process in started:
         process.terminate()
     while started:
-        assert started.pop().wait(TIMEOUT) == 0  # Sanitizers report by this status.
+        assert started.pop().wait(harness.TIMEOUT) == 0  # Sanitizers report by this status.
 
 
 @contextlib.contextmanager
@@ -72,7 +73,7 @@ class Link:
         self.socket = socket.socket()
         if is_narrow:  # Otherwise the kernel takes megabytes for a client on loopback that does not read.
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
-        self.socket.settimeout(TIMEOUT)
+        self.socket.settimeout(harness.TIMEOUT)
         self.socket.connect((HOST, 7999 + at))
         self.input = self.socket.makefile("rb")
         self.send(text)
@@ -133,7 +134,7 @@ def ask(*parts, at=1):
 
 
 def metrics(at=1):
-    connection = http.client.HTTPConnection(HOST, 8079 + at, timeout=TIMEOUT)
+    connection = http.client.HTTPConnection(HOST, 8079 + at, timeout=harness.TIMEOUT)
     connection.request("GET", "/metrics")
     text = connection.getresponse().read().decode()
     return {name: float(value) for name, value in re.findall(r"^(?:little_raft_)?(\w.*) (\S+)$", text, re.MULTILINE)}
