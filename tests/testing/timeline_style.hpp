@@ -24,6 +24,7 @@ h1{margin:0;font-size:20px}header.bad h1{color:var(--bad)}h1 small{font-size:15p
 header p{margin:3px 0}header .law{font-size:15px}cite{font-style:normal;color:var(--dim)}.dim{color:var(--dim)}
 details{display:inline-block;vertical-align:top;margin-right:20px}details[open]{display:block}summary{cursor:pointer}
 pre{margin:4px 0;padding:8px;max-height:30vh;background:var(--card);border:1px solid var(--edge);overflow:auto;user-select:all}
+header>pre{white-space:pre-wrap}
 main{flex:1;min-height:0;display:grid;grid-template-columns:minmax(0,1fr) minmax(300px,33%)}
 #run{overflow:auto;outline-offset:-2px}#names{position:sticky;top:0;width:max-content;min-width:100%;background:var(--bg);
 border-bottom:1px solid var(--edge);z-index:1}
