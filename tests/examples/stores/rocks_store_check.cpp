@@ -36,3 +36,16 @@ TEST_CASE("a program may call apply several times for one command, as with versi
     CHECK(store.get("key") == "abc");
     CHECK(store.position() == "ab:1");
 }
+
+namespace {
+// NodeRocksDb has members with these names. The store of version 0.5.0 has none of them.
+constexpr int db = 1, family = 2, scan = 3, commit = 4;
+
+struct DerivedStore : Store {
+    static int sum_of_globals() { return db + family + scan + commit; }
+};
+}  // namespace
+
+TEST_CASE("the adapter does not hide global names in a class that derives from the store") {
+    CHECK(DerivedStore::sum_of_globals() == 10);
+}
