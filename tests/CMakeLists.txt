@@ -23,7 +23,7 @@ include(support/tests.cmake)
 file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
 target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_settings)
-# The linker keeps the first copy of an inline function. With these optimized copies first, schedules run twice as fast.
+# The linker keeps the first copy of an inline function. With these optimized copies first, schedules run faster.
 target_link_options(little_raft_test_compiled INTERFACE "$<TARGET_OBJECTS:little_raft_test_compiled>")
 
 # Files that instantiate the same templates share a program, unless a leg needs only some of them. Any other file is a program
@@ -124,7 +124,7 @@ foreach(program IN LISTS long_runs)
     target_compile_options(little_raft_test_${program} PRIVATE "$<$<CONFIG:Quick>:-O1>")
 endforeach()
 if(rapidcheck_FOUND AND NOT MSVC)
-    # This level compiles as fast as -O0, and the properties run seven times faster.
+    # This level compiles as fast as -O0, and the properties run much faster.
     target_compile_options(little_raft_test_message_faults PRIVATE "$<$<OR:$<CONFIG:Quick>,$<CONFIG:>>:-Og>")
 endif()
 

@@ -17,7 +17,7 @@ patches:
                        "--token-file", "/clients/token", "--https-cert", "/clients/tls.crt", "--https-key", "/clients/tls.key"]
                 # New connections still arrive until all hosts have learned that the pod is stopping.
                 lifecycle: {preStop: {exec: {command: ["sleep", "5"]}}}
-                # At the default limits, the connections, the retry keys and the log take about 1.3 GiB. The rest is for your state.
+                # This covers the connections, the retry keys and the log at their default limits, and a small state.
                 resources: {requests: {memory: 2Gi}}
                 volumeMounts: [{name: clients, mountPath: /clients, readOnly: true}]
             volumes: [{name: clients, secret: {secretName: locks-clients}}]

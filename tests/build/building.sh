@@ -91,7 +91,7 @@ configure() { # TEST_OR_GROUP...
         rapidcheck=OFF
     fi
     [[ -z $sanitize ]] || flags+=("-fsanitize=$sanitize" -fno-sanitize-recover=all -fno-omit-frame-pointer -g1)
-    # Most checks are for null pointers and alignment, and to compile a message for each takes a fifth of the time;
+    # Most checks are for null pointers and alignment, and to compile a message for each is slow;
     # a finding of these is an illegal instruction, at the line that the stack tells.
     [[ $sanitize != *undefined* || $compiler != clang* ]] || flags+=('-fsanitize-trap=null,alignment')
     # clang 14 compiles a check for a use after return, but by default does not run it. Leaving it out saves time.
@@ -150,7 +150,7 @@ in_fixed_address_space() {
 with_sanitizer_reports() { # COMMAND...
     local reports status=0
     reports=$(mktemp -d)
-    # Stacks of all allocations would take a quarter of the time; a finding tells two frames of them.
+    # Stacks of all allocations would be slow; a finding tells two frames of them.
     ASAN_OPTIONS=log_path=$reports/asan:malloc_context_size=2:handle_sigill=1:verify_asan_link_order=0:${ASAN_OPTIONS:-} \
         UBSAN_OPTIONS=log_path=$reports/ubsan:print_stacktrace=1 \
         TSAN_OPTIONS=log_path=$reports/tsan:suppressions=$PWD/tests/support/tsan_suppressions.txt \

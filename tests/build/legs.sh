@@ -1,9 +1,7 @@
 # For tests/run: the legs of continuous integration and of the nightly run.
 #
-# Nearly all the time goes into compiling. One test file of middle size takes g++ 5 s at -O0, 8 s at -O1, 17 s at -O2 with
-# debug information, and 67 s with the sanitizers besides; it takes clang++ 3 s at -O0 and 9 s at -O1, with the
-# sanitizers 7 s and 18 s. The kit takes three times as long, so tests/support/compiled has it for several tests,
-# every leg builds Quick, and the sanitizers are clang's; g++ also warns with them of what is not there.
+# Nearly all the time goes into compiling. So tests/support/compiled has the kit for several tests, and every leg builds Quick.
+# The sanitizers are clang's, because with sanitizers g++ compiles slowly and gives false warnings.
 # shellcheck shell=bash disable=SC2034 # running.sh reads the lists.
 # shellcheck source=tests/build/building.sh
 source tests/build/building.sh

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-/// One in so many. A step takes some twenty times as long with AddressSanitizer, which sees what it
+/// One in so many. A step takes much longer with AddressSanitizer, which sees what it
 /// looks for in the first schedule that comes by a line; rare orders are what the others are for.
 #if defined(__SANITIZE_ADDRESS__)
 inline constexpr std::uint64_t one_in = 5;

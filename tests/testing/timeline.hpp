@@ -25,8 +25,8 @@
 namespace little_raft::testing {
 
 // A file stays of a size that a browser can open, however long the run was: it shows the last
-// steps, since there it went wrong, and of a step, a text or a log so much. A step takes 1 to 5 kB
-// as a rule, so 1,000 of them a few megabytes. The replay alone is never cut.
+// steps, since there it went wrong, and of a step, a text or a log so much.
+// The replay alone is never cut.
 inline constexpr std::size_t timeline_steps = 1000;  ///< Shown, at most; those before are counted.
 inline constexpr std::size_t timeline_lines = 30;    ///< Lines of one step in the picture.
 inline constexpr std::size_t timeline_events = 100;  ///< Events of one step in the panel.

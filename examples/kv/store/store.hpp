@@ -405,7 +405,7 @@ class Store {
     // or two, where a table of nodes takes four. A change may move all that is in its slot.
     struct Slot : tsl::robin_map<Text, Value, Hash, Equal, std::allocator<std::pair<Text, Value>>,
                                  /*StoreHash=*/true> {
-        Slot() { max_load_factor(0.8F); }  // No slower here than half, and a quarter less memory.
+        Slot() { max_load_factor(0.8F); }  // A fuller table saves memory.
 
         /// A scan passes empty buckets, too. It is priced by its keys, since replicas agree on
         /// nothing else.
@@ -451,7 +451,7 @@ class Store {
     }
 
     void load_keys(StreamReader& in, std::uint64_t count) {
-        // Growing bit by bit would take half of the time. A key has five bytes at least.
+        // Growing bit by bit would be slow. A key has five bytes at least.
         for (Slot& slot : slots_) slot.reserve(std::min(count, in.remaining() / 5) / slots);
         for (std::string key; count > 0 && !in.failed(); --count) {
             key = in.bytes();

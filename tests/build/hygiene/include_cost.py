@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 # A little above what plain code costs; they catch a heavy include.
-# The path to the files moves what is measured by half a percent.
+# The path to the files changes the count slightly.
 RATIO_MAX = {"g++": 1.46, "clang++": 1.57}
 
 

@@ -25,7 +25,7 @@
 namespace little_raft::node {
 
 /// Makes room for so many bytes, in large pages if there are many and the system has such. To fill
-/// these takes a tenth of the time or less on virtual machines.
+/// these is much faster on virtual machines.
 inline void make_room(std::string& out, std::size_t bytes) {
     constexpr std::uintptr_t page = 2 * 1024 * 1024;
     out.reserve(bytes);

@@ -304,8 +304,8 @@ class PeerConnections {
     }
 
     /// Uses the connection on which the entries have arrived. With data in both directions, TCP
-    /// needs no packets for its own acknowledgements, which saves a quarter of the packets. The
-    /// order does not matter, because the latest acknowledgement includes all earlier ones.
+    /// needs no packets for its own acknowledgements. The order does not matter, because the
+    /// latest acknowledgement includes all earlier ones.
     /// False: the message must take the usual way.
     bool send_back(ReplicaId to, const Message& message) {
         // A learner's acknowledgement may cause its promotion, so it must not overtake its vitals.
