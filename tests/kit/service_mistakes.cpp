@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <unordered_set>
 
@@ -30,10 +31,12 @@ enum class Twist {
     holds_all_back,
     hands_over_singly,
     counts_ids,
+    requires_client_of_refusal,
     opens_no_account,
     fails_once,
     loses_large_chunks,
     loses_large_appends,
+    throws_for_large_appends,
     keeps_inbox,
     keeps_last_message,
 } twist = Twist::none;
@@ -80,6 +83,9 @@ struct Bank {
         return {last};
     }
     void register_transition_state(std::uint64_t id, lr::TransitionState state) {
+        if (twist == Twist::requires_client_of_refusal &&
+            state == lr::TransitionState::abandoned_not_leader && !waiting.contains(id))
+            throw std::out_of_range("no such client");
         if (state < lr::TransitionState::applied || waiting.erase(id) == 0) return;
         ++ended;
         if (twist == Twist::refunds_refused_order && state != lr::TransitionState::applied)
@@ -168,6 +174,8 @@ struct Wire {
         if (bytes.size() > 16'000 &&
             twist == (is_append ? Twist::loses_large_appends : Twist::loses_large_chunks))
             return;
+        if (is_append && bytes.size() > 16'000 && twist == Twist::throws_for_large_appends)
+            throw std::length_error("the message is too long");
         if (twist == Twist::keeps_last_message) other->inbox.clear();
         if (auto decoded = BankTest::decode(bytes)) other->inbox.push_back(*decoded);
     }
@@ -312,6 +320,12 @@ TEST_CASE("a transport that loses or repeats messages systematically causes a wa
     warns(check_wire(Twist::refuses_timeout_now), "no message of the kind TimeoutNow");
     warns(check_wire(Twist::keeps_inbox), "clears its list");
     warns(check_wire(Twist::keeps_last_message), "most messages were lost");
+}
+
+TEST_CASE("an exception in a trial that version 0.5.0 did not make causes only a warning") {
+    warns(check_wire(Twist::throws_for_large_appends), "append_bytes_max");
+    twist = Twist::requires_client_of_refusal;
+    warns(check_machine<BankTest>(), "no such client");
 }
 
 TEST_CASE("a failure that does not repeat is not shrunk") {

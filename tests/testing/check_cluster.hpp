@@ -183,7 +183,7 @@ class TransportTrial {
         const auto first = static_cast<std::ptrdiff_t>(sent_.size());
         auto has_arrived = [](const Sent& sent) { return sent.arrived; };
         for (int attempt = 0; attempt < attempts && fault_.empty(); ++attempt) {
-            send(message);
+            if (thrown_by([&] { send(message); })) return false;
             await_from(sent_.size() - 1);
             if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
         }

@@ -704,10 +704,7 @@ Result check_hand_over([[maybe_unused]] const Settings& settings) {
         result.text = find_hand_over_fault<S>(settings.seed);
         result.passed = result.text.empty();
         if (!result.passed) return result;
-        Check clients;
-        // The schedules explain an exception better, because they can be shrunk and replayed.
-        if (auto error = thrown_by([&] { clients = check_waiting_clients<S>(settings.seed); }))
-            add_warning(clients.text, "the test of waiting clients ended early: " + *error);
+        const Check clients = check_waiting_clients<S>(settings.seed);
         result.passed = clients.passed;
         result.text = clients.text;
     }

@@ -169,9 +169,8 @@ inline constexpr const char* client_changes_state =
     "changes it differently when a client waits. Only one replica has that client. Also check that "
     "the subject compares only replicated members. The calls:\n";
 
-/// The text of a passing result has only warnings.
 template <class S>
-Check check_waiting_clients(std::uint64_t seed) {
+Check run_waiting_client_trials(std::uint64_t seed) {
     constexpr std::uint64_t steps_max = 30;
     Check check;
     Random random(seed);
@@ -198,6 +197,16 @@ Check check_waiting_clients(std::uint64_t seed) {
         add_warning(check.text,
                     "waiting clients were not tested, because get_pending_transitions held back or "
                     "lost what raft_submit added.");
+    return check;
+}
+
+/// The text of a passing result has only warnings. An exception is a warning too. The schedules
+/// explain an exception better, because they can be shrunk and replayed.
+template <class S>
+Check check_waiting_clients(std::uint64_t seed) {
+    Check check;
+    if (auto error = thrown_by([&] { check = run_waiting_client_trials<S>(seed); }))
+        add_warning(check.text, "the test of waiting clients ended early: " + *error);
     return check;
 }
 
