@@ -91,10 +91,10 @@ leg_planted() { tests/mutants/run; }
 leg_alone() { tests/build/alone; }
 leg_services() { KV_SECONDS=${KV_SECONDS:-60} build_and_test "${service_groups[@]}"; }
 
-# The commands in tests/README.md.
+# The commands in tests/README.md. With the compiler and flags of the other legs, the objects come from the compiler cache.
 leg_plain-cmake() {
     need_for_build node kv
-    cmake -B .build/plain -G Ninja -DCMAKE_BUILD_TYPE=Quick
+    CXX=g++ CXXFLAGS=-O0 cmake -B .build/plain -G Ninja -DCMAKE_BUILD_TYPE=Quick -DLITTLE_RAFT_WERROR=ON
     cmake --build .build/plain -j 2 --target tests_properties
     ctest --test-dir .build/plain -L properties --output-on-failure --no-tests=error
     cmake --build .build/plain -j 2
