@@ -244,7 +244,7 @@ class AnsweringMachine : public M {
     /// Replaces Replica::start. It ends all calls before it returns, and later calls have no effect
     /// until the replica runs again.
     void start(auto& replica) {
-        RaftWaiter waiter{*this};
+        RaftWaiter<AnsweringMachine> waiter{*this};
         set_raft_stopped(false);
         replica.start(waiter);
         set_raft_stopped(true);
@@ -280,8 +280,10 @@ class AnsweringMachine : public M {
 
  private:
     // The private names have a prefix, so that they hide no member of M.
+    // This is a template because, without threads, the alarm cannot wait.
+    template <class Answering>
     struct RaftWaiter {
-        AnsweringMachine& machine;
+        Answering& machine;
         void wait_until(Time next) {
             machine.raft_alarm_.wait_until(machine.next_raft_poll(next, Clock::now()));
             machine.advance_raft_calls(Clock::now());
