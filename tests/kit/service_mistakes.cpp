@@ -37,6 +37,7 @@ enum class Twist {
     loses_large_chunks,
     loses_large_appends,
     throws_for_large_appends,
+    receiver_throws_for_large_appends,
     keeps_inbox,
     keeps_last_message,
 } twist = Twist::none;
@@ -180,7 +181,14 @@ struct Wire {
         if (auto decoded = BankTest::decode(bytes)) other->inbox.push_back(*decoded);
     }
     std::vector<Mail> receive_messages() {
-        return twist == Twist::keeps_inbox ? inbox : std::exchange(inbox, {});
+        auto received = twist == Twist::keeps_inbox ? inbox : std::exchange(inbox, {});
+        for (const Mail& mail : received) {
+            const auto* append = std::get_if<lr::AppendEntries<Order>>(&mail.body);
+            if (append && append->entries.size() > 500 &&
+                twist == Twist::receiver_throws_for_large_appends)
+                throw std::length_error("the message is too long");
+        }
+        return received;
     }
     void register_leader(std::optional<lr::ReplicaId>) {}
     bool halt() const { return false; }
@@ -324,6 +332,7 @@ TEST_CASE("a transport that loses or repeats messages systematically causes a wa
 
 TEST_CASE("an exception in a trial that version 0.5.0 did not make causes only a warning") {
     warns(check_wire(Twist::throws_for_large_appends), "append_bytes_max");
+    warns(check_wire(Twist::receiver_throws_for_large_appends), "append_bytes_max");
     twist = Twist::requires_client_of_refusal;
     warns(check_machine<BankTest>(), "no such client");
 }

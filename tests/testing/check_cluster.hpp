@@ -183,8 +183,11 @@ class TransportTrial {
         const auto first = static_cast<std::ptrdiff_t>(sent_.size());
         auto has_arrived = [](const Sent& sent) { return sent.arrived; };
         for (int attempt = 0; attempt < attempts && fault_.empty(); ++attempt) {
-            if (thrown_by([&] { send(message); })) return false;
-            await_from(sent_.size() - 1);
+            const auto exchange = [&] {
+                send(message);
+                await_from(sent_.size() - 1);
+            };
+            if (thrown_by(exchange)) return false;
             if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
         }
         return false;
