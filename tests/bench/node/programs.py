@@ -43,9 +43,9 @@ def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = (), ma
         sys.exit(f"{checkout} is no checkout of little_raft with a node")
     need(*NODE_PACKAGES)
     folder = OUT / hashlib.sha256(bytes(checkout) + " ".join(macros).encode()).hexdigest()[:8]
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
-    objects = [str(compile_into(folder, engine, flags))]
-    return build(folder / name, [HERE / f"{name}.cpp"], [*flags, *macros], [*objects, *NODE_LIBRARIES, *libraries])
+    # The engine needs the macros too, because the ratchet changes the tuning through them.
+    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node", *macros]
+    return build(folder / name, [HERE / f"{name}.cpp", engine], flags, [*NODE_LIBRARIES, *libraries])
 
 
 def threaded(checkout: Path) -> Path:
