@@ -3,6 +3,7 @@
 import pathlib
 import re
 
+from harness import wait_until
 from room import MIB, main_with_own_mounts, start, volumes
 
 GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_operations.md").read_text()
@@ -14,6 +15,11 @@ def by_formula(row, snapshot, log_limit):
     return snapshots * snapshot + logs * log_limit + rest * MIB
 
 
+def memory(replica, field):
+    status = pathlib.Path(f"/proc/{replica.process.pid}/status").read_text()
+    return 1024 * int(re.search(rf"{field}:\s*(\d+)", status)[1])
+
+
 def test_sizing(c):
     state, log_limit = 10 * MIB, 32 * MIB
     with volumes([1], by_formula("disk", state, log_limit)):
@@ -22,10 +28,23 @@ def test_sizing(c):
             replica.insist("append " + "x" * (state // 100))
         for _ in range(4 * log_limit // 100_000):
             assert replica.ask("pad") == "100"
-        status = pathlib.Path(f"/proc/{replica.process.pid}/status").read_text()
-        peak = 1024 * int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+        peak = memory(replica, "VmHWM")
         assert peak <= state + by_formula("memory", state, log_limit), f"{peak / MIB} MiB"
         assert "little room" not in replica.log
+        replica.stop()
+
+
+def test_memory_of_a_recovered_log_is_returned(c):
+    stored, log_limit = 64 * MIB, 4 * MIB
+    with volumes([1], by_formula("disk", 0, stored)):
+        replica = start(c, 1, [1], f"--log-bytes-max={2 * stored}")
+        for _ in range(stored // 100_000):
+            replica.insist("pad")
+        replica.kill()
+        replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
+        replica.insist("pad")
+        assert memory(replica, "VmHWM") > stored
+        wait_until(lambda: memory(replica, "VmRSS") <= by_formula("memory", 0, log_limit), "the memory is returned")
         replica.stop()
 
 

@@ -4,9 +4,17 @@
 
 #include <malloc.h>
 
+#include "little_raft.hpp"
 #include "progress.hpp"
+#include "threads.hpp"
 
 namespace little_raft::node::detail {
+
+inline void return_free_memory() {
+#ifdef __GLIBC__
+    ::malloc_trim(0);
+#endif
+}
 
 /// Wraps the progress hook of a job that replaces a large state. glibc keeps freed memory for the
 /// threads that had allocated it, so the process would grow to two states. Nobody says when a part
@@ -18,11 +26,35 @@ inline OnBytes returning_free_memory(OnBytes on_bytes) {
         on_bytes(count);
         if ((bytes += count) < next) return;
         next = 2 * bytes;
-#ifdef __GLIBC__
-        ::malloc_trim(0);
-#endif
+        return_free_memory();
     };
 }
+
+/// The thread that constructs a node reads the stored log. glibc keeps the memory of those entries
+/// for that thread, so the loop could never use it again. This class returns free memory to the
+/// system whenever the log has dropped such entries.
+class StoredLogMemory {
+ public:
+    /// Takes the first and the last index of the log at the start.
+    StoredLogMemory(Index first, Index last) : first_(first), last_(last) {}
+
+    /// The loop calls this periodically. A thread does the work, which is slow for a large heap.
+    void advance(Index first_log_index) {
+        if (job_.valid() && job_.wait_for(Duration{}) != std::future_status::ready) return;
+        job_ = {};
+        if (first_ > last_ || first_log_index <= first_) return;
+        try {
+            job_ = {"raft job", return_free_memory};
+        } catch (const std::system_error&) {
+            return;  // No thread is available, so the next call tries again.
+        }
+        first_ = first_log_index;
+    }
+
+ private:
+    Index first_, last_;  // The stored entries whose memory has yet to be returned.
+    ThreadJob<void> job_;
+};
 
 }  // namespace little_raft::node::detail
 

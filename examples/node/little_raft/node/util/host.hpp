@@ -5,6 +5,7 @@
 
 #include <future>
 
+#include "allocator.hpp"
 #include "crypto.hpp"
 #include "deadline.hpp"
 #include "limits.hpp"
@@ -34,6 +35,7 @@ concept Host = requires(std::size_t count, std::function<void()> job, typename H
     worker.stop();
     typename H::MachineThread;
     typename H::Watchdog;
+    typename H::StoredLogMemory;
 };
 
 struct SystemHost {
@@ -43,6 +45,7 @@ struct SystemHost {
     };
     using Job = ThreadJob<void>;
     using Watchdog = detail::Watchdog;
+    using StoredLogMemory = detail::StoredLogMemory;
 
     static Time now() { return Clock::now(); }
     static Time coarse_now() { return read_coarse_clock(); }

@@ -247,6 +247,11 @@ struct SimulatedClock {
         }
         void stop() {}
     };
+    /// Simulated replicas share the test's allocator, and leave it alone.
+    struct StoredLogMemory {
+        StoredLogMemory(Index, Index) {}
+        void advance(Index) {}
+    };
 
     static Time now() {
         Process::current->scheduler.spend(100ns);
