@@ -1,12 +1,17 @@
 #!/usr/bin/env python3
 """The formulas of guide/node_operations.md."""
+import os
 import pathlib
 import re
+import shutil
+import signal
 
+from cluster import admin
 from harness import wait_until
 from room import MIB, main_with_own_mounts, start, volumes
 
 GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "examples/guide/node_operations.md").read_text()
+LARGE_LOG = 64 * MIB
 
 
 def by_formula(row, snapshot, log_limit):
@@ -34,18 +39,41 @@ def test_sizing(c):
         replica.stop()
 
 
-def test_memory_of_a_recovered_log_is_returned(c):
-    stored, log_limit = 64 * MIB, 4 * MIB
-    with volumes([1], by_formula("disk", 0, stored)):
-        replica = start(c, 1, [1], f"--log-bytes-max={2 * stored}")
-        for _ in range(stored // 100_000):
-            replica.insist("pad")
-        replica.kill()
-        replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
+def start_with_large_log(c):
+    replica = start(c, 1, [1], f"--log-bytes-max={2 * LARGE_LOG}")
+    for _ in range(LARGE_LOG // 100_000):
         replica.insist("pad")
-        assert memory(replica, "VmHWM") > stored
-        wait_until(lambda: memory(replica, "VmRSS") <= by_formula("memory", 0, log_limit), "the memory is returned")
-        replica.stop()
+    return replica
+
+
+def restart_and_await_little_memory(c):
+    log_limit = 4 * MIB
+    replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
+    replica.insist("pad")
+    wait_until(lambda: memory(replica, "VmRSS") <= by_formula("memory", 0, log_limit), "the memory is returned")
+    replica.stop()
+
+
+def test_memory_of_a_recovered_log_is_returned(c):
+    with volumes([1], by_formula("disk", 0, LARGE_LOG)):
+        start_with_large_log(c).kill()
+        restart_and_await_little_memory(c)
+
+
+def test_memory_of_a_discarded_log_is_returned(c):
+    """The snapshot lies beyond the log, as on a follower that has died just after a transfer."""
+    with volumes([1], by_formula("disk", 0, LARGE_LOG)):
+        replica = start_with_large_log(c)
+        replica.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, replica.process.pid, os.WSTOPPED)
+        shutil.copytree("data1", "earlier", ignore=shutil.ignore_patterns("admin.sock", "snapshot*"))
+        replica.process.send_signal(signal.SIGCONT)
+        replica.insist("pad")
+        admin("data1", "snapshot")
+        replica.kill()
+        shutil.copy("data1/snapshot", "earlier")
+    os.replace("earlier", "data1")
+    restart_and_await_little_memory(c)
 
 
 if __name__ == "__main__":

@@ -594,7 +594,7 @@ class BasicLoop {
     OverloadLog overload_log_{log_, [this] { return calls_.describe_load(); }};
 
     const Index stored_log_end_ = status_.last_log_index;
-    typename Env::StoredLogMemory stored_log_memory_{status_.first_log_index, stored_log_end_};
+    typename Env::StoredLogMemory stored_log_memory_{stored_log_end_};
     bool has_checked_listed_ = false;
     Time leader_known_at_ = {};
     std::uint64_t published_changes_ = 0;  // Of the membership.

@@ -35,8 +35,8 @@ inline OnBytes returning_free_memory(OnBytes on_bytes) {
 /// system whenever the log has dropped such entries.
 class StoredLogMemory {
  public:
-    /// Takes the first and the last index of the log at the start.
-    StoredLogMemory(Index first, Index last) : first_(first), last_(last) {}
+    /// Takes the last index of the log at the start.
+    explicit StoredLogMemory(Index last) : last_(last) {}
 
     /// The loop calls this periodically. A thread does the work, which is slow for a large heap.
     void advance(Index first_log_index) {
@@ -52,7 +52,9 @@ class StoredLogMemory {
     }
 
  private:
-    Index first_, last_;  // The stored entries whose memory has yet to be returned.
+    // The stored entries whose memory has yet to be returned. The start itself may have read and
+    // dropped entries, so the range begins at 1.
+    Index first_{1}, last_;
     ThreadJob<void> job_;
 };
 

@@ -249,7 +249,7 @@ struct SimulatedClock {
     };
     /// Simulated replicas share the test's allocator, and leave it alone.
     struct StoredLogMemory {
-        StoredLogMemory(Index, Index) {}
+        explicit StoredLogMemory(Index) {}
         void advance(Index) {}
     };
 
