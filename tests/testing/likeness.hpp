@@ -8,6 +8,7 @@
 #include <tuple>
 #include <type_traits>
 #include <variant>
+#include <vector>
 
 #include "printed.hpp"
 
@@ -76,6 +77,8 @@ Likeness likeness_of([[maybe_unused]] const Value& a, [[maybe_unused]] const Val
         return same_if(!std::islessgreater(a, b) && std::isnan(a) == std::isnan(b));
     } else if constexpr (std::is_integral_v<Value> || std::is_enum_v<Value>) {
         return same_if(a == b);
+    } else if constexpr (std::is_same_v<Value, std::vector<bool>::const_reference>) {
+        return same_if(bool(a) == bool(b));  // In libc++, this type is a class.
     } else if constexpr (std::is_empty_v<Value>) {
         return Likeness::same;
     } else if constexpr (compiler_name_of<Value>().starts_with("std::")) {
