@@ -4,6 +4,8 @@
 
 #include <malloc.h>
 
+#include <mutex>
+
 #include "little_raft.hpp"
 #include "progress.hpp"
 #include "threads.hpp"
@@ -12,6 +14,10 @@ namespace little_raft::node::detail {
 
 inline void return_free_memory() {
 #ifdef __GLIBC__
+    // If the program uses another allocator, such as jemalloc, the first call initializes glibc's
+    // allocator without a lock. A second node's call at the same time would crash the process.
+    static std::mutex mutex;
+    const std::lock_guard lock(mutex);
     ::malloc_trim(0);
 #endif
 }
