@@ -50,7 +50,9 @@ def restart_and_await_little_memory(c):
     log_limit = 4 * MIB
     replica = start(c, 1, [1], f"--log-bytes-max={log_limit}")
     replica.insist("pad")
-    wait_until(lambda: memory(replica, "VmRSS") <= by_formula("memory", 0, log_limit), "the memory is returned")
+    bound = by_formula("memory", 0, log_limit)
+    assert memory(replica, "VmHWM") > bound, "the start has not read the large log"
+    wait_until(lambda: memory(replica, "VmRSS") <= bound, "the memory is returned")
     replica.stop()
 
 

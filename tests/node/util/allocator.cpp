@@ -7,8 +7,56 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <latch>
 #include <thread>
+
+#include "tests/node/fixtures/shortage.hpp"
+#include "tests/node/fixtures/waiting.hpp"
+
+namespace {
+
+using little_raft::Index;
+using little_raft::node::detail::StoredLogMemory;
+
+std::atomic<int> trims = 0;
+
+void count_trim() { ++trims; }
+
+/// Reports the same first index of the log until `expected` trims have run, and for some more
+/// ticks.
+void expect_trims(StoredLogMemory& memory, Index first_log_index, int expected) {
+    REQUIRE(thread_tests::eventually([&] {
+        memory.advance(first_log_index);
+        return trims >= expected;
+    }));
+    for (int tick = 0; tick < 20; ++tick) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        memory.advance(first_log_index);
+    }
+    CHECK(trims == expected);
+}
+
+}  // namespace
+
+TEST_CASE("memory_is_returned_once_for_each_drop_of_stored_entries") {
+    trims = 0;
+    StoredLogMemory memory(Index{100}, count_trim);
+    expect_trims(memory, Index{1}, 0);
+    expect_trims(memory, Index{100}, 1);
+    expect_trims(memory, Index{101}, 2);
+    expect_trims(memory, Index{200}, 2);
+}
+
+TEST_CASE("memory_of_stored_entries_is_returned_after_a_shortage_of_threads") {
+    trims = 0;
+    StoredLogMemory memory(Index{100}, count_trim);
+    {
+        const NoThreads shortage;
+        expect_trims(memory, Index{101}, 0);
+    }
+    expect_trims(memory, Index{101}, 1);
+}
 
 // This can fail only where another allocator replaces glibc's, as in the legs with sanitizers.
 // Only a process's first calls race, so each round has a new process.

@@ -41,16 +41,18 @@ inline OnBytes returning_free_memory(OnBytes on_bytes) {
 /// system whenever the log has dropped such entries.
 class StoredLogMemory {
  public:
-    /// Takes the last index of the log at the start.
-    explicit StoredLogMemory(Index last) : last_(last) {}
+    /// Takes the last index of the log at the start. Only tests pass their own `trim`.
+    explicit StoredLogMemory(Index last, void (*trim)() = return_free_memory)
+        : last_(last), trim_(trim) {}
 
     /// The loop calls this periodically. A thread does the work, which is slow for a large heap.
+    /// Other threads can still wait for the allocator's locks, so the work must stay rare.
     void advance(Index first_log_index) {
         if (job_.valid() && job_.wait_for(Duration{}) != std::future_status::ready) return;
         job_ = {};
         if (first_ > last_ || first_log_index <= first_) return;
         try {
-            job_ = {"raft job", return_free_memory};
+            job_ = {"raft job", trim_};
         } catch (const std::system_error&) {
             return;  // No thread is available, so the next call tries again.
         }
@@ -61,6 +63,7 @@ class StoredLogMemory {
     // The stored entries whose memory has yet to be returned. The start itself may have read and
     // dropped entries, so the range begins at 1.
     Index first_{1}, last_;
+    void (*trim_)();
     ThreadJob<void> job_;
 };
 
