@@ -8,14 +8,26 @@ using namespace schedule_runs;
 
 TEST_CASE("most_pairs_of_features_meet") {
     Pairs pairs;
-    run_schedules(locks_subject(), from_seed(1, draw_combined_schedule), 500,
-                  {"calls without a fault", "a checkup with full disks",
-                   "a checkup with wrong clocks", "a checkup of half of the voters",
-                   "a recovery from a contradicted replica", "kept entries that were owed"},
-                  [&](const RunResult& result) { pairs.add(result.exercises); });
+    run_schedules(
+        locks_subject(), from_seed(1, draw_combined_schedule), 500,
+        {"calls without a fault", "a checkup with full disks", "a checkup with wrong clocks",
+         "a checkup of half of the voters", "kept entries that were owed"},
+        [&](const RunResult& result) { pairs.add(result.exercises); });
     INFO(pairs.report());
     if (schedules_divisor == 1) CHECK(pairs.percent_met() >= 80);
     CHECK(!pairs.has_impossible_pair());
+}
+
+// Few combined schedules have this recovery, so the test skips the seeds that cannot reach it.
+TEST_CASE("a_contradicted_replica_goes_on_alone") {
+    auto next = [seed = std::uint64_t{0}]() mutable {
+        for (;;) {
+            const Names names = Combination(++seed).names;
+            if (names.contains("a contradicted replica") && names.contains("--alone"))
+                return draw_combined_schedule(seed);
+        }
+    };
+    run_schedules(locks_subject(), next, 20, {"a recovery from a contradicted replica"});
 }
 
 TEST_CASE("features_meet_only_in_one_run_and_at_one_time") {
