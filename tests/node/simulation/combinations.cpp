@@ -21,11 +21,12 @@ TEST_CASE("most_pairs_of_features_meet") {
 // Few combined schedules have this recovery, so the test skips the seeds that cannot reach it.
 TEST_CASE("a_contradicted_replica_goes_on_alone") {
     auto next = [seed = std::uint64_t{0}]() mutable {
-        for (;;) {
-            const Names names = Combination(++seed).names;
+        while (++seed < 100'000) {
+            const Names names = Combination(seed).names;
             if (names.contains("a contradicted replica") && names.contains("--alone"))
                 return draw_combined_schedule(seed);
         }
+        throw std::logic_error("too few seeds combine a contradicted replica with --alone");
     };
     run_schedules(locks_subject(), next, 20, {"a recovery from a contradicted replica"});
 }
