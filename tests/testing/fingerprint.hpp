@@ -1,5 +1,112 @@
 // What decides how a replica, or a message, goes on, as one number: for a walk through all states,
 // which must know one that it has seen before.
+//
+// If the fingerprint overlooks a field, the search merges states that differ and silently skips
+// some of them. This inventory therefore accounts for every field of the replica and its messages,
+// and the test fingerprint_fields compares it with the header. A new field that affects the
+// protocol must be hashed here, and in local_hash() or relations_of() in explore.hpp.
+//
+// These fields are hashed. A time contributes only whether it is set or has expired.
+//   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
+//     contact_ waiting_ members_
+//   Status: role term voted_for leader commit_index last_applied snapshot progress fault
+//   Progress: id votes votes_outgoing member lost next_index state match_index sent_commit waiting
+//     overdue vote_granted last_contact read offset inflight
+//   Sent: last_index
+//   Log: base last
+//   OnDisk: written vote_changed compacted
+//   ElectionTimer: deadline
+//   LeaderContact: at after_reading
+//   Leading: heartbeat_deadline unsent transfer has_new_reads
+//   Transfer: to
+//   Following: last_at_refusal
+//   Applier: outstanding
+//   Outstanding: taken
+//   Taken: at
+//   WaitingReads: reads index
+//   Members: in_force applied requested index vote_lost_at
+//   Membership: members outgoing
+//   Member: id learner
+//   IncomingSnapshot: snapshot
+//   SnapshotCopies: outgoing spare
+//   OutgoingSnapshot: snapshot
+//   Snapshot: last_included data
+//   Message: from to term body
+//   RequestVote: pre_vote last_log transfer
+//   RequestVoteResponse: pre_vote vote_granted
+//   AppendEntries: prev_log leader_commit entries read
+//   AppendEntriesResponse: success match_index hint snapshot_offset read
+//   InstallSnapshot: last_included offset done
+//   Entry: term command
+//   LogPosition: index term
+//   Index: value
+//   Term: value
+//   ReplicaId: value
+//
+// These follow from hashed fields, or from the disk and the machine, which the search also hashes.
+//   Status: first_log_index last_log_index log_bytes_since_snapshot
+//   Progress: inflight_bytes removed_by
+//   Sent: bytes
+//   Log: chunks
+//   Outstanding: settled bytes
+//   Taken: id bytes
+//   Snapshot: membership
+//   InstallSnapshot: data membership
+//
+// These are constant during a search, or serve only diagnostics.
+//   ReplicaCore: cluster_ machine_ storage_ options_ in_start_ fault_reported_
+//   Options: heartbeat_timeout election_timeout_range snapshot_delta snapshot_trailing
+//     snapshot_chunk_bytes append_bytes_max inflight_messages_max inflight_bytes_max
+//     uncommitted_entries_max uncommitted_bytes_max lease_reads seed incarnation log_bytes_max
+//     snapshot_growth_percent incremental_snapshots
+//   ElectionTimeoutRange: min max
+//   Status: id counters
+//   Counters: elections_started sent received dropped malformed snapshots_sent
+//   Member: address
+//   Leading: loss_watch
+//   LossWatch: losses_ found_
+//   Losses: id after count counted
+//
+// These decide when a step happens or how large it is. The search has no clock: it fires the timers
+// itself, in every order.
+//   ReplicaCore: stamp_ health_ snapshot_policy_
+//   Progress: succeeded read_since responded chunk_sent chunks offset_max longest_silence
+//   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read
+//   ElectionTimer: range random timeout elections_lost late_vote slow_votes_until
+//   OnDisk: vote_changed_at
+//   Leading: change
+//   Change: wanted voters needed round_began progressed
+//   Voter: id ready least_lag snapshot snapshot_bytes snapshot_grew
+//   Members: applied_at
+//   Following: heard echoed backlog
+//   Backlog: applied accepted bytes
+//   Applier: pace_ batch_end_ left_some_
+//   Pace: entries_max_ tick_ early_polls_ wrote_ ended_early_
+//   Health: disk_watch_ disk_hangs_ stalled_timeouts_ elections_skipped_
+//   DiskWatch: round_began round_end last_round target target_since longest_round
+//   SnapshotPolicy: snapshot_bytes_ behind_ since_ covered_ backoff_ retry_at_ requested_
+//     why_requested_ excess_ found_
+//   AppendEntries: sent
+//   AppendEntriesResponse: heard
+//   InstallSnapshot: sent
+//
+// These belong to features that only the random schedules exercise: syncs and snapshots in the
+// background, applying in steps, reads, leases, leadership transfer, the retained log, requests
+// such as campaign(), and the detection of lost disks.
+//   ReplicaCore: deferred_ saving_ sync_waits_for_room_ requests_ kept_base_ commit_at_start_
+//     former_leader_
+//   OnDisk: begun synced vote_synced syncing
+//   Deferred: messages leaving
+//   Following: match_index
+//   Applier: steps_
+//   ApplySteps: inside blocked worked
+//   WaitingReads: served since request
+//   Leading: lease
+//   Lease: stamp_lead revoked limit
+//   Transfer: from pauses paused_at campaigns_by
+//   Progress: kept_prev
+//   Requests: campaign forget_leader yields
+//   FormerLeader: id term
 #pragma once
 
 #include <cstdint>
