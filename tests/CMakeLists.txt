@@ -1,7 +1,7 @@
 # Each FOLDER/NAME.cpp is one CTest test NAME, with its folder as the label. A file that includes rapidcheck is left out
 # where that is missing, or with -DLITTLE_RAFT_RAPIDCHECK=OFF (its packages are built against libstdc++).
 option(LITTLE_RAFT_RAPIDCHECK "Build the tests that need rapidcheck" ON)
-option(LITTLE_RAFT_EXTENDED_TESTS "Add the tests whose tools tests/run installs: docs, clients, upgrades, packaging" OFF)
+option(LITTLE_RAFT_EXTENDED_TESTS "Add the tests whose tools tests/run installs, such as the linters and the manual's examples" OFF)
 
 find_package(doctest QUIET)
 if(NOT doctest_FOUND)
@@ -23,11 +23,9 @@ include(support/tests.cmake)
 file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
 target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_settings)
-# The linker keeps the first copy of an inline function. With these optimized copies first, schedules run faster.
-target_link_options(little_raft_test_compiled INTERFACE "$<TARGET_OBJECTS:little_raft_test_compiled>")
 
-# Files that instantiate the same templates share a program, unless a leg needs only some of them. Any other file is a program
-# of its own.
+# Files that instantiate the same templates share a program, unless a CI job needs only some of them. Any other file is a
+# program of its own.
 set(shared_programs replica storage simulator swarms watched)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions
     part_memory timers applying_parts role_parts snapshot_parts steering)
@@ -90,7 +88,7 @@ foreach(source IN LISTS sources)
         little_raft_add_program(${program} "${source}")
         target_sources(${target} PRIVATE "${source}")
     endif()
-    little_raft_add_test(${name} ${folder} ${target} "${source}" ${target} ${filter})
+    little_raft_add_test(${name} ${folder} "${source}" DEPENDS ${target} COMMAND ${target} ${filter})
     if(name MATCHES "^kit|explore|linearizability")
         set_tests_properties(${name} PROPERTIES COST 100) # The longest begin first.
     endif()
@@ -128,6 +126,14 @@ if(rapidcheck_FOUND AND NOT MSVC)
     target_compile_options(little_raft_test_message_faults PRIVATE "$<$<OR:$<CONFIG:Quick>,$<CONFIG:>>:-Og>")
 endif()
 
+find_program(little_raft_clang clang++ NO_CACHE)
+if(little_raft_clang AND Python3_FOUND)
+    little_raft_add_test(fingerprint_fields kit kit/fingerprint_fields.py
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kit/fingerprint_fields.py" "${little_raft_clang}")
+else()
+    message(STATUS "The test fingerprint_fields is left out: it needs clang++ and Python 3.11")
+endif()
+
 add_subdirectory(bench)
 if(LITTLE_RAFT_EXAMPLES)
     include(addons/examples.cmake)
@@ -136,11 +142,14 @@ if(TARGET little_raft::node)
     add_subdirectory(node)
 endif()
 if(LITTLE_RAFT_EXTENDED_TESTS)
+    add_subdirectory(build)
     add_subdirectory(examples/stores)
 endif()
 if(TARGET little_raft_kv_server)
     add_subdirectory(kv)
 endif()
 if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft_kv_server AND TARGET little_raft::node_service)
+    add_subdirectory(compat)
     add_subdirectory(docs)
 endif()
+little_raft_write_unknown_names()

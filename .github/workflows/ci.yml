@@ -29,7 +29,7 @@ jobs:
         run: tests/run header
 
   test:
-    uses: ./.github/workflows/leg.yml
+    uses: ./.github/workflows/job.yml
     with:
-      leg: all
+      job: all
       minutes: 90

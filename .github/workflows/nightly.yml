@@ -12,26 +12,26 @@ jobs:
   list:
     runs-on: ubuntu-24.04
     outputs:
-      legs: ${{ steps.list.outputs.legs }}
+      jobs: ${{ steps.list.outputs.jobs }}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
 
-      - name: List the legs
+      - name: List the jobs
         id: list
         shell: bash
         run: |
-          legs=$(tests/run --nightly-legs | jq --raw-input --null-input --compact-output '[inputs]')
-          echo "legs=$legs" >>"$GITHUB_OUTPUT"
+          jobs=$(tests/run --nightly-legs | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
 
   test:
     needs: list
     strategy:
       fail-fast: false
       matrix:
-        leg: ${{ fromJSON(needs.list.outputs.legs) }}
-    uses: ./.github/workflows/leg.yml
+        job: ${{ fromJSON(needs.list.outputs.jobs) }}
+    uses: ./.github/workflows/job.yml
     with:
-      leg: ${{ matrix.leg }}
+      job: ${{ matrix.job }}
       minutes: 180

@@ -1,5 +1,7 @@
 // The encoding and the storage that users are told to copy from examples/: whole, after whatever a
 // crash, a power loss or a failing disk leaves.
+//
+// Labels: slow
 #include "../../examples/file_storage.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,7 @@
 // Exactly once, by examples/sessions.hpp [PhD 6.3]: sentence by sentence, against a model on all
 // short logs, in snapshots whole and damaged, and in clusters whose clients ask again.
+//
+// Labels: slow long_with_sanitizers
 #include "../../examples/sessions.hpp"
 
 #include <doctest/doctest.h>

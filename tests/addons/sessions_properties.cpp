@@ -1,5 +1,7 @@
 // Sessions on long logs that rapidcheck generates and shrinks, against a model that forgets
 // nothing; and snapshots of them, damaged in any way.
+//
+// Labels: slow
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 

@@ -1,12 +1,8 @@
 # For the scripts beside this file: runs checks at the same time, tells which failed and counts them.
 #   check NAME COMMAND...   the check passes if the command does; its output is shown only when it fails
 #                           it is skipped if the command prints "skipped: REASON" and ends with status 77
-#   finish WHAT             waits; prints "WHAT: N of N checks pass"; false if one failed
-#   "$cached" COMPILER ...  compiles through ccache, as CMake projects do that the script configures
+#   finish WHAT             waits; prints "WHAT: N of N checks pass"; fails if one failed, and returns 77 if one was skipped
 # shellcheck shell=bash
-
-cached=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/cached
-export CMAKE_CXX_COMPILER_LAUNCHER=$cached
 
 jobs_max=$(nproc)
 checks_dir=$(mktemp -d)
@@ -39,5 +35,6 @@ finish() {
     skipped=$(find "$checks_dir" -name '*.skip' | wc -l)
     echo "$1: $passed of $((checks_count - skipped)) checks pass"
     ((skipped == 0)) || echo "$1: $skipped skipped"
-    ((passed + skipped == checks_count && checks_count > 0))
+    ((passed + skipped == checks_count && checks_count > 0)) || return 1
+    ((skipped == 0)) || return 77
 }

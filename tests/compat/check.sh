@@ -2,10 +2,9 @@
 # BUILD is a CMake build of ROOT with kv_server and the node's two libraries.
 # shellcheck shell=bash disable=SC2034 # The scripts use the variables.
 here=$(cd "$(dirname "$0")" && pwd) root=$2 build=$3
-cached=$here/../../build/cached
 engine=$build/examples/node/liblittle_raft_node_compiled.a
 server=$build/examples/kv/kv_server
-out=$root/.build/compat/${here##*/} # The script `run` empties it.
+out=$root/.build/compat/${here##*/} # It is emptied before each run of the checks.
 host=127.$((128 + ($$ >> 16))).$(($$ >> 8 & 255)).$(($$ & 255)) # Two runs do not meet.
 mkdir -p "$out"
 scratch=$(mktemp -d)
@@ -25,7 +24,7 @@ unpack_release() { make_once "$1" "$here/../sources" "$1" "$1"; }
 
 # Makes $out/PROGRAM.
 compile() { # COMPILER PROGRAM ROOT ARGUMENT...
-    make_once "$2" "$cached" "$1" -std=c++20 -O0 -pthread -I"$3" "${@:4}" -o "$2"
+    make_once "$2" "$1" -std=c++20 -O0 -pthread -I"$3" "${@:4}" -o "$2"
 }
 
 compile_for_node() { compile "$@" -I"$3/examples/node" -lssl -lcrypto -lfmt; }

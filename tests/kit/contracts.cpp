@@ -1,4 +1,6 @@
 // The checks of users' own types: each passes what is right, and catches what is planted.
+//
+// Labels: slow long_with_sanitizers
 #include "../testing/contracts.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,7 @@
 // The parts of the test kit: the simulator does what a schedule says, and the swarm does the same
 // however many threads it has.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

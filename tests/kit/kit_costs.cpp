@@ -1,4 +1,6 @@
 // The test kit's clusters at work: what their costs allow, and that they are put to every test.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <chrono>

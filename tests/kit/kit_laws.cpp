@@ -1,5 +1,7 @@
 // Each law of the test kit can break: a ghost that is told of a cluster that misbehaves says so,
 // and one that is told of the same cluster behaving does not.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <chrono>

@@ -1,4 +1,6 @@
 // The test kit where members change: what its steps do, and users' types that carry memberships.
+//
+// Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <cstddef>

@@ -1,5 +1,7 @@
 // check_with_rapidcheck: only the chosen faults happen, failures shrink and can be reproduced, and
 // the reports of typical mistakes name their causes.
+//
+// Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 

@@ -1,5 +1,7 @@
 // Realistic mistakes in a table of leases. With default settings, the kit must find each mistake
 // and name its cause. tests/node/simulation/mistakes.cpp does the same for the node's kit.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <ctime>

@@ -1,4 +1,6 @@
 // How reports print users' values. No type may cause a compile error.
+//
+// Labels: long_with_sanitizers
 #include "../testing/printed.hpp"
 
 #include <doctest/doctest.h>

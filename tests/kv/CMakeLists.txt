@@ -50,15 +50,16 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
     find_package(SQLite3 REQUIRED)
     little_raft_add_released_server(kv_released ce59f29)
     little_raft_add_released_server(kv_second_release de9d032)
-    little_raft_add_test(kv.packages packaging little_raft_kv_server packages
-                         "${CMAKE_CURRENT_SOURCE_DIR}/packages" "${PROJECT_BINARY_DIR}")
+    little_raft_add_script(kv.packages packaging tests/kv/packages DEPENDS little_raft_kv_server
+                           COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/packages" "${PROJECT_BINARY_DIR}")
+    little_raft_add_setup(clients "${CMAKE_CURRENT_SOURCE_DIR}/clients/install" "${PROJECT_SOURCE_DIR}/.build/kv-clients")
 endif()
 
 get_directory_property(httplib DIRECTORY ../../examples/kv DEFINITION little_raft_httplib)
 
 function(little_raft_add_kv_test name program source)
     set(group kv)
-    set(target ${program}_and_server)
+    set(targets ${program} little_raft_kv_server)
     set(run ${program} --server $<TARGET_FILE:little_raft_kv_server> --broken-disk $<TARGET_FILE:broken_disk>)
     if((name MATCHES "^(upgrade|clients)" AND NOT LITTLE_RAFT_EXTENDED_TESTS) OR (name STREQUAL "metrics" AND NOT httplib))
         return()
@@ -74,17 +75,20 @@ function(little_raft_add_kv_test name program source)
             set(earlier kv_second_release)
         endif()
         if(${earlier}_is_missing)
-            little_raft_add_test(kv.${name} ${group} ${target} "${source}" "${CMAKE_COMMAND}" -E echo "${${earlier}_is_missing}")
+            little_raft_add_test(kv.${name} ${group} "${source}" COMMAND "${CMAKE_COMMAND}" -E echo "${${earlier}_is_missing}")
             set_tests_properties(kv.${name} PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")
             return()
         endif()
-        add_custom_target(kv_${name} DEPENDS ${program} little_raft_kv_server ${earlier})
-        set(target kv_${name})
+        list(APPEND targets ${earlier})
         list(APPEND run --released $<TARGET_FILE:${earlier}>)
     endif()
-    little_raft_add_test(kv.${name} ${group} ${target} "${source}" ${run} ${name})
+    little_raft_add_test(kv.${name} ${group} "${source}" CASE ${name} WAITS DEPENDS ${targets} COMMAND ${run} ${name})
     if(group STREQUAL "kv")
         set_tests_properties(kv.${name} PROPERTIES SKIP_RETURN_CODE 77) # No namespaces, or no IPv6.
+        # AddressSanitizer must release freed memory soon, because these tests check the server's memory limits.
+        set_property(TEST kv.${name} PROPERTY ENVIRONMENT_MODIFICATION ASAN_OPTIONS=string_append::quarantine_size_mb=16)
+    elseif(group STREQUAL "clients")
+        set_property(TEST kv.${name} APPEND PROPERTY ENVIRONMENT "NODE_PATH=${PROJECT_SOURCE_DIR}/.build/kv-clients/node_modules")
     endif()
 endfunction()
 
@@ -105,19 +109,18 @@ foreach(program IN LISTS little_raft_shared_programs)
     little_raft_add_unit(${program} ${program} kv_tests ${sources_of_${program}})
     target_link_libraries(${program} PRIVATE kv_test_support)
     add_dependencies(${program} broken_disk held_load silent_names wrong_clock hiredis_client)
-    add_custom_target(${program}_and_server DEPENDS little_raft_kv_server ${program})
 endforeach()
 
 # These keep both processors busy.
-set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES PROCESSORS 4)
+set_tests_properties(kv.large_values kv.overwrites kv.script_flood PROPERTIES RUN_SERIAL TRUE)
 
-# The check of histories must fail where nothing is replicated.
-little_raft_add_test(kv.control kv ${program_of_control} faults.cpp
-                     ${program_of_control} --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
+# The check of histories must fail where nothing is replicated. This test brings its own server, which has no sanitizer.
+little_raft_add_test(kv.control kv faults.cpp LABELS no_sanitizers WAITS DEPENDS ${program_of_control}
+                     COMMAND ${program_of_control} --server "${CMAKE_CURRENT_SOURCE_DIR}/unreplicated" kills)
 set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as"
                      FAIL_REGULAR_EXPRESSION "Status: SUCCESS")
 
-little_raft_add_test(kv.wildcard kv ${program_of_control} main.cpp ${program_of_control} "no_such_*")
+little_raft_add_test(kv.wildcard kv main.cpp DEPENDS ${program_of_control} COMMAND ${program_of_control} "no_such_*")
 set_tests_properties(kv.wildcard PROPERTIES PASS_REGULAR_EXPRESSION "name of a single test")
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
@@ -126,6 +129,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitiz
         target_compile_options(fuzz_${name} PRIVATE -O1 -fsanitize=fuzzer)
         target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
         target_link_libraries(fuzz_${name} PRIVATE little_raft_test_settings)
-        little_raft_add_test(kv.fuzz_${name} fuzz fuzz_${name} fuzz_${name}.cpp "${CMAKE_CURRENT_SOURCE_DIR}/fuzz" ${name})
+        little_raft_add_test(kv.fuzz_${name} fuzz fuzz_${name}.cpp
+                             DEPENDS fuzz_${name} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/fuzz" ${name})
     endforeach()
 endif()

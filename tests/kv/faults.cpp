@@ -231,7 +231,7 @@ std::size_t accepted_by(Cluster& cluster, std::size_t replica) {
 
 }  // namespace
 
-TEST_CASE("half_open") {
+TEST_CASE("half_open") {  // Labels: long_with_sanitizers
     enter_own_namespaces();
     Wire wire(3, settings.seed);
     Cluster cluster({.wire = &wire});

@@ -87,7 +87,7 @@ void replace_as_told(Cluster& cluster, std::size_t replica) {
 
 }  // namespace
 
-TEST_CASE("wiped_majority") {
+TEST_CASE("wiped_majority") {  // Labels: slow long_with_sanitizers
     for (bool third_is_up : {true, false}) {
         Cluster cluster({});
         REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
@@ -152,7 +152,7 @@ void check_wiped_voter_helps_nobody(bool joins) {
 
 }  // namespace
 
-TEST_CASE("wiped_voter") {
+TEST_CASE("wiped_voter") {  // Labels: slow long_with_sanitizers
     check_wiped_voter_helps_nobody(false);
     check_wiped_voter_helps_nobody(true);
 }
@@ -238,7 +238,7 @@ TEST_CASE("first_start") {
     MESSAGE(rounds, " first starts, ", kills, " processes killed on the way");
 }
 
-TEST_CASE("first_start_disks") {
+TEST_CASE("first_start_disks") {  // Labels: long_with_sanitizers
     Cluster cluster({.broken_disks = true, .start = false});
     constexpr std::size_t slow = 0, failing = 1;
     for (std::size_t i : {slow, failing}) {

@@ -160,7 +160,7 @@ TEST_CASE("limit_under_way") {
     CHECK(all_read);
 }
 
-TEST_CASE("limit_reads") {
+TEST_CASE("limit_reads") {  // Labels: no_tsan
     // A leader without followers can answer no read, and must not keep all that is asked until
     // then.
     Cluster cluster({});
@@ -183,7 +183,7 @@ TEST_CASE("limit_reads") {
     cluster.wait_for_leader();
 }
 
-TEST_CASE("limit_output") {
+TEST_CASE("limit_output") {  // Labels: no_tsan
     Single single({"--output-bytes-max", "2000000"});
     single.cluster.wait_for_leader();
     REQUIRE(Client(single.address).call({"SET", "large", std::string(100'000, 'x')}).is("+OK"));

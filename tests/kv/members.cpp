@@ -237,7 +237,7 @@ TEST_CASE("removed_while_away") {
     CHECK(raft_field(cluster, cluster.wait_for_leader(), "term") == term);
 }
 
-TEST_CASE("members_tls") {
+TEST_CASE("members_tls") {  // Labels: slow long_with_sanitizers
     Authority ours, theirs;
     auto briefly = [](std::vector<std::string> arguments) {
         arguments.insert(arguments.end(), {"--change-timeout", "5000"});
@@ -327,7 +327,7 @@ std::uint64_t sent(Cluster& cluster, std::size_t replica, const std::string& kin
 
 }  // namespace
 
-TEST_CASE("uninvited") {
+TEST_CASE("uninvited") {  // Labels: long_with_sanitizers
     // The leader must stay, also through a stall of a busy machine.
     Cluster cluster({.spares = 2, .arguments = {"--election-timeout", "2000"}});
     constexpr std::size_t guest = 3;

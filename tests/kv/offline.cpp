@@ -59,7 +59,7 @@ TEST_CASE("upgrade_not_begun_by_inspect") {
     CHECK(ask(cluster, 0, {"GET", "kept"}).is("$1"));
 }
 
-TEST_CASE("skip_address_limit") {
+TEST_CASE("skip_address_limit") {  // Labels: no_sanitizers
     Cluster cluster({.replicas = 1, .start = false});
     const std::filesystem::path limited = cluster.files() / "limited";
     std::ofstream(limited) << "#!/bin/sh\nulimit -v 450000\nexec '" << settings.server

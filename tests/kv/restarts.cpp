@@ -61,7 +61,7 @@ TEST_CASE("silent_name") {
     for (std::size_t i : {1u, 2u}) CHECK(cluster.process(i).reap(patience));
 }
 
-TEST_CASE("stop_all") {
+TEST_CASE("stop_all") {  // Labels: slow long_with_sanitizers
     for (int round = 0; round < 3; ++round) {
         Cluster cluster({.keeps_leader = true});  // A replica that waits for a timeout never ends.
         REQUIRE(write(cluster, {"SET", "key", "value"}).is("+OK"));
@@ -95,7 +95,7 @@ TEST_CASE("twins") {
         [&] { return read_file(log).find(both + cluster.full_address(0)) != std::string::npos; }));
 }
 
-TEST_CASE("snapshots_logged") {
+TEST_CASE("snapshots_logged") {  // Labels: slow
     Cluster cluster({.arguments = {"--snapshot-every", "100"}});
     std::size_t leader = cluster.wait_for_leader(), away = (leader + 1) % cluster.size();
     cluster.process(away).kill_now();

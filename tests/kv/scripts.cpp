@@ -16,7 +16,7 @@ std::uint64_t syncs_of(Cluster& cluster) {
 
 }  // namespace
 
-TEST_CASE("script_limits") {
+TEST_CASE("script_limits") {  // Labels: slow
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()), patience);
     for (std::string endless : {
@@ -193,7 +193,7 @@ TEST_CASE("script_replies") {
     }
 }
 
-TEST_CASE("script_replay") {
+TEST_CASE("script_replay") {  // Labels: slow
     Cluster cluster({});
     auto number = [&](std::size_t i, const std::string& field) {
         ask(cluster, i, {"GET", "nothing"});  // It has applied all that is committed.
@@ -236,7 +236,7 @@ TEST_CASE("script_pipeline") {
     CHECK(syncs_of(cluster) < scripts / 4);
 }
 
-TEST_CASE("script_burst") {
+TEST_CASE("script_burst") {  // Labels: slow
     Cluster cluster({.replicas = 1});
     const Address leader = cluster.client_address(cluster.wait_for_leader());
     RawConnection bursting(leader);
@@ -274,7 +274,7 @@ TEST_CASE("script_sandbox") {
     CHECK(eval("return tostring({})").text == name);
 }
 
-TEST_CASE("script_flood") {
+TEST_CASE("script_flood") {  // Labels: slow
     Cluster cluster({.keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader();
     std::string flood;
@@ -293,7 +293,7 @@ TEST_CASE("script_flood") {
     CHECK(wait_until([&] { return steps() >= steps_of_one; }));
 }
 
-TEST_CASE("script_address_limit") {
+TEST_CASE("script_address_limit") {  // Labels: no_sanitizers
     for (int mebibytes : {1000, 200}) {
         Cluster cluster({.start = false});
         const std::filesystem::path limited = cluster.files() / "limited";
@@ -318,7 +318,7 @@ TEST_CASE("script_address_limit") {
 }
 
 /// The price of a pattern is right only if it is found on the path that Lua takes.
-TEST_CASE("script_patterns") {
+TEST_CASE("script_patterns") {  // Labels: slow
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()));
     const std::vector<std::string> parts{

@@ -222,7 +222,7 @@ void check_goes_on(Cluster& cluster) {
 
 }  // namespace
 
-TEST_CASE("traitor") {
+TEST_CASE("traitor") {  // Labels: no_tsan
     check_forwarded_writes();
     Cluster cluster({});
     cluster.wait_for_leader();

@@ -132,7 +132,7 @@ const Words held{"--cluster-version-max", "1"};
 
 }  // namespace
 
-TEST_CASE("version_rules") {
+TEST_CASE("version_rules") {  // Labels: slow
     const std::string first_commands =
         "append auth client cluster command config copy dbsize decr decrby del discard echo eval "
         "eval_ro evalsha evalsha_ro exec exists expire expireat expiretime flushall flushdb get "

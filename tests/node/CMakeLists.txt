@@ -43,20 +43,21 @@ function(little_raft_wrap_system_calls target)
     endforeach()
 endfunction()
 
-# Files share a program if they instantiate the same templates. node_loops and node_real_parts are programs of their own only so
-# that tests/run can leave them out. clang-tidy takes all files, and is faster with fewer units. So are builds with sanitizers,
-# except that they can leave out node_loops.
+# Files share a program if they instantiate the same templates. node_loops and node_real_parts are separate programs only so that
+# a run without the slow tests need not compile them. clang-tidy reads all files, and is faster with fewer units. So are builds
+# with sanitizers, except that they can leave out node_loops.
 option(LITTLE_RAFT_FEW_UNITS "Compile the node's tests in as few translation units as possible" OFF)
 mark_as_advanced(LITTLE_RAFT_FEW_UNITS)
 function(little_raft_find_program result source is_in_group_node)
+    little_raft_read_labels(labels "${source}" "")
     if(source MATCHES "/nodes/two_programs.cpp$")
         set(${result} node_two_programs PARENT_SCOPE)
     elseif(source MATCHES "/nodes/[^/]+$" OR (is_in_group_node AND (LITTLE_RAFT_FEW_UNITS OR CMAKE_CXX_FLAGS MATCHES "-fsanitize=")))
         set(${result} node_tests PARENT_SCOPE)
-    elseif(source MATCHES "/(engine/loop|cluster/driver[a-z_]*).cpp$" AND NOT LITTLE_RAFT_FEW_UNITS)
-        set(${result} node_loops PARENT_SCOPE)
     elseif(is_in_group_node)
         set(${result} node_real_parts PARENT_SCOPE)
+    elseif("slow" IN_LIST labels AND NOT LITTLE_RAFT_FEW_UNITS)
+        set(${result} node_loops PARENT_SCOPE)
     else()
         set(${result} node_parts PARENT_SCOPE)
     endif()
@@ -72,13 +73,15 @@ foreach(source IN LISTS sources)
         list(TRANSFORM cases PREPEND node. OUTPUT_VARIABLE names)
         little_raft_share_program(program ${shared} "${source}" ${names})
         foreach(case IN LISTS cases)
-            little_raft_add_test(node.${case} node ${program} "${source}" ${program} --test-case=${case})
+            little_raft_add_test(node.${case} node "${source}" CASE ${case} WAITS
+                                 DEPENDS ${program} COMMAND ${program} --test-case=${case})
         endforeach()
     else()
         cmake_path(GET source STEM name)
         little_raft_path_of(path "${source}")
         little_raft_share_program(program ${shared} "${source}" node_parts.${name})
-        little_raft_add_test(node_parts.${name} node_parts ${program} "${source}" ${program} "--source-file=*${path}")
+        little_raft_add_test(node_parts.${name} node_parts "${source}"
+                             DEPENDS ${program} COMMAND ${program} "--source-file=*${path}")
     endif()
 endforeach()
 
@@ -106,13 +109,13 @@ unset(little_raft_shared_programs)
 
 if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft::node_service)
     foreach(way IN ITEMS cmake meson missing)
-        little_raft_add_test(node.consumer_${way} packaging little_raft_node_service consumers
-                             "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
+        little_raft_add_script(node.consumer_${way} packaging tests/node/consumers DEPENDS little_raft_node_compiled
+                               COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
     endforeach()
-    little_raft_add_test(node.linking_engine packaging little_raft_node_compiled linking
-                         "${CMAKE_CURRENT_SOURCE_DIR}/linking" engine "${PROJECT_BINARY_DIR}")
-    little_raft_add_test(node.linking_simulation packaging little_raft_node_testing linking
-                         "${CMAKE_CURRENT_SOURCE_DIR}/linking" simulation "${PROJECT_BINARY_DIR}")
+    little_raft_add_script(node.linking_engine packaging tests/node/linking DEPENDS little_raft_node_compiled
+                           COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/linking" engine "${PROJECT_BINARY_DIR}")
+    little_raft_add_script(node.linking_simulation packaging tests/node/linking DEPENDS little_raft_node_testing
+                           COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/linking" simulation "${PROJECT_BINARY_DIR}")
 endif()
 
 add_subdirectory(processes)

@@ -1,6 +1,7 @@
 // Members that earlier releases have published, and that the node itself no longer calls.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/storage/snapshot_file.hpp"

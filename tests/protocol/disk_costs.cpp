@@ -1,5 +1,7 @@
 // What slow disks may cost in latency, throughput and syncs. Each disk of three is quick or slow,
 // and syncs in the background or blocks its replica. The bounds follow from the times of the disks.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <array>

@@ -1,4 +1,6 @@
 // Progress beside a sick replica: a disk that hangs or is slow, and a machine that applies slowly.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,5 +1,7 @@
 // Work that takes several polls, crossed with everything that may change between two of those
 // polls. The watched replicas check the invariants; in the end, each request must have ended.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../support/watched_cluster.hpp"

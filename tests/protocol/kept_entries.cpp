@@ -1,5 +1,7 @@
 // A follower catches up from entries that the leader's program has kept. The watched machines check
 // that all replicas apply the same transitions.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../support/watched_cluster.hpp"

@@ -1,5 +1,7 @@
 // A replica keeps enough log that no follower needs a snapshot without cause. The watched replicas
 // also check after each poll that the trailing entries are there, in memory and on disk.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../support/watched_cluster.hpp"

@@ -1,6 +1,8 @@
 // A database of 200 GB gets 10 MB/s of writes, on links of 1 Gbit/s and in virtual time. Entries
 // and chunks only claim their size. The leader's program keeps entries up to the size of the
 // database.
+//
+// Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <array>

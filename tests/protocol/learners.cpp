@@ -1,5 +1,7 @@
 // Learners and ids that return, crossed with the other features. How replica 3 came to its place
 // must make no difference: each result depends only on whether it has a vote now.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../support/watched_cluster.hpp"

@@ -1,6 +1,8 @@
 // Membership [PhD 4]: any set of members changes into any other, while the cluster works.
 //
 // The parts are one program, so that the Replica is compiled once for all of them.
+//
+// Labels: slow long_with_sanitizers
 #include "membership/one_replica.hpp"
 #include "membership/staged.hpp"
 

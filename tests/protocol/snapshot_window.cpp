@@ -1,4 +1,6 @@
 // How fast a snapshot travels over a link that has a delay and a bandwidth, and at what cost.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

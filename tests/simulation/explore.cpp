@@ -1,6 +1,8 @@
 // All states within a bound, not many of them. What is walked when nothing else is asked for takes
 // seconds; LITTLE_RAFT_EXPLORE="replicas=3 terms=2 transitions=1 crashes=0" walks that and no
 // other.
+//
+// Labels: slow long_with_sanitizers
 #include "../testing/explore.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,7 @@
 // What must make no difference: that a message comes twice in a row, and which of two replicas is
 // handed its message first. In states that random schedules of faults lead to.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

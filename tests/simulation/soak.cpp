@@ -6,6 +6,8 @@
 // It prints its seed first, then how it gets on, and ends at the first law that breaks. Time
 // decides only when it ends: a schedule is the same whenever it runs. Without arguments it runs one
 // round.
+//
+// Labels: slow long_with_sanitizers
 #include <algorithm>
 #include <chrono>
 #include <cinttypes>

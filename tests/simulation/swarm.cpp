@@ -1,4 +1,6 @@
 // Clusters of one to seven replicas under random schedules of our own generator: volume.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <cstdlib>

@@ -1,6 +1,8 @@
 // The swarm of clusters whose members change, to any set and one at a time, beside all that
 // swarm.cpp has: who is no member yet, learners, leaders that remove themselves, and who was
 // removed.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../support/compiled/compiled.hpp"

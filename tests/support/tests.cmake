@@ -1,4 +1,5 @@
 # What the tests of the header, the node and kv_server share.
+include("${CMAKE_CURRENT_LIST_DIR}/labels.cmake")
 
 # Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
 add_library(little_raft_test_settings INTERFACE)
@@ -26,28 +27,17 @@ function(little_raft_add_unit target unit outer)
     target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>")
 endfunction()
 
-# The path from the top of the repository.
-function(little_raft_path_of result file)
-    cmake_path(ABSOLUTE_PATH file NORMALIZE)
-    cmake_path(RELATIVE_PATH file BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    set(${result} "${file}" PARENT_SCOPE)
-endfunction()
-
-# Many test files share a program, which compiles fastest as a whole. The files that are chosen also get a small program
-# SHARED_chosen, and their tests run from that program.
-set(LITTLE_RAFT_CHOSEN "" CACHE STRING "Tests, test files or folders that are built without the other files of their programs")
-
+# Many test files share a program, which compiles fastest as a whole. If LITTLE_RAFT_CHOSEN names a file or one of its tests,
+# the file also goes into the small program SHARED_chosen, so that working on one test does not compile all the others.
+#
 # Sets `result` to the program that runs the file's tests, whose names are the last arguments. For each program that has the
 # file, it adds the program to the caller's list little_raft_shared_programs, and the file to sources_of_PROGRAM.
 function(little_raft_share_program result shared source)
-    little_raft_path_of(path "${source}")
     set(programs ${shared})
-    foreach(chosen IN LISTS LITTLE_RAFT_CHOSEN)
-        cmake_path(IS_PREFIX chosen "${path}" names_the_file)
-        if(names_the_file OR chosen IN_LIST ARGN)
-            set(programs ${shared} ${shared}_chosen)
-        endif()
-    endforeach()
+    little_raft_find_choices(choices "${source}" ${ARGN})
+    if(choices)
+        list(APPEND programs ${shared}_chosen)
+    endif()
     foreach(program IN LISTS programs)
         set(sources_of_${program} ${sources_of_${program}} "${source}" PARENT_SCOPE)
         set(${result} ${program} PARENT_SCOPE)
@@ -75,24 +65,6 @@ function(little_raft_find_cases result)
     endforeach()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
     set(${result} ${names} PARENT_SCOPE)
-endfunction()
-
-# A CTest test with one label. The target tests_LABEL builds what the tests with that label need, and is built by default.
-# The file tests.txt tells tests/run its target and its source file.
-file(WRITE "${PROJECT_BINARY_DIR}/tests.txt" "")
-function(little_raft_add_test name label target source)
-    add_test(NAME ${name} COMMAND ${ARGN})
-    set_tests_properties(${name} PROPERTIES
-                         LABELS ${label}
-                         TIMEOUT 900 # Against what hangs, under sanitizers on a busy machine too.
-                         FAIL_REGULAR_EXPRESSION "test cases: +0 "
-                         ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
-    if(NOT TARGET tests_${label})
-        add_custom_target(tests_${label} ALL)
-    endif()
-    add_dependencies(tests_${label} ${target})
-    little_raft_path_of(path "${source}")
-    file(APPEND "${PROJECT_BINARY_DIR}/tests.txt" "${name} ${label} ${target} ${path}\n")
 endfunction()
 
 # A library for LD_PRELOAD. It comes before a sanitizer's runtime, so it cannot use that.

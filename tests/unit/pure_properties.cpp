@@ -1,5 +1,7 @@
 // The pure parts against naive models, under generated inputs. Each property counts what it has
 // seen, so that one that holds because nothing happened fails.
+//
+// Labels: slow
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 

@@ -1,5 +1,6 @@
 """Builds the measured programs, with ccache if it is installed."""
 import hashlib
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 OUT = ROOT / ".build/bench/node"
+CCACHE = ["ccache"] if shutil.which("ccache") else []
 # Checkouts of version 0.2.0 and earlier need msgpack-cxx.
 NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "fmt", "valgrind"]
 NODE_LIBRARIES = ["-lssl", "-lcrypto", "-lfmt"]
@@ -24,8 +26,7 @@ def compile_into(folder: Path, source: Path, flags: list[str]) -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     output = folder / f"{source.stem}.o"
     progress(f"Compiling {source}")
-    subprocess.run([ROOT / "tests/build/cached", "g++", "-std=c++20", "-O2", *flags, "-c", source, "-o", output],
-                   cwd=ROOT, check=True)
+    subprocess.run([*CCACHE, "g++", "-std=c++20", "-O2", *flags, "-c", source, "-o", output], cwd=ROOT, check=True)
     return output
 
 

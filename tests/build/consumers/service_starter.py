@@ -234,7 +234,8 @@ def runs_as_a_pod_with_tls():
 
 
 def main():
-    os.environ["CMAKE_CXX_COMPILER_LAUNCHER"] = f"{ROOT}/tests/build/prebuilt;{os.path.abspath(sys.argv[1])}"
+    launcher = [f"{ROOT}/tests/build/prebuilt", os.path.abspath(sys.argv[1]), shutil.which("ccache")]
+    os.environ["CMAKE_CXX_COMPILER_LAUNCHER"] = ";".join(filter(None, launcher))
     with scratch_directory() as home:
         enter_copy(STARTER, home, "clang++")
         sys.path.insert(0, os.getcwd())

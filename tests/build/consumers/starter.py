@@ -31,11 +31,6 @@ def shell(script):
     return run(["bash", "-euo", "pipefail", "-c", script])
 
 
-def with_clang():
-    """The other checks use g++, which takes twice as long."""
-    return os.environ["CXX"].replace(" g++", " clang++")
-
-
 def publish(folder):
     """Commits the working tree to a new repository, so that uncommitted changes are tested too. Returns the URL."""
     shutil.copytree(ROOT, folder, ignore=shutil.ignore_patterns(".build", ".git"))
@@ -47,11 +42,9 @@ def publish(folder):
 
 def enter_copy(starter, home, compiler):
     """Makes a copy of the starter the working directory, and sets the variables with which it builds."""
-    # The script makes the paths within its own tree relative, so ccache sees the same paths in every run.
-    (home / "tests/build").mkdir(parents=True)
-    cached = shutil.copy(ROOT / "tests/build/cached", home / "tests/build")
-    os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX=f"{cached} {compiler}",
-                      CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror")
+    os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX=compiler,
+                      CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror",
+                      CCACHE_BASEDIR=str(home))  # The paths within it are the same in each run.
     os.chdir(shutil.copytree(starter, home / "project"))
 
 
@@ -94,12 +87,12 @@ def asks_for_the_url():
 
 
 def passes_with_an_installed_copy():
-    """Meson only has to find the copy, which saves a compilation. The leg `consumers` compiles with pkg-config's flags."""
+    """Meson only has to find the copy, which saves a compilation. The test `consumers` compiles with pkg-config's flags."""
     prefix = pathlib.Path("../installed").resolve()
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX='{with_clang()}'\n{commands_of_readme()[0]}")
+        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX=clang++\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -124,7 +117,7 @@ def passes_with_cmake():
 def passes_with_meson():
     pathlib.Path("without_packages.ini").write_text(MESON_WITHOUT_PACKAGES)
     commands = commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini")
-    printed = shell(f"export CXX='{with_clang()}'\n{commands}")
+    printed = shell(f"export CXX=clang++\n{commands}")
     assert "little_raft_node is left out" in printed and re.search(r"^Ok: +1\b", printed, re.MULTILINE), printed
     expect_nothing_of_node("build-meson")
 

@@ -6,36 +6,37 @@ function(little_raft_add_store_tests store)
     target_link_libraries(${program} PRIVATE little_raft_test_settings)
     little_raft_find_cases(cases "${script}")
     foreach(name IN LISTS cases)
-        little_raft_add_test(${store}.${name} ${store} ${program} crashes.py
-                             Python3::Interpreter "${script}" $<TARGET_FILE:${program}> ${name})
+        little_raft_add_test(${store}.${name} ${store} crashes.py CASE ${name} WAITS
+                             DEPENDS ${program} COMMAND Python3::Interpreter "${script}" $<TARGET_FILE:${program}> ${name})
         set_tests_properties(${store}.${name} PROPERTIES SKIP_RETURN_CODE 77)
     endforeach()
 
     add_executable(${store}_check ${store}_check.cpp ${store}_adapter.cpp)
     target_link_libraries(${store}_check PRIVATE little_raft::node_compiled little_raft::node_testing little_raft_test_main ${ARGN})
-    little_raft_add_test(${store}.check_node ${store} ${store}_check ${store}_check.cpp ${store}_check)
+    little_raft_add_test(${store}.check_node ${store} ${store}_check.cpp DEPENDS ${store}_check COMMAND ${store}_check)
 endfunction()
 
 if(TARGET little_raft_rocks_store)
     little_raft_add_store_tests(rocks_store little_raft::node_rocksdb)
-    if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=") # A sanitizer's checks of virtual calls need RTTI.
-        little_raft_add_test(rocks_store.without_rtti rocks_store little_raft_rocks_store rocks_without_rtti.py
-                             Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rocks_without_rtti.py"
-                             "${CMAKE_NM}" $<TARGET_OBJECTS:little_raft_rocks_store>)
-    endif()
+    # A sanitizer's checks of virtual calls need RTTI.
+    little_raft_add_test(rocks_store.without_rtti rocks_store rocks_without_rtti.py LABELS no_sanitizers
+                         DEPENDS little_raft_rocks_store
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rocks_without_rtti.py"
+                                 "${CMAKE_NM}" $<TARGET_OBJECTS:little_raft_rocks_store>)
 endif()
 if(TARGET little_raft_sqlite_store)
     little_raft_add_store_tests(sqlite_store little_raft::node_sqlite little_raft_test_paths)
     target_link_libraries(little_raft_sqlite_store_v2 PRIVATE little_raft_test_settings)
-    add_custom_target(little_raft_sqlite_stores DEPENDS little_raft_sqlite_store little_raft_sqlite_store_v2)
-    little_raft_add_test(sqlite_store.upgrade sqlite_store little_raft_sqlite_stores sqlite_upgrade.py
-                         Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/sqlite_upgrade.py"
-                         $<TARGET_FILE:little_raft_sqlite_store> $<TARGET_FILE:little_raft_sqlite_store_v2>)
+    little_raft_add_test(sqlite_store.upgrade sqlite_store sqlite_upgrade.py WAITS
+                         DEPENDS little_raft_sqlite_store little_raft_sqlite_store_v2
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/sqlite_upgrade.py"
+                                 $<TARGET_FILE:little_raft_sqlite_store> $<TARGET_FILE:little_raft_sqlite_store_v2>)
 endif()
 foreach(program IN ITEMS rocks_store sqlite_store kv_server)
     if(TARGET little_raft_${program})
-        little_raft_add_test(full_volumes.${program} full_volumes little_raft_${program} full_volumes.py
-                             Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/full_volumes.py" $<TARGET_FILE:little_raft_${program}>)
+        little_raft_add_test(full_volumes.${program} full_volumes full_volumes.py WAITS DEPENDS little_raft_${program}
+                             COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/full_volumes.py"
+                                     $<TARGET_FILE:little_raft_${program}>)
         set_tests_properties(full_volumes.${program} PROPERTIES SKIP_RETURN_CODE 77)
     endif()
 endforeach()

@@ -3,6 +3,7 @@
 // holds.
 //
 // Group: node
+// Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <array>

@@ -1,6 +1,7 @@
 // What a Monitor hands from the loop to another thread.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/cluster/monitor.hpp"
 
 #include <doctest/doctest.h>

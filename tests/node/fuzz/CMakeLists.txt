@@ -6,7 +6,7 @@ target_link_options(fuzz_node PRIVATE -fsanitize=fuzzer)
 target_link_libraries(fuzz_node PRIVATE little_raft::node little_raft::testing little_raft_test_settings)
 
 function(little_raft_add_fuzz_test name runs)
-    little_raft_add_test(node.fuzz_${name} fuzz fuzz_node main.cpp fuzz_node --target=${name} -runs=${runs})
+    little_raft_add_test(node.fuzz_${name} fuzz main.cpp DEPENDS fuzz_node COMMAND fuzz_node --target=${name} -runs=${runs})
 endfunction()
 little_raft_add_fuzz_test(msgpack 10000)
 little_raft_add_fuzz_test(handshake 10000)

@@ -113,7 +113,7 @@ TEST_CASE("large_state_own_encoding_stays_on_the_loop") {
     CHECK(Encoded::decoded_in.load() == loop);
 }
 
-TEST_CASE("large_state_waits_for_the_log_to_grow") {
+TEST_CASE("large_state_waits_for_the_log_to_grow") {  // Labels: slow long_with_sanitizers
     Scratch scratch;
     NodeOptions chosen = sole_voter(scratch);
     {

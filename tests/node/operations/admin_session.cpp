@@ -2,6 +2,7 @@
 // the exit status with which it ends. The test plays the loop.
 //
 // Group: node
+// Labels: slow
 #include <doctest/doctest.h>
 
 #include "little_raft/node/engine/operator_ports_of_node.hpp"

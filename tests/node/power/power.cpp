@@ -1,5 +1,7 @@
 // The system calls that the simulations replace. A child process writes to real files, and loses
 // power at one sync after the other. This program is linked with tests/support/broken_disk.cpp.
+//
+// Labels: slow
 #include <doctest/doctest.h>
 #include <sys/mman.h>
 #include <sys/wait.h>

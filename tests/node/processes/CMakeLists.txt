@@ -15,10 +15,6 @@ if(TARGET little_raft::node_http)
 else()
     list(FILTER scripts EXCLUDE REGEX "/(deployment|http_port|monitoring).py$")
 endif()
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-    list(FILTER scripts EXCLUDE REGEX "/(containers|deployment).py$") # They add many starts, and no thread.
-    list(FILTER scripts EXCLUDE REGEX "/sizing.py$") # Sanitizers take memory.
-endif()
 if(NOT LITTLE_RAFT_EXTENDED_TESTS)
     list(FILTER scripts EXCLUDE REGEX "/monitoring.py$") # It needs Chromium and promtool.
 endif()
@@ -31,9 +27,17 @@ foreach(script IN LISTS scripts)
     endif()
     little_raft_find_cases(cases "${script}")
     foreach(name IN LISTS cases)
-        little_raft_add_test(node.${name} ${group} node_service "${script}" Python3::Interpreter "${script}" ${name})
+        little_raft_add_test(node.${name} ${group} "${script}" CASE ${name} WAITS
+                             DEPENDS node_service COMMAND Python3::Interpreter "${script}" ${name})
         set_property(TEST node.${name} APPEND PROPERTY ENVIRONMENT
                      NODE_SERVICE=$<TARGET_FILE:node_service> BROKEN_DISK=$<TARGET_FILE:broken_disk>)
         set_tests_properties(node.${name} PROPERTIES COST 10 SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
 endforeach()
+
+if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft::node_http)
+    little_raft_add_setup(monitoring "${PROJECT_SOURCE_DIR}/tests/build/need" deb:chromium deb:prometheus)
+    little_raft_add_script(deployment.kubernetes deployment tests/kubernetes/run WAITS DEPENDS node_service
+                           COMMAND "${PROJECT_SOURCE_DIR}/tests/kubernetes/run" $<TARGET_FILE:node_service>)
+    set_tests_properties(deployment.kubernetes PROPERTIES RUN_SERIAL TRUE)
+endif()

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Accidents of operators and of users' code, with real processes, and the ways back."""
+# Labels: long_with_sanitizers
 import itertools
 import os
 import pathlib
@@ -139,7 +140,7 @@ def interrupted(original, *arguments):
         yield
 
 
-def test_interrupted_recoveries(c):
+def test_interrupted_recoveries(c):  # Labels: slow
     c.election_timeout = "60"
     words = lone_replica(c, "x" * 40)
     c[1].insist("backup kept")

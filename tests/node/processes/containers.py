@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """What a replica needs in a container, with real processes."""
+# Labels: no_sanitizers
 import os
 import pathlib
 import signal

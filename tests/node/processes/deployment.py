@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """--auto-join with real processes, and the command lines of examples/deployment and guide/node_deployment.md."""
+# Labels: no_sanitizers
 import json
 import os
 import pathlib
@@ -213,7 +214,7 @@ class StatefulSet:
         shutil.rmtree(f"data{i}")
 
 
-def test_stateful_set(c):
+def test_stateful_set(c):  # Labels: slow
     for name in "first", "second":
         make_authority(name)
     put_in_force(old := issue("old", "first"))

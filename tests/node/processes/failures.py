@@ -33,7 +33,7 @@ def test_hung_disk(c):
     assert c[sick].insist("length") == length
 
 
-def test_leader_without_descriptors(c):
+def test_leader_without_descriptors(c):  # Labels: no_ubsan
     c.start_all()
     for i in c:
         c.await_log_format(i)

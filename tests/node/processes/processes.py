@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests with real processes: processes.py NAME runs test_NAME."""
+# Labels: long_with_sanitizers
 import contextlib
 import os
 import pathlib
@@ -67,7 +68,7 @@ def test_control(_):
             sys.exit(f"passes: {history}")
 
 
-def test_kills(c):
+def test_kills(c):  # Labels: slow
     c.start_all()
     with Workload(c) as load:
         for _ in range(2):

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """New certificates and secrets in a running cluster of real processes."""
+# Labels: long_with_sanitizers
 import os
 import pathlib
 import shutil

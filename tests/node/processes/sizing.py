@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The formulas of guide/node_operations.md."""
+# Labels: no_sanitizers
 import os
 import pathlib
 import re

@@ -3,7 +3,7 @@ add_executable(node_ledger ledger.cpp)
 target_link_libraries(node_ledger PRIVATE little_raft::node_service little_raft_test_settings)
 little_raft_order_exceptions(node_ledger)
 
-# The starter's program, for the nightly legs `web` and `proxies`.
+# The starter's program, for the groups `web` and `deployment`.
 add_executable(node_jobs EXCLUDE_FROM_ALL "${PROJECT_SOURCE_DIR}/examples/service_starter/main.cpp")
 target_link_libraries(node_jobs PRIVATE little_raft::node_service little_raft_test_settings)
 
@@ -18,11 +18,21 @@ foreach(script IN LISTS scripts)
     endif()
     little_raft_find_cases(cases "${script}")
     foreach(name IN LISTS cases)
-        little_raft_add_test(node.service_${name} ${group} node_ledger "${script}" Python3::Interpreter "${script}" ${name}
-                             $<TARGET_FILE:node_ledger>)
+        little_raft_add_test(node.service_${name} ${group} "${script}" CASE ${name} LABELS slow WAITS
+                             DEPENDS node_ledger COMMAND Python3::Interpreter "${script}" ${name} $<TARGET_FILE:node_ledger>)
         set_tests_properties(node.service_${name} PROPERTIES SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
 endforeach()
+
+if(LITTLE_RAFT_EXTENDED_TESTS)
+    little_raft_add_script(web web tests/node/service/web/run WAITS DEPENDS node_jobs node_ledger
+                           COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/web/run" $<TARGET_FILE:node_jobs> $<TARGET_FILE:node_ledger>)
+    little_raft_add_script(deployment.proxies deployment tests/proxies/run WAITS DEPENDS node_jobs
+                           COMMAND "${PROJECT_SOURCE_DIR}/tests/proxies/run" $<TARGET_FILE:node_jobs>)
+    little_raft_add_script(deployment.starter deployment tests/kubernetes/starter WAITS DEPENDS node_jobs
+                           COMMAND "${PROJECT_SOURCE_DIR}/tests/kubernetes/starter" $<TARGET_FILE:node_jobs>)
+    set_tests_properties(deployment.proxies deployment.starter PROPERTIES RUN_SERIAL TRUE)
+endif()
 
 add_executable(node_json)
 target_link_libraries(node_json PRIVATE little_raft::node_service little_raft_test_main node_test_settings)
@@ -33,7 +43,8 @@ if(rapidcheck_FOUND)
 endif()
 foreach(part IN LISTS parts)
     target_sources(node_json PRIVATE ${part}.cpp)
-    little_raft_add_test(node_parts.${part} node_parts node_json ${part}.cpp node_json --source-file=*/${part}.cpp)
+    little_raft_add_test(node_parts.${part} node_parts ${part}.cpp LABELS slow
+                         DEPENDS node_json COMMAND node_json --source-file=*/${part}.cpp)
 endforeach()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
@@ -41,6 +52,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitiz
     target_compile_options(fuzz_service PRIVATE -fsanitize=fuzzer)
     target_link_options(fuzz_service PRIVATE -fsanitize=fuzzer)
     target_link_libraries(fuzz_service PRIVATE little_raft::node_service little_raft_test_settings)
-    little_raft_add_test(node.fuzz_service fuzz fuzz_service fuzz.cpp fuzz_service
-        -seed=1 -runs=100000 -max_len=600 -use_cmp=0 -timeout=60)
+    little_raft_add_test(node.fuzz_service fuzz fuzz.cpp DEPENDS fuzz_service
+                         COMMAND fuzz_service -seed=1 -runs=100000 -max_len=600 -use_cmp=0 -timeout=60)
 endif()

@@ -26,16 +26,14 @@ foreach(source IN LISTS sources)
     list(TRANSFORM cases PREPEND node_simulation. OUTPUT_VARIABLE names)
     little_raft_share_program(program node_checks "${source}" ${names})
     foreach(name IN LISTS cases)
-        little_raft_add_test(node_simulation.${name} node_simulation ${program} "${source}" ${program} --test-case=${name})
+        little_raft_add_test(node_simulation.${name} node_simulation "${source}" CASE ${name} LABELS slow
+                             DEPENDS ${program} COMMAND ${program} --test-case=${name})
     endforeach()
 endforeach()
 foreach(program IN LISTS little_raft_shared_programs)
     add_executable(${program})
     little_raft_add_unit(${program} ${program} tests ${sources_of_${program}})
     target_link_libraries(${program} PRIVATE little_raft::node_testing little_raft_test_main little_raft_test_paths)
-    # The linker keeps the first copy of an inline function. That must be the simulation's optimized copy.
-    target_link_options(${program} PRIVATE "$<TARGET_OBJECTS:little_raft_node_simulated_loop>"
-                        "$<TARGET_OBJECTS:little_raft_node_testing>")
     if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=|coverage" OR NOT CMAKE_BUILD_TYPE MATCHES "^(Quick|Rel)")
         target_compile_definitions(${program} PRIVATE LITTLE_RAFT_FEW_SCHEDULES)
     endif()
@@ -48,4 +46,29 @@ endforeach()
 foreach(name IN ITEMS healthy_loads load soak)
     add_executable(node_${name} EXCLUDE_FROM_ALL ${name}.cpp)
     target_link_libraries(node_${name} PRIVATE little_raft::node_testing little_raft_test_settings)
+endforeach()
+
+if(NOT LITTLE_RAFT_EXTENDED_TESTS)
+    return()
+endif()
+
+function(little_raft_add_soak_test name program)
+    little_raft_add_test(node_soak.${name} node_soak soak.cpp DEPENDS ${program} COMMAND ${program} ${ARGN})
+    set_tests_properties(node_soak.${name} PROPERTIES TIMEOUT 7200)
+endfunction()
+
+# These two use fixed seeds, so their results do not depend on luck.
+little_raft_add_soak_test(feature_pairs node_soak --all-pairs 1 20000)
+little_raft_add_soak_test(healthy_loads node_healthy_loads)
+
+# The others try new schedules each day, unless LITTLE_RAFT_SEED sets the first seed. Their last argument is in CPU seconds.
+string(TIMESTAMP seed "%Y%m%d000000")
+if(DEFINED ENV{LITTLE_RAFT_SEED})
+    set(seed $ENV{LITTLE_RAFT_SEED})
+endif()
+little_raft_add_soak_test(plain node_soak ${seed} 1000000 1080)
+set(kinds combined load options upgrades stragglers load-shapes timer-trials paused-rollouts)
+set(durations 420 200 200 200 120 100 30 30)
+foreach(kind seconds IN ZIP_LISTS kinds durations)
+    little_raft_add_soak_test(${kind} node_soak --${kind} ${seed} 1000000 ${seconds})
 endforeach()

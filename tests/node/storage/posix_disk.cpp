@@ -2,6 +2,7 @@
 // made, and where a backup may go.
 //
 // Group: node
+// Labels: slow
 #include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>

@@ -2,6 +2,7 @@
 // back from the disk is checked, which checkpoints are accepted, and which are removed.
 //
 // Group: node
+// Labels: slow
 #include <fstream>
 #include <set>
 

@@ -2,6 +2,7 @@
 // another replica's, reused and packed segments, and direct appends.
 //
 // Group: node
+// Labels: slow
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <poll.h>
@@ -214,7 +215,7 @@ bool forbid(std::uint32_t call, std::uint32_t error) {
 
 }  // namespace
 
-TEST_CASE("storage_contract") {
+TEST_CASE("storage_contract") {  // Labels: long_with_sanitizers
     for (const std::uint64_t bytes : {1u, 300u, 1'000'000u})
         check_contract({.directory = {}, .id = {1}, .on_event = {}, .segment_bytes = bytes},
                        /*rounds=*/10);
@@ -287,7 +288,7 @@ TEST_CASE("storage_file_gone") {
     }
 }
 
-TEST_CASE("storage_without_descriptors") {
+TEST_CASE("storage_without_descriptors") {  // Labels: no_ubsan
     for (int spare = 0; spare <= 2; ++spare) {
         CAPTURE(spare);
         Scratch scratch;

@@ -2,6 +2,7 @@
 // changes its format, reuses and packs segments, and appends in each of the three ways.
 //
 // Group: node
+// Labels: slow long_with_sanitizers
 #include "tests/node/fixtures/stored_files.hpp"
 
 #if defined(BLOCK_SIZE) || defined(TMPFS_MAGIC)

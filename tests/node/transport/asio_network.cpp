@@ -1,6 +1,7 @@
 // Real sockets below the transport: their options, how their operations end, and what TLS hides.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/transport/asio_network.hpp"
 
 #include <fcntl.h>
@@ -145,7 +146,7 @@ TEST_CASE("tcp_stream_reports_a_connection_that_is_refused_or_given_up") {
     }
 }
 
-TEST_CASE("tcp_stream_reports_a_connection_without_descriptors") {
+TEST_CASE("tcp_stream_reports_a_connection_without_descriptors") {  // Labels: no_ubsan
     Streams two(false);
     AsioStream stream(tcp::socket(two.io), two.of_dialer, false);
     Ended ended;

@@ -2,6 +2,7 @@
 // its expiry.
 //
 // Group: node
+// Labels: slow
 #include <fstream>
 
 #include "little_raft/node/transport/endpoint.hpp"

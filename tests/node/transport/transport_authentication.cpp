@@ -3,6 +3,7 @@
 // without news.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/engine/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"

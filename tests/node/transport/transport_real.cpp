@@ -2,6 +2,7 @@
 // start of TLS, and a transport that is put together with the node's other parts.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/engine/admin_requests.hpp"
 #include "little_raft/node/engine/backups.hpp"
 #include "little_raft/node/engine/setup.hpp"

@@ -1,5 +1,6 @@
 // Returning free memory to the system.
 // Group: node
+// Labels: slow
 #include "little_raft/node/util/allocator.hpp"
 
 #include <doctest/doctest.h>
@@ -58,7 +59,7 @@ TEST_CASE("memory_of_stored_entries_is_returned_after_a_shortage_of_threads") {
     expect_trims(memory, Index{101}, 1);
 }
 
-// This can fail only where another allocator replaces glibc's, as in the legs with sanitizers.
+// This can fail only where another allocator replaces glibc's, as in the builds with sanitizers.
 // Only a process's first calls race, so each round has a new process.
 TEST_CASE("several_nodes_can_return_free_memory_at_once") {
     constexpr int thread_count = 8;

@@ -2,6 +2,7 @@
 // configuration of providers.
 //
 // Group: node
+// Labels: slow
 #include "little_raft/node/util/crypto.hpp"
 
 #include <doctest/doctest.h>

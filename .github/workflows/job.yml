@@ -1,11 +1,11 @@
 # The job that ci.yml and nightly.yml share.
-name: Leg
+name: Job
 
 on:
   workflow_call:
     inputs:
-      leg:
-        description: A leg of tests/legs.md, or all
+      job:
+        description: A job from tests/jobs.md, or all
         type: string
         required: true
       minutes:
@@ -52,17 +52,14 @@ jobs:
           key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: ccache-
 
-      - name: Install the packages that many legs need
-        run: .ci/run tools
-
       - name: Test
-        run: .ci/run "$LEG"
+        run: .ci/run "$JOB"
         env:
-          LEG: ${{ inputs.leg }}
+          JOB: ${{ inputs.job }}
         timeout-minutes: ${{ inputs.minutes }} # With a limit for the whole job, the steps below would not run.
 
       - name: Save the compiler cache
-        if: ${{ !cancelled() && inputs.leg == 'all' }} # A cache for each nightly job would exceed GitHub's quota.
+        if: ${{ !cancelled() && inputs.job == 'all' }} # A cache for each nightly job would exceed GitHub's quota.
         uses: actions/cache/save@v5
         with:
           path: ${{ env.CCACHE_DIR }}
@@ -72,7 +69,7 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v6
         with:
-          name: logs-${{ inputs.leg }}
+          name: logs-${{ inputs.job }}
           include-hidden-files: true
           path: |
             .build/logs
