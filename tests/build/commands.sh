@@ -1,6 +1,7 @@
 # For tests/run: the commands, which run one program in the foreground instead of a set of tests.
 # shellcheck shell=bash disable=SC2317 # The functions are called by their names.
 
+# budget and reference take no arguments, so they are tests if other names follow.
 is_command() { # WORD ARGUMENT...
     case $1 in
         soak | explore | mutants | bench) return 0 ;;
@@ -12,7 +13,7 @@ is_command() { # WORD ARGUMENT...
 # If the arguments ask for help, prints the standard input and exits.
 offer_help() { [[ " $* " != *' --help '* && " $* " != *' -h '* ]] || exec cat; }
 
-command_mutants() { exec tests/mutants/run "$@"; }
+command_mutants() { tests/build/need python3 && exec tests/mutants/run "$@"; }
 
 command_budget() {
     offer_help "$@" <<<"Usage: tests/run budget
@@ -97,6 +98,7 @@ of tests/run; the default build type is Release.
 END
     build_type=${build_type:-Release}
     install_packages bench && configure && build little_raft_bench || return 1
+    unlock
     # shellcheck disable=SC2154 # configure sets it.
     exec "$build_dir/tests/bench/little_raft_bench" "$@"
 }

@@ -25,10 +25,19 @@ install_packages() { # NAME...
     command -v "$compiler" >/dev/null || usage_error "$compiler is not installed"
 }
 
-# Chooses the named tests, and sets build_dir.
+# The choice of tests is stored in the build directory, so only one run at a time may use it.
+lock() {
+    exec 8<"$build_dir"
+    command -v flock >/dev/null || return 0
+    flock -n 8 || { echo "Waiting for another run in $build_dir to finish" >&2 && flock 8; }
+}
+unlock() { exec 8<&-; }
+
+# Locks build_dir, which it sets, and chooses the named tests there.
 configure() { # NAME...
     build_dir=.build/$compiler-$stdlib-cxx$std-${build_type:=Quick}${sanitize:+-$sanitize}
     mkdir -p "$build_dir"
+    lock
     cmake -G Ninja -S . -B "$build_dir" -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_STANDARD="$std" \
         -DCMAKE_BUILD_TYPE="$build_type" -DLITTLE_RAFT_STDLIB="$stdlib" -DLITTLE_RAFT_SANITIZE="$sanitize" \
         -DLITTLE_RAFT_CHOSEN="$(join_with ';' "$@")" -DLITTLE_RAFT_SKIPPED="$(join_with ';' "${skipped[@]}")" \
@@ -39,7 +48,7 @@ choose() { # NAME...
     install_packages "$@" >&2 && configure "$@" || return 1
     [[ -s $build_dir/unknown_names.txt ]] || return 0
     grep 'left out' "$build_dir/configure.log" >&2 || true
-    usage_error "no test, label, test file or job is called '$(<"$build_dir/unknown_names.txt")'; --list shows the tests"
+    usage_error "no test, label or test file is called '$(<"$build_dir/unknown_names.txt")'; --list shows the tests"
 }
 
 build() { # TARGET
@@ -76,7 +85,7 @@ run_tests() { # NAME...
     report=$PWD/$build_dir/results.xml
     [[ -z ${LITTLE_RAFT_REPORTS:-} ]] || report=$(mktemp -p "$LITTLE_RAFT_REPORTS" XXXXXX.xml)
     with_sanitizer_reports ctest --test-dir "$build_dir" -L '^chosen$' -j $((3 * cores)) --no-tests=error --output-on-failure \
-        --resource-spec-file "$PWD/$build_dir/resources.json" --output-junit "$report" </dev/null |
+        --resource-spec-file "$PWD/$build_dir/resources.json" --output-junit "$report" </dev/null 8<&- |
         grep --line-buffered -vE '^ +Start +[0-9]+:' || status=1
     grep -aho 'skipped: .*' "$build_dir/Testing/Temporary/LastTest.log" | sort -u || true
     return "$status"
@@ -113,7 +122,7 @@ list_tests() { # [NAME...]
         install_packages tests >&2 || echo 'The list leaves out the tests whose packages are missing.' >&2
         choose header || return 1
     fi
-    # With -V, CTest prints the labels before each name. The label that no other line explains is the group.
+    # With -V, CTest prints the labels before each name. The group is the label that remains.
     ctest --test-dir "$build_dir" -N -V ${1:+-L '^chosen$'} | awk '
         $1 == "Labels:" { for (i = 2; i <= NF; ++i) if ($i !~ /^(chosen|header|slow|long_with_.*|no_.*)$/) group = $i }
         /^ +Test +#[0-9]+: / { printf "%-12s %s\n", group, $3 }'
@@ -130,5 +139,6 @@ if len(tests) == 1:
     properties = {each["name"]: each["value"] for each in tests[0]["properties"]}
     print(*properties["ENVIRONMENT"], *tests[0]["command"], sep="\n")')
     ((${#words[@]} > 0)) || usage_error "the arguments after -- are for one test's program, but '$1' does not name exactly one test"
+    unlock
     with_sanitizer_reports env "${words[@]}" "${@:2}"
 }

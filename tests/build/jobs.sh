@@ -13,7 +13,7 @@ ci_static-checks() { run lint tidy; }
 
 # One CTest run lets the tests that compute use the cores while the tests of running services wait.
 ci_tests() {
-    tests/build/need clang++ node deb:curl # Without them, fingerprint_fields and a test of the service would not run.
+    tests/build/need clang++ node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
     run header compilers node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
         docs examples registry compat kv_migration upgrade
 }
@@ -102,12 +102,14 @@ nightly_web-and-monitoring() { run web monitoring; }
 nightly_kubernetes-and-proxies() { run deployment; }
 
 nightly_instruction-counts() {
+    tests/build/need python3
     tests/bench/ratchet
     tests/bench/node/ratchet
 }
 
 # These are the commands of the benchmarks' pages, in a short form.
 nightly_benchmarks() {
+    tests/build/need python3
     tests/run bench --once
     tests/run bench --benchmark_filter=^B/ --once
     tests/bench/node/run --rounds 1 --seconds 0.5

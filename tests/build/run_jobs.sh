@@ -4,7 +4,7 @@
 # shellcheck source=tests/build/jobs.sh
 source tests/build/jobs.sh
 
-jobs_of() { sed -n "s/^$1_\([a-z-]*\)() {.*/\1/p" tests/build/jobs.sh; } # ci | nightly
+jobs_of() { sed -n "s/^$1_\([^ (]*\)() {.*/\1/p" tests/build/jobs.sh; } # ci | nightly
 
 is_job() { [[ $1 == all || $1 == nightly ]] || declare -F "ci_$1" >/dev/null || declare -F "nightly_$1" >/dev/null; }
 
@@ -14,12 +14,12 @@ dependencies_of() { sed -n "s/^| \`$1\` |.*|\(.*\)|$/\1/p" tests/jobs.md | grep 
 
 # Markdown pages count only where the table names them. Uncommitted changes count too, if Git tracks the files.
 has_changed() { # JOB
-    local path except
+    local path paths
     [[ -n $(dependencies_of "$1") ]] || return 1
     while read -r path; do
-        except=(':!*.md')
-        [[ $path != *.md ]] || except=()
-        git diff --quiet "$since" -- "$path" "${except[@]}" || return 0
+        paths=(":(glob)$path" ':!*.md')
+        [[ $path != *.md ]] || paths=("$path")
+        git diff --quiet "$since" -- "${paths[@]}" || return 0
     done < <(dependencies_of "$1" && dependencies_of nightly)
     return 1
 }
@@ -64,7 +64,9 @@ run_jobs() { # JOB...
         read -r elapsed user system <"$logs/time"
         good=$(count_tests "$job" run) bad=$(count_tests "$job" fail) not_run=$(count_tests "$job" 'notrun|disabled')
         ((status == 0 || bad > 0)) || bad=1 # The job has failed outside CTest.
-        ((good + bad + not_run > 0)) || good=1
+        if ((good + bad + not_run == 0)); then
+            if grep -q '^skipped: ' "$logs/output"; then not_run=1; else good=1; fi
+        fi
         passed=$((passed + good)) failed=$((failed + bad)) left_out=$((left_out + not_run))
         table+=$(printf '\n%-26s %8s %12s' "$job" "$elapsed" $((user + system)))
         ((bad == 0)) || table+="  FAILED; repeat it with: tests/run $job"

@@ -15,7 +15,7 @@ tools_to_build() { # NAME
             ;;
         rocks_store) echo "${node_tools[@]}" rocksdb ;;
         sqlite_store) echo "${node_tools[@]}" sqlite3 ;;
-        docs | full_volumes | tests | tests/docs* | tests/examples*) echo "${node_tools[@]}" "${kv_tools[@]}" rocksdb ;;
+        docs | examples | full_volumes | tests | tests/docs* | tests/examples*) echo "${node_tools[@]}" "${kv_tools[@]}" rocksdb ;;
         *replicated_sqlite) echo python3.11 sqlite3 ;;
         bench) echo benchmark ;;
         lint | format | linters | workflows | tidy | compilers | other_compilers | builds | tests/build*) echo python3.11 ;;

@@ -33,7 +33,7 @@ endfunction()
 
 # The labels that the source file declares for all of its tests, and for the given test case.
 function(little_raft_read_labels result source case)
-    file(STRINGS "${source}" lines REGEX "(//|#) Labels: ")
+    file(STRINGS "${source}" lines REGEX "(//|#) *[Ll]abels?:")
     set(labels "")
     foreach(line IN LISTS lines)
         if(NOT line MATCHES "^(TEST_CASE\\(\"|def test_)?([A-Za-z0-9_]*)(\"\\) {  |\\(.*\\):  )?(//|#) Labels: (.*)")
@@ -46,12 +46,13 @@ function(little_raft_read_labels result source case)
     set(${result} "${labels}" PARENT_SCOPE)
 endfunction()
 
-# little_raft_add_test(NAME GROUP SOURCE [CASE case] [LABELS label...] [DEPENDS target...] [WAITS] COMMAND argument...)
+# little_raft_add_test(NAME GROUP SOURCE [CASE case] [LABELS label...] [DEPENDS target...] [WAITS] [BY_NAME] COMMAND argument...)
 #
 # Adds a CTest test whose labels are GROUP, LABELS and those that SOURCE declares. The target tests_GROUP builds DEPENDS.
 # WAITS marks a test that spends most of its time waiting for real processes or timers, so that it needs no core of its own.
+# BY_NAME marks a test that is too expensive to run just because its directory was chosen.
 function(little_raft_add_test name group source)
-    cmake_parse_arguments(PARSE_ARGV 3 test WAITS CASE "LABELS;DEPENDS;COMMAND")
+    cmake_parse_arguments(PARSE_ARGV 3 test "WAITS;BY_NAME" CASE "LABELS;DEPENDS;COMMAND")
     little_raft_read_labels(labels "${source}" "${test_CASE}")
     list(APPEND labels ${test_LABELS})
     foreach(label IN LISTS labels)
@@ -72,6 +73,9 @@ function(little_raft_add_test name group source)
         list(APPEND labels header)
     endif()
 
+    if(test_BY_NAME)
+        set(source "${PROJECT_SOURCE_DIR}")
+    endif()
     little_raft_find_choices(choices "${source}" ${name} ${labels})
     get_property(unknown GLOBAL PROPERTY little_raft_unknown_names)
     list(REMOVE_ITEM unknown ${choices} ${labels})

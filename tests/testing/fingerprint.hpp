@@ -1,12 +1,16 @@
 // What decides how a replica, or a message, goes on, as one number: for a walk through all states,
 // which must know one that it has seen before.
 //
-// If the fingerprint overlooks a field, the search merges states that differ and silently skips
-// some of them. This inventory therefore accounts for every field of the replica and its messages,
-// and the test fingerprint_fields compares it with the header. A new field that affects the
-// protocol must be hashed here, and in local_hash() or relations_of() in explore.hpp.
+// If a hash overlooks a field, the search merges states that differ and silently skips some of
+// them. This inventory therefore accounts for every field of the replica and its messages, and the
+// test fingerprint_fields compares it with the header.
 //
-// These fields are hashed. A time contributes only whether it is set or has expired.
+// The search uses two hashes of a replica. The one below decides whether a delivery is known to
+// have no effect. A coarser one, from local_hash() and relations_of() in explore.hpp, tells states
+// apart regardless of the replicas' ids. It leaves out times, reads, and whatever is the same after
+// every poll of the search. A new field that outlasts a poll and affects the protocol needs both.
+//
+// These fields are hashed below. A time contributes only whether it is set or has expired.
 //   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
 //     contact_ waiting_ members_
 //   Status: role term voted_for leader commit_index last_applied snapshot progress fault
@@ -26,7 +30,7 @@
 //   WaitingReads: reads index
 //   Members: in_force applied requested index vote_lost_at
 //   Membership: members outgoing
-//   Member: id learner
+//   Member: id learner address
 //   IncomingSnapshot: snapshot
 //   SnapshotCopies: outgoing spare
 //   OutgoingSnapshot: snapshot
@@ -43,7 +47,10 @@
 //   Term: value
 //   ReplicaId: value
 //
-// These follow from hashed fields, or from the disk and the machine, which the search also hashes.
+// These follow from hashed fields, or from what else the search hashes: the disk, the machine,
+// and the membership changes that were requested.
+//   Leading: change
+//   Change: wanted
 //   Status: first_log_index last_log_index log_bytes_since_snapshot
 //   Progress: inflight_bytes removed_by
 //   Sent: bytes
@@ -62,7 +69,6 @@
 //   ElectionTimeoutRange: min max
 //   Status: id counters
 //   Counters: elections_started sent received dropped malformed snapshots_sent
-//   Member: address
 //   Leading: loss_watch
 //   LossWatch: losses_ found_
 //   Losses: id after count counted
@@ -74,8 +80,7 @@
 //   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read
 //   ElectionTimer: range random timeout elections_lost late_vote slow_votes_until
 //   OnDisk: vote_changed_at
-//   Leading: change
-//   Change: wanted voters needed round_began progressed
+//   Change: voters needed round_began progressed
 //   Voter: id ready least_lag snapshot snapshot_bytes snapshot_grew
 //   Members: applied_at
 //   Following: heard echoed backlog

@@ -25,7 +25,7 @@ foreach(script IN LISTS scripts)
 endforeach()
 
 if(LITTLE_RAFT_EXTENDED_TESTS)
-    little_raft_add_script(web web tests/node/service/web/run WAITS DEPENDS node_jobs node_ledger
+    little_raft_add_script(web web tests/node/service/web/run WAITS BY_NAME DEPENDS node_jobs node_ledger
                            COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/web/run" $<TARGET_FILE:node_jobs> $<TARGET_FILE:node_ledger>)
     little_raft_add_script(deployment.proxies deployment tests/proxies/run WAITS DEPENDS node_jobs
                            COMMAND "${PROJECT_SOURCE_DIR}/tests/proxies/run" $<TARGET_FILE:node_jobs>)

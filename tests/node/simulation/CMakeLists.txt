@@ -53,7 +53,7 @@ if(NOT LITTLE_RAFT_EXTENDED_TESTS)
 endif()
 
 function(little_raft_add_soak_test name program)
-    little_raft_add_test(node_soak.${name} node_soak soak.cpp DEPENDS ${program} COMMAND ${program} ${ARGN})
+    little_raft_add_test(node_soak.${name} node_soak soak.cpp BY_NAME DEPENDS ${program} COMMAND ${program} ${ARGN})
     set_tests_properties(node_soak.${name} PROPERTIES TIMEOUT 7200)
 endfunction()
 
