@@ -156,6 +156,17 @@ struct Empty {
     void apply(int) {}
 };
 
+TEST_CASE("types_of_imported_data_are_checked_at_the_first_start") {
+    using Signed = Node<Cell<int, int>>;
+    using Unsigned = Node<Cell<int, unsigned>>;
+    Scratch scratch;
+    NodeOptions founder = joining(scratch, 1);
+    founder.join = false;
+    Signed::import_data(founder, [](Cell<int, int>& cell) { cell.value = 100; });
+    CHECK_THROWS_WITH(Unsigned{founder}, doctest::Contains("would misread"));
+    CHECK(Signed(founder).read(&Cell<int, int>::value).get() == 100);
+}
+
 TEST_CASE("types_are_checked_at_start") {
     using Signed = Node<Cell<int, int>>;
     using Unsigned = Node<Cell<int, unsigned>>;

@@ -1,8 +1,11 @@
 """Each kind of route, with each option and each retry header, at a follower of three replicas, in each state of the cluster."""
+# Labels: long_with_sanitizers
 import contextlib
 import itertools
 import os
+import select
 import shutil
+import signal
 import sys
 import time
 import uuid
@@ -154,6 +157,31 @@ def test_table_of_reads():
     for_each(waits_in_vain, [("/changes", "wait=0", 0), ("/changes", 'respond-async, Wait = "1"', 1), ("/changes", "wait=8", 8),
                              ("/brief", "respond-async", 3), ("/brief", "wait=600", 3)], RETRIES)
     for_each(wakes, (0, SECONDS + 1, 6), RETRIES)
+
+
+def test_long_poll_gets_the_whole_timeout_when_it_wakes():
+    """The polls have waited for longer than --timeout when they wake, and the leader is slow to confirm their reads."""
+    def wakes():
+        client, (_, leader, follower) = Client(), find_roles()
+        polls = [Link(message(f"GET /changes/{client.name}?above=0"), follower) for _ in range(3)]
+        time.sleep(SECONDS + 1)
+        if select.select([poll.socket for poll in polls], [], [], 0)[0]:
+            raise Disturbed("a poll has ended early")
+        with frozen([replicas[follower]]):
+            assert client.pay(leader, 1) == (200, 1)
+            time.sleep(0.2)  # The commit reaches the follower's socket.
+            with frozen([replicas[leader]]):
+                woken_at = time.monotonic()
+                replicas[follower].send_signal(signal.SIGCONT)
+                time.sleep(0.3)
+        for poll in polls:
+            response = poll.response()
+            if time.monotonic() - woken_at > SECONDS - 0.5:
+                undisturbed(response)
+            assert response == (200, 1), response
+
+    replicas = start_three(*TIMED)
+    for_each(wakes)
 
 
 def check_without_a_majority(flags, commands, reads):

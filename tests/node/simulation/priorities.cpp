@@ -208,6 +208,25 @@ TEST_CASE("stopping_leader_hands_over_by_priority") {
     CHECK(cluster->leader() == far);
 }
 
+TEST_CASE("stopping_leader_prefers_a_healthy_voter_to_one_whose_disk_has_just_filled") {
+    for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+        INFO("seed ", seed);
+        Setup setup = default_setup();
+        setup.priorities = {100, 50, 0};
+        ScriptedCluster cluster(setup, seed);
+        cluster.run_for(20s + 13ms * static_cast<int>(seed));
+        REQUIRE(cluster.leader() == first);
+        cluster.leave_room(second, 4 << 20);
+        cluster.begin_load({.calls = 100, .duration = 1s, .replicas = {1}});
+        REQUIRE(cluster.run_until([&] { return cluster.status(second).lacks_room; }, 5s));
+        cluster.run_for(5ms);  // The leader has now heard of the full disk.
+        cluster.take({Step::stop, {}, 1, 10s, 1, 0});
+        const auto has_successor = [&] { return cluster.leader() > first; };
+        REQUIRE(cluster.run_until(has_successor, 1s));
+        CHECK_MESSAGE(cluster.leader() == ReplicaId{3}, cluster.story());
+    }
+}
+
 TEST_CASE("priority_of_a_learner_counts_once_it_votes") {
     const Placed cluster({1, 0, 0, 2});
     const ReplicaId added{4};

@@ -291,6 +291,19 @@ TEST_CASE("a_full_log_refuses_only_ordinary_commands") {
     cluster.check_serves(on(leader));
 }
 
+TEST_CASE("a_log_at_its_memory_bound_refuses_deletions_at_once") {
+    Setup setup = default_setup();
+    setup.log_bytes_max = 50'000;
+    Trial cluster(setup);
+    for (const ReplicaId id : cluster.all) cluster.set_lacks_threads(id, true);
+    cluster.offer({.command_bytes = 20'000, .frees_room = true}, 200);
+    cluster.run_for(30s);
+    // The timeout is long, so these calls end in time only if they are refused.
+    cluster.begin_load({.calls = 20, .duration = 1s, .timeout = 60s, .frees_room = true});
+    cluster.run_for(2s);
+    CHECK_MESSAGE(cluster.endings().not_done == 20, cluster.story());
+}
+
 TEST_CASE("a_newcomer_with_a_backlog_is_neither_promoted_nor_ready") {
     Setup setup = default_setup();
     setup.initial_members = 1;

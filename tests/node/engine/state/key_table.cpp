@@ -1,6 +1,7 @@
 // The table of idempotency keys, compared with a list that counts its bytes anew each time.
 #include "little_raft/node/engine/state/key_table.hpp"
 
+#include "little_raft/node/engine/state/retry_tables.hpp"
 #include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
@@ -161,5 +162,27 @@ TEST_CASE("a_wrong_guess_finds_no_other_key") {
     for (const KeyTable::Place guess : {0U, 1U, 2U}) {
         CHECK(table[table.find("b", guess)].key == "b");
         CHECK(table.find("c", guess) == KeyTable::none);
+    }
+}
+
+TEST_CASE("missing_answers_of_keys_and_clients_are_each_listed_once") {
+    constexpr std::size_t page = 1'024, clients = 2'500;
+    for (const std::size_t keys : {std::size_t{0}, page, page + 500}) {
+        CAPTURE(keys);
+        RetryTables tables{Tuning{}};
+        const Answer gone{.bytes = {}, .is_gone = true};
+        for (std::size_t i = 0; i < keys; ++i) add_key(tables.keys, fmt::format("k{}", i), gone);
+        for (std::size_t i = 0; i < clients; ++i)
+            add_key(tables.clients, fmt::format("c{}", i), gone, {}, 1);
+
+        std::set<std::string> listed;
+        for (std::optional<std::uint64_t> place = 0; place;) {
+            std::vector<KeyUse> uses;
+            place = tables.list_missing(*place, page, uses);
+            REQUIRE(uses.size() <= page);
+            REQUIRE((!place || !uses.empty()));
+            for (const KeyUse& use : uses) REQUIRE(listed.emplace(use.key).second);
+        }
+        CHECK(listed.size() == keys + clients);
     }
 }

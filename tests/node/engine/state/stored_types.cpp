@@ -358,6 +358,21 @@ TEST_CASE("type_guard_logs_each_field_that_the_flag_lets_it_drop") {
         CHECK_MESSAGE(log.count(loss) == 1, loss);
 }
 
+TEST_CASE("type_guard_accepts_only_the_commands_that_were_stored_before_the_flag") {
+    for (const bool accepts_snapshots : {false, true}) {
+        Service service;
+        service.shape = shape_with(narrow);
+        service.type_history = {.commands = {{wide, 5}}, .accepted_up_to = 2};
+        service.type_history.accepts_snapshots = accepts_snapshots;
+        TypeGuard guard(service);
+        guard.begin_entry({2});
+        CHECK_NOTHROW(guard.on_command(large_value, false));
+        guard.begin_entry({3});
+        CHECK_NOTHROW(guard.on_command(small_value, false));
+        CHECK_THROWS(guard.on_command(large_value, false));
+    }
+}
+
 TEST_CASE("kept_answers_of_another_type_are_not_read") {
     const auto answering = [](const DescribedType& type) -> ScriptedSetup {
         return {.adapt = [type](Service& made) {
