@@ -90,9 +90,12 @@ class LeaderSteps {
         cluster_.run_for(time_to_restart);
     }
 
-    /// Each restarted replica takes over, and may then be isolated.
+    /// The replicas restart in a random order. Each one takes over, and may then be isolated.
     void raise_timeouts(Random& random) {
-        for (Computer* computer : cluster_.active()) {
+        std::vector<Computer*> order = cluster_.active();
+        for (std::size_t left = order.size(); left > 1; --left)
+            std::swap(order[left - 1], order[random.index(left)]);
+        for (Computer* computer : order) {
             restart(*computer, raised);
             cluster_.run_until([&] { return computer->status().raft.leader.has_value(); },
                                time_to_elect());
