@@ -111,7 +111,7 @@ target_compile_options(little_raft_test_determinism PRIVATE
 target_link_libraries(little_raft_test_determinism PRIVATE little_raft_test_compiled)
 
 # The build type Quick of tests/run optimizes only what runs for longer than it compiles.
-set(long_runs explore kit_machines kit_users linearizability membership)
+set(long_runs explore kit_machines kit_users linearizability membership swarms)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
     set(long_runs kit_users) # With this sanitizer, optimizing the others takes longer than it saves.
 endif()

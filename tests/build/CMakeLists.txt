@@ -5,6 +5,7 @@ little_raft_add_script(workflows lint tests/build/workflows)
 little_raft_add_script(budget lint tests/build/budget.py COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/budget.py" little_raft.hpp)
 little_raft_add_script(reference lint tests/docs/api/run)
 little_raft_add_script(job_table lint tests/build/job_table)
+little_raft_add_script(mutants_apply lint tests/build/mutants_apply)
 little_raft_add_script(tidy tidy tests/build/tidy)
 
 little_raft_add_script(hygiene compilers tests/build/hygiene/run)

@@ -124,7 +124,7 @@ list_tests() { # [NAME...]
     fi
     # With -V, CTest prints the labels before each name. The group is the label that remains.
     ctest --test-dir "$build_dir" -N -V ${1:+-L '^chosen$'} | awk '
-        $1 == "Labels:" { for (i = 2; i <= NF; ++i) if ($i !~ /^(chosen|header|slow|long_with_.*|no_.*)$/) group = $i }
+        $1 == "Labels:" { for (i = 2; i <= NF; ++i) if ($i !~ /^(chosen|header|slow|nightly_only|long_with_.*|no_.*)$/) group = $i }
         /^ +Test +#[0-9]+: / { printf "%-12s %s\n", group, $3 }'
 }
 

@@ -14,8 +14,9 @@ ci_static-checks() { run lint tidy; }
 # One CTest run lets the tests that compute use the cores while the tests of running services wait.
 ci_tests() {
     tests/build/need clang++ node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
-    run header compilers node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
-        docs examples registry compat kv_migration upgrade
+    local -x LITTLE_RAFT_FEW_SCHEDULES=1 # The job node-schedules runs all of them.
+    run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
+        docs examples registry compat kv_migration upgrade ratchet
 }
 
 ci_asan() { run "${asan[@]}" --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
@@ -39,7 +40,10 @@ nightly_header-schedules() {
     run explore replicas=3 terms=2 transitions=0 crashes=0
 }
 
-nightly_node-schedules() { run --build-type Release node_soak; }
+nightly_node-schedules() {
+    run node_simulation
+    run --build-type Release node_soak
+}
 
 nightly_mutation-testing() { run mutants; }
 
@@ -73,7 +77,7 @@ nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv; }
 
 nightly_redis-clients() { run clients; }
 
-nightly_upgrades-from-older() { run older_upgrades kv_upgrade; }
+nightly_older-releases() { run compat older_upgrades kv_upgrade; }
 
 nightly_installed-packages() { run packaging; }
 
@@ -88,7 +92,7 @@ nightly_plain-builds() {
     ctest --test-dir .build/plain -j 2 --output-on-failure
 }
 
-nightly_other-toolchains() { run other_compilers; }
+nightly_compilers-and-platforms() { run compilers other_compilers; }
 
 nightly_manual-commands() {
     LITTLE_RAFT_AS_USERS=1 run docs

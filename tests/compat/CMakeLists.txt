@@ -1,16 +1,16 @@
-# Each check of the script `run` is a CTest test GROUP.CHECK. The last arguments are the targets that it uses.
+# Each check of the script `run` is a CTest test GROUP.CHECK. The last arguments go to little_raft_add_script.
 function(little_raft_add_compatibility_test group check)
     string(REGEX REPLACE "^upgrades/" "" name ${check})
     string(REPLACE "/" "." name ${group}.${name})
-    little_raft_add_script(${name} ${group} tests/compat/run DEPENDS ${ARGN} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" ${check})
+    little_raft_add_script(${name} ${group} tests/compat/run ${ARGN} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" ${check})
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "LITTLE_RAFT_BUILD=${PROJECT_BINARY_DIR}")
     set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED compat)
 endfunction()
 
 function(little_raft_add_upgrade_tests group commit)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/journal little_raft_node_compiled)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/kv little_raft_kv_server)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/table little_raft_node_compiled)
+    little_raft_add_compatibility_test(${group} upgrades/${commit}/journal DEPENDS little_raft_node_compiled)
+    little_raft_add_compatibility_test(${group} upgrades/${commit}/kv DEPENDS little_raft_kv_server)
+    little_raft_add_compatibility_test(${group} upgrades/${commit}/table DEPENDS little_raft_node_compiled)
 endfunction()
 
 # The checks share the programs that they compile, so those of an earlier run are removed first.
@@ -18,17 +18,20 @@ little_raft_add_setup(compat "${CMAKE_COMMAND}" -E rm -rf "${PROJECT_SOURCE_DIR}
 
 file(GLOB programs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cpp)
 list(TRANSFORM programs REPLACE "\\.cpp$" "")
-foreach(check IN LISTS programs ITEMS de9d032/header de9d032/node de9d032/parts b6e482b/header)
+foreach(check IN LISTS programs ITEMS de9d032/header b6e482b/header)
     little_raft_add_compatibility_test(compat ${check})
 endforeach()
-foreach(check IN ITEMS stored_data de9d032/stored_data b6e482b/stored_data b6e482b/service)
-    little_raft_add_compatibility_test(compat ${check} little_raft_node_compiled little_raft_kv_server)
+foreach(check IN ITEMS stored_data de9d032/stored_data b6e482b/stored_data)
+    little_raft_add_compatibility_test(compat ${check} DEPENDS little_raft_node_compiled little_raft_kv_server)
 endforeach()
-little_raft_add_compatibility_test(compat b6e482b/check_node little_raft_node_testing)
+little_raft_add_compatibility_test(compat de9d032/node LABELS nightly_only)
+little_raft_add_compatibility_test(compat de9d032/parts LABELS nightly_only)
+little_raft_add_compatibility_test(compat b6e482b/service LABELS nightly_only DEPENDS little_raft_node_compiled)
+little_raft_add_compatibility_test(compat b6e482b/check_node LABELS nightly_only DEPENDS little_raft_node_testing)
 
 little_raft_add_upgrade_tests(upgrade 2e70b164) # The last release.
 foreach(commit IN ITEMS 5abe8a9c d482a2f5 5d483cbf b6e482b)
     little_raft_add_upgrade_tests(older_upgrades ${commit})
 endforeach()
-little_raft_add_compatibility_test(older_upgrades upgrades/b6e482b/second_version little_raft_node_compiled)
+little_raft_add_compatibility_test(older_upgrades upgrades/b6e482b/second_version DEPENDS little_raft_node_compiled)
 little_raft_add_compatibility_test(older_upgrades de9d032/upgrade)

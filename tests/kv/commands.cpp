@@ -257,7 +257,7 @@ std::vector<std::string> random_command(std::mt19937_64& random) {
 
 }  // namespace
 
-TEST_CASE("random_commands") {  // Labels: slow long_with_sanitizers
+TEST_CASE("random_commands") {  // Labels: slow nightly_only long_with_sanitizers
     Redis redis;
     Cluster cluster({.keeps_leader = true});
     Address leader = cluster.client_address(cluster.wait_for_leader());

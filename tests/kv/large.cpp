@@ -60,7 +60,7 @@ TEST_CASE("snapshots_take_turns") {
     }
 }
 
-TEST_CASE("large_values") {  // Labels: slow long_with_sanitizers no_tsan
+TEST_CASE("large_values") {  // Labels: slow nightly_only long_with_sanitizers no_tsan
     Cluster cluster({.keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader();
     std::atomic<int> done = 0;
@@ -78,7 +78,7 @@ TEST_CASE("large_values") {  // Labels: slow long_with_sanitizers no_tsan
         CHECK(ask(cluster, i, {"GETRANGE", "key3", "-1", "-1"}).is("$d"));
 }
 
-TEST_CASE("overwrites") {  // Labels: slow long_with_sanitizers no_tsan
+TEST_CASE("overwrites") {  // Labels: slow nightly_only long_with_sanitizers no_tsan
     constexpr std::uint64_t memory_max = 50 * megabyte, constant = 100 * megabyte;
     constexpr int writes = 8'000, at_once = 50;
     Cluster cluster(

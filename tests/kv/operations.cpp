@@ -243,7 +243,7 @@ TEST_CASE("scan") {
     disturbs.join();
 }
 
-TEST_CASE("snapshots") {  // Labels: slow long_with_sanitizers
+TEST_CASE("snapshots") {  // Labels: slow nightly_only long_with_sanitizers
     Cluster cluster({.arguments = {"--snapshot-every", "200"}});
     std::size_t leader = cluster.wait_for_leader();
     std::size_t away = (leader + 1) % cluster.size();

@@ -274,7 +274,7 @@ TEST_CASE("script_sandbox") {
     CHECK(eval("return tostring({})").text == name);
 }
 
-TEST_CASE("script_flood") {  // Labels: slow
+TEST_CASE("script_flood") {  // Labels: slow nightly_only
     Cluster cluster({.keeps_leader = true});
     std::size_t leader = cluster.wait_for_leader();
     std::string flood;

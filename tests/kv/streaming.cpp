@@ -88,7 +88,7 @@ std::size_t peak_of_ended_processes() {
 
 }  // namespace
 
-TEST_CASE("streaming_memory") {  // Labels: slow no_sanitizers
+TEST_CASE("streaming_memory") {  // Labels: slow nightly_only no_sanitizers
     constexpr int keys = 1'500;
     constexpr std::size_t bound = keys * value_bytes + 90'000'000;
     Cluster cluster({.replicas = 1, .spares = 1, .arguments = snapshot_every("1000")});
@@ -178,7 +178,7 @@ TEST_CASE("streaming_receiver_is_full") {
 }
 
 /// In each round a new replica receives a snapshot and saves one, and dies one sync later.
-TEST_CASE("streaming_kills") {  // Labels: slow long_with_sanitizers
+TEST_CASE("streaming_kills") {  // Labels: slow nightly_only long_with_sanitizers
     Cluster cluster(
         {.replicas = 1, .spares = 60, .arguments = snapshot_every("10"), .broken_disks = true});
     fill(cluster, 12, "a", 100);
@@ -227,7 +227,7 @@ TEST_CASE("streaming_disk_hangs") {
     CHECK(holds(cluster, 0, keys, "b"));
 }
 
-TEST_CASE("streaming_in_proportion") {  // Labels: slow long_with_sanitizers
+TEST_CASE("streaming_in_proportion") {  // Labels: slow nightly_only long_with_sanitizers
     Cluster cluster({.replicas = 1, .arguments = snapshot_every("2500")});
     fill(cluster, 2'500, "a");
     await_snapshot(cluster, 0);

@@ -2,7 +2,7 @@
 #
 # A test's source file can add labels with a comment such as "// Labels: slow", or "# Labels: slow" in Python. On a line of its
 # own, the comment applies to all tests in the file. On the first line of a test case, it applies to that case.
-set(little_raft_known_labels slow long_with_sanitizers no_sanitizers no_tsan no_ubsan)
+set(little_raft_known_labels slow nightly_only long_with_sanitizers no_sanitizers no_tsan no_ubsan)
 
 # tests/run sets these two variables, builds the target tests_chosen, and runs the tests with the label "chosen".
 set(LITTLE_RAFT_CHOSEN "" CACHE STRING "Names, labels, source files or directories of the tests that get the label 'chosen'")

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Replicas whose directories are restored from earlier copies, with real processes."""
+# Labels: long_with_sanitizers
 import pathlib
 import shutil
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Replicas with default options on small volumes."""
+# Labels: long_with_sanitizers
 import contextlib
 import os
 import shutil

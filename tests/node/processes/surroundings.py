@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A replica under a supervisor, in a sandbox, beside silent peers, and with special files as targets of a backup."""
+# Labels: long_with_sanitizers
 import ctypes
 import os
 import pathlib

@@ -1,4 +1,5 @@
 """Many, large and slow clients. Beyond each limit, memory stays bounded, and other clients are served."""
+# Labels: long_with_sanitizers
 import pathlib
 import re
 import resource

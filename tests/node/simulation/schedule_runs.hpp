@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <set>
 
 #include "runs/any_schedule.hpp"
@@ -12,12 +13,8 @@ namespace schedule_runs {
 using namespace little_raft::node::detail::simulation;
 using Situations = std::set<std::string>;
 
-/// Builds with sanitizers or without optimization run only a part of the schedules.
-#ifdef LITTLE_RAFT_FEW_SCHEDULES
-inline constexpr std::size_t schedules_divisor = 5;
-#else
-inline constexpr std::size_t schedules_divisor = 1;
-#endif
+/// CI and slow builds set this variable, and then run only a part of the schedules.
+inline const std::size_t schedules_divisor = std::getenv("LITTLE_RAFT_FEW_SCHEDULES") ? 5 : 1;
 
 /// Runs `count` schedules, and then more until each situation has occurred. So a change of the node
 /// that moves a rare situation to another seed does not fail the test.
