@@ -15,6 +15,9 @@ little_raft_add_script(ratchet compilers tests/bench/ratchet)
 little_raft_add_script(hygiene.clang other_compilers tests/build/hygiene/run)
 little_raft_add_script(must-not-compile.clang other_compilers tests/build/must_not_compile/run)
 set_property(TEST hygiene.clang must-not-compile.clang APPEND PROPERTY ENVIRONMENT COMPILER=clang++)
+foreach(name IN ITEMS hygiene must-not-compile)
+    set_tests_properties(${name} ${name}.clang PROPERTIES RESOURCE_LOCK ${name}) # Both use the same output directory.
+endforeach()
 little_raft_add_script(current other_compilers tests/build/current)
 little_raft_add_script(targets other_compilers tests/build/targets/run)
 
