@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """--admin, as an operator and a script use it."""
+# Labels: long_with_sanitizers
 import json
 import os
 import pathlib

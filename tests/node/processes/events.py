@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """What on_event is given: the cluster's name, and the levels of routine events."""
+# Labels: long_with_sanitizers
 import re
 
 from processes import main

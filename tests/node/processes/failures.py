@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Shortages that pass, and disks, connections and logs that hang."""
+# Labels: long_with_sanitizers
 import contextlib
 import os
 import pathlib

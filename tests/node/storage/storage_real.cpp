@@ -405,7 +405,7 @@ TEST_CASE("recovery_skips_overruled_entries") {
 
 // ----- The second format -------------------------------------------------------------------------
 
-TEST_CASE("log_second_format_keeps_the_contract") {
+TEST_CASE("log_second_format_keeps_the_contract") {  // Labels: long_with_sanitizers
     for (const std::uint64_t bytes : {std::uint64_t{1}, 3 * block, 1000 * block})
         check_contract({.directory = {},
                         .id = {1},

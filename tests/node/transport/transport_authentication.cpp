@@ -243,7 +243,7 @@ void check_node_against(const Credentials& of_node, const Credentials& of_other,
 
 }  // namespace
 
-TEST_CASE("authentication_between_nodes") {
+TEST_CASE("authentication_between_nodes") {  // Labels: long_with_sanitizers
     const Authorities authorities;
     for (const Credentials& dialer : authorities.all_credentials())
         for (const Credentials& acceptor : authorities.all_credentials()) {
@@ -263,7 +263,7 @@ TEST_CASE("authentication_before_tls") {
         }
 }
 
-TEST_CASE("authentication_of_a_side_that_demands_nothing") {
+TEST_CASE("authentication_of_a_side_that_demands_nothing") {  // Labels: long_with_sanitizers
     using enum Proof;
     const Authorities authorities;
     const TestAuthority *ours = &authorities.ours, *theirs = &authorities.theirs;
