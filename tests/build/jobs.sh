@@ -16,7 +16,7 @@ ci_tests() {
     tests/build/need clang++ node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
     local -x LITTLE_RAFT_FEW_SCHEDULES=1 # The job node-schedules runs all of them.
     run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
-        docs examples registry compat kv_migration upgrade ratchet
+        docs examples registry compat upgrade ratchet
 }
 
 ci_asan() { run "${asan[@]}" --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
@@ -73,11 +73,11 @@ nightly_fuzzing() {
     run "${asan[@]}" tests/node/fuzz node.fuzz_service
 }
 
-nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv; }
+nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv full_volumes; }
 
 nightly_redis-clients() { run clients; }
 
-nightly_older-releases() { run compat older_upgrades kv_upgrade; }
+nightly_older-releases() { run compat older_upgrades kv_migration kv_upgrade; }
 
 nightly_installed-packages() { run packaging; }
 
