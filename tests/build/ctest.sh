@@ -96,6 +96,7 @@ run_tests() { # NAME...
 run_default_tests() {
     local group available=() unavailable=() status=0
     skipped+=(slow)
+    install_packages header || return 1
     run_tests header || status=1
     for group in node kv; do
         [[ $group != kv || $stdlib != libc++ ]] || continue # The server's packages are built against libstdc++.
