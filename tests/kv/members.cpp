@@ -237,7 +237,7 @@ TEST_CASE("removed_while_away") {
     CHECK(raft_field(cluster, cluster.wait_for_leader(), "term") == term);
 }
 
-TEST_CASE("members_tls") {  // Labels: slow long_with_sanitizers
+TEST_CASE("members_tls") {  // Labels: slow nightly_only long_with_sanitizers
     Authority ours, theirs;
     auto briefly = [](std::vector<std::string> arguments) {
         arguments.insert(arguments.end(), {"--change-timeout", "5000"});

@@ -16,7 +16,7 @@ std::uint64_t syncs_of(Cluster& cluster) {
 
 }  // namespace
 
-TEST_CASE("script_limits") {  // Labels: slow
+TEST_CASE("script_limits") {  // Labels: slow nightly_only
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()), patience);
     for (std::string endless : {
@@ -236,7 +236,7 @@ TEST_CASE("script_pipeline") {
     CHECK(syncs_of(cluster) < scripts / 4);
 }
 
-TEST_CASE("script_burst") {  // Labels: slow
+TEST_CASE("script_burst") {  // Labels: slow nightly_only
     Cluster cluster({.replicas = 1});
     const Address leader = cluster.client_address(cluster.wait_for_leader());
     RawConnection bursting(leader);
@@ -318,7 +318,7 @@ TEST_CASE("script_address_limit") {  // Labels: no_sanitizers
 }
 
 /// The price of a pattern is right only if it is found on the path that Lua takes.
-TEST_CASE("script_patterns") {  // Labels: slow
+TEST_CASE("script_patterns") {  // Labels: slow nightly_only
     Cluster cluster({.replicas = 1});
     Client client(cluster.client_address(cluster.wait_for_leader()));
     const std::vector<std::string> parts{
