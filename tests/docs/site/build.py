@@ -47,7 +47,8 @@ def stage_source(path: Path) -> Path:
                 copy = write(staged(file, "source", ".txt"), file.read_bytes())
                 body += f"- [`{file.relative_to(path)}`]({copy.relative_to(page.parent)})\n"
     else:
-        body = f"``````{path.suffix[1:]}\n{path.read_text()}\n``````\n"
+        language = path.suffix[1:].replace("hpp", "cpp")  # Pygments has no language called hpp.
+        body = f"``````{language}\n{path.read_text()}\n``````\n"
     return write(page, f"---\nhide: [navigation, toc]\n---\n# {path.relative_to(ROOT)}\n\n{body}")
 
 

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import html
 import http.server
+import json
 import re
 import traceback
 import urllib.request
@@ -55,8 +56,11 @@ def check_links():
                 if not target or anchor and unquote(anchor) not in target[0]:
                     broken.append(f"{file.relative_to(HTML)}: {link}")
     assert not broken, "broken links:\n" + "\n".join(broken)
-    missing = {location_of(page) for page in PAGES} - fetch(SITE + "index.html")[1]
+    pages = {location_of(page) for page in PAGES}
+    missing = pages - fetch(SITE + "index.html")[1]
     assert not missing, f"the navigation does not have {missing}"
+    missing = pages - {entry["location"] for entry in json.loads((HTML / "search/search_index.json").read_text())["docs"]}
+    assert not missing, f"the search index does not have {missing}"
 
 
 def wait_for(browser, expression):
