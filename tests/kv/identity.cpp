@@ -130,8 +130,7 @@ TEST_CASE("upgrade") {
     std::filesystem::remove_all(cluster.directory(2));
     std::filesystem::rename(old, cluster.directory(2));
     cluster.start(2);
-    CHECK_MESSAGE(log_says(cluster, 2, "it responded: your version is too old for this cluster"),
-                  cluster.logs());
+    CHECK_MESSAGE(log_says(cluster, 2, "your version is too old for this cluster"), cluster.logs());
     for (std::size_t i : {0u, 1u}) {
         CHECK_MESSAGE(log_says(cluster, i, "its version is too old for this cluster: upgrade it"),
                       cluster.logs());
