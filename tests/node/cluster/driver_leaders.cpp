@@ -190,6 +190,26 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
     CHECK(cluster.notice(1, 3).condition == PlacementNotice::unfit);
 }
 
+// A follower that has entries left to apply looks healthy, but declines to campaign.
+TEST_CASE("driver_of_a_sick_leader_tries_another_successor_if_one_declines") {
+    for (const std::uint64_t busy : {2U, 3U}) {
+        CAPTURE(busy);
+        Prioritized cluster({0, 0, 0});
+        Program& follower = cluster[busy];
+        const std::function<void()> prevent_applying = [&] {
+            follower.borrow_machine();
+            follower.before_next_poll = prevent_applying;
+        };
+        follower.before_next_poll = prevent_applying;
+        cluster[1].propose("x");
+        cluster.run_for(300ms);
+        REQUIRE(follower.status().last_applied < follower.status().commit_index);
+        cluster[1].mark_unreadable_snapshot();
+        cluster[1].wake();
+        CHECK(cluster.leads_within(5s, 5 - busy));
+    }
+}
+
 TEST_CASE("driver_of_a_sick_leader_stays_if_the_others_are_as_sick") {
     Prioritized cluster({0, 0, 0});
     for (int round = 0; round < 100; ++round) {

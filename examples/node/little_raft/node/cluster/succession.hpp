@@ -7,6 +7,8 @@
 #ifndef LITTLE_RAFT_NODE_SUCCESSION_HPP
 #define LITTLE_RAFT_NODE_SUCCESSION_HPP
 
+#include <set>
+
 #include "leader_placement.hpp"
 #include "leader_transfer.hpp"
 #include "vitals.hpp"
@@ -46,8 +48,9 @@ class Succession {
     void maybe_give_way(bool are_snapshots_sick, Time now) {
         const char* why = why_give_way(are_snapshots_sick, now);
         if (!why || now < gives_way_at_ || !can_elect(now)) return;
-        const std::optional<ReplicaId> successor = best_successor(/*can_wait=*/true);
-        if (!successor || ailment_of(*successor, now) >= ailment_of(status_.id, now)) return;
+        const std::optional<ReplicaId> successor = next_successor(now);
+        if (!successor) return;
+        tried_.insert(*successor);
         gives_way_at_ = now + attempt_time_;
         if (handed_over_in_ != status_.term)
             transport_.logger().warn("this leader is stepping down, because {}", why);
@@ -135,11 +138,28 @@ class Succession {
         return are_snapshots_sick && own.usual > 0 ? "its snapshots are failing" : nullptr;
     }
 
-    /// Ranks the voters by ailment, then by a trusted clock, and then by priority. If the leader
-    /// cannot wait, only a voter with the whole log can take over.
-    std::optional<ReplicaId> best_successor(bool can_wait) const {
+    /// Liveness: a voter can look healthy and still decline to campaign, for example while it is
+    /// stuck loading a snapshot. The voters that are fitter than this leader therefore take turns.
+    std::optional<ReplicaId> next_successor(Time now) {
+        if (handed_over_in_ == status_.term)
+            if (const auto untried = fitter_successor(now)) return untried;
+        tried_.clear();
+        return fitter_successor(now);
+    }
+
+    std::optional<ReplicaId> fitter_successor(Time now) const {
+        const std::optional<ReplicaId> best = best_successor(/*can_wait=*/true, tried_);
+        if (!best || tried_.contains(*best)) return std::nullopt;
+        return ailment_of(*best, now) < ailment_of(status_.id, now) ? best : std::nullopt;
+    }
+
+    /// Ranks the voters by ailment, then by a trusted clock, and then by priority, with the avoided
+    /// ones last. If the leader cannot wait, only a voter with the whole log can take over.
+    std::optional<ReplicaId> best_successor(bool can_wait,
+                                            const std::set<ReplicaId>& avoided = {}) const {
         const Time now = Host::now();
         return transfer_.best_target(now, [&](const Progress& peer) -> std::uint64_t {
+            if (avoided.contains(peer.id)) return 0;
             const bool is_near =
                 peer.state != Progress::snapshot && peer.next_index >= status_.first_log_index;
             if (can_wait ? !is_near : peer.match_index < status_.last_log_index) return 0;
@@ -167,6 +187,7 @@ class Succession {
     bool prefers_other_ = false;
     Time refuses_since_ = never, gives_way_at_ = {};
     Term handed_over_in_;
+    std::set<ReplicaId> tried_;  // The voters that have had their turn; see next_successor().
 };
 
 }  // namespace little_raft::node::detail
