@@ -34,6 +34,18 @@ struct Prioritized : DrivenCluster {
             write("x");
         }
     }
+    /// From now on, that follower looks healthy to the leader, but declines to campaign.
+    void leave_an_entry_unapplied(std::uint64_t id) {
+        Program& follower = (*this)[id];
+        prevent_applying(follower);
+        (*this)[1].propose("x");
+        run_for(300ms);
+        REQUIRE(follower.status().last_applied < follower.status().commit_index);
+    }
+    static void prevent_applying(Program& program) {
+        program.borrow_machine();
+        program.before_next_poll = [&program] { prevent_applying(program); };
+    }
     void transfer(std::uint64_t from, std::uint64_t to) {
         Ending request;
         (*this)[from].transfer({to}, request);
@@ -190,24 +202,29 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
     CHECK(cluster.notice(1, 3).condition == PlacementNotice::unfit);
 }
 
-// A follower that has entries left to apply looks healthy, but declines to campaign.
 TEST_CASE("driver_of_a_sick_leader_tries_another_successor_if_one_declines") {
     for (const std::uint64_t busy : {2U, 3U}) {
         CAPTURE(busy);
         Prioritized cluster({0, 0, 0});
-        Program& follower = cluster[busy];
-        const std::function<void()> prevent_applying = [&] {
-            follower.borrow_machine();
-            follower.before_next_poll = prevent_applying;
-        };
-        follower.before_next_poll = prevent_applying;
-        cluster[1].propose("x");
-        cluster.run_for(300ms);
-        REQUIRE(follower.status().last_applied < follower.status().commit_index);
+        cluster.leave_an_entry_unapplied(busy);
         cluster[1].mark_unreadable_snapshot();
         cluster[1].wake();
         CHECK(cluster.leads_within(5s, 5 - busy));
     }
+}
+
+TEST_CASE("driver_of_a_sick_leader_can_remove_the_only_successor_if_it_declines") {
+    Prioritized cluster({0, 0, 0});
+    cluster.leave_an_entry_unapplied(2);
+    for (const std::uint64_t sick : {3U, 1U}) {
+        cluster[sick].mark_unreadable_snapshot();
+        cluster.run_for(300ms);
+    }
+    REQUIRE(cluster[1].log.count("handing leadership over to replica 2") == 1);
+    Ending removal;
+    cluster[1].remove({2}, removal);
+    REQUIRE(cluster.within(5s, [&] { return !removal.is_open(); }));
+    CHECK(removal.kind == "done");
 }
 
 TEST_CASE("driver_of_a_sick_leader_stays_if_the_others_are_as_sick") {

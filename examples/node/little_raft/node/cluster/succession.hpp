@@ -51,7 +51,9 @@ class Succession {
         const std::optional<ReplicaId> successor = next_successor(now);
         if (!successor) return;
         tried_.insert(*successor);
-        gives_way_at_ = now + attempt_time_;
+        // The Replica ignores a request during a transfer, and holds back writes and membership
+        // changes. Each attempt is therefore followed by a pause of the same length.
+        gives_way_at_ = now + 2 * attempt_time_;
         if (handed_over_in_ != status_.term)
             transport_.logger().warn("this leader is stepping down, because {}", why);
         transfer_to(*successor);
