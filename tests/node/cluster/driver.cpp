@@ -362,11 +362,7 @@ TEST_CASE("driver_promotes_no_learner_that_has_yet_to_apply_a_backlog") {
     cluster[1].add(learner(2), addition);
     cluster.run_for(2s);
     Program& newcomer = cluster[2];
-    std::function<void()> prevent_applying = [&] {
-        newcomer.borrow_machine();
-        newcomer.before_next_poll = prevent_applying;
-    };
-    newcomer.before_next_poll = prevent_applying;
+    newcomer.prevent_applying();
     for (int count = 0; count < 10; ++count) cluster.write(std::string(1000, 'x'));
     cluster[1].add(voter(2), promotion);
     cluster.run_for(200ms);

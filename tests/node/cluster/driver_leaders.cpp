@@ -37,14 +37,10 @@ struct Prioritized : DrivenCluster {
     /// From now on, that follower looks healthy to the leader, but declines to campaign.
     void leave_an_entry_unapplied(std::uint64_t id) {
         Program& follower = (*this)[id];
-        prevent_applying(follower);
+        follower.prevent_applying();
         (*this)[1].propose("x");
         run_for(300ms);
         REQUIRE(follower.status().last_applied < follower.status().commit_index);
-    }
-    static void prevent_applying(Program& program) {
-        program.borrow_machine();
-        program.before_next_poll = [&program] { prevent_applying(program); };
     }
     void transfer(std::uint64_t from, std::uint64_t to) {
         Ending request;
