@@ -9,10 +9,11 @@ namespace {
 
 using namespace driver_tests;
 
-/// Three voters with these priorities. Replica 1 leads, and few heartbeats keep long runs cheap.
+/// Voters with these priorities. Replica 1 leads, and few heartbeats keep long runs cheap.
 struct Prioritized : DrivenCluster {
-    explicit Prioritized(const std::array<std::uint64_t, 3>& priorities) {
-        for (std::uint64_t id = 1; id <= 3; ++id) {
+    explicit Prioritized(const std::vector<std::uint64_t>& priorities)
+        : DrivenCluster(priorities.size()) {
+        for (std::uint64_t id = 1; id <= priorities.size(); ++id) {
             options(id).priority = priorities.at(testing::as_size(id - 1));
             options(id).heartbeat = 100ms;
             options(id).snapshot_every = 20;
@@ -41,6 +42,10 @@ struct Prioritized : DrivenCluster {
         (*this)[1].propose("x");
         run_for(300ms);
         REQUIRE(follower.status().last_applied < follower.status().commit_index);
+    }
+    void make_sick(std::uint64_t leader) {
+        (*this)[leader].mark_unreadable_snapshot();
+        (*this)[leader].wake();
     }
     void transfer(std::uint64_t from, std::uint64_t to) {
         Ending request;
@@ -198,29 +203,58 @@ TEST_CASE("driver_of_a_sick_leader_gives_way") {
     CHECK(cluster.notice(1, 3).condition == PlacementNotice::unfit);
 }
 
-TEST_CASE("driver_of_a_sick_leader_tries_another_successor_if_one_declines") {
-    for (const std::uint64_t busy : {2U, 3U}) {
-        CAPTURE(busy);
-        Prioritized cluster({0, 0, 0});
-        cluster.leave_an_entry_unapplied(busy);
-        cluster[1].mark_unreadable_snapshot();
-        cluster[1].wake();
-        CHECK(cluster.leads_within(5s, 5 - busy));
+TEST_CASE("driver_of_a_sick_leader_tries_other_successors_until_one_accepts") {
+    for (const std::uint64_t willing : {2U, 3U, 4U, 5U}) {
+        CAPTURE(willing);
+        Prioritized cluster({0, 0, 0, 0, 0});
+        for (const std::uint64_t id : {2U, 3U, 4U, 5U})
+            if (id != willing) cluster.leave_an_entry_unapplied(id);
+        cluster.make_sick(1);
+        CHECK(cluster.leads_within(7s, willing));
     }
 }
 
-TEST_CASE("driver_of_a_sick_leader_can_remove_the_only_successor_if_it_declines") {
+TEST_CASE("driver_of_a_sick_leader_asks_a_successor_again_after_all_have_declined") {
     Prioritized cluster({0, 0, 0});
-    cluster.leave_an_entry_unapplied(2);
-    for (const std::uint64_t sick : {3U, 1U}) {
-        cluster[sick].mark_unreadable_snapshot();
-        cluster.run_for(300ms);
+    cluster.wires.distances[2] = 60ms;  // Replica 2 responds later, so it is never the best choice.
+    for (const std::uint64_t id : {2U, 3U}) cluster.leave_an_entry_unapplied(id);
+    cluster.make_sick(1);
+    cluster.run_for(5200ms);
+    REQUIRE(cluster[1].leads());
+    cluster[2].before_next_poll = nullptr;
+    CHECK(cluster.leads_within(5s, 2));
+}
+
+TEST_CASE("driver_of_a_sick_leader_starts_with_the_best_successor_in_each_term") {
+    Prioritized cluster({0, 2, 1});
+    for (int handovers = 1; handovers <= 2; ++handovers) {
+        REQUIRE(cluster.leads_within(10s, 2));
+        cluster.run_for(31s);  // By then, replica 1 no longer counts as sick.
+        cluster.transfer(2, 1);
+        cluster.run_for(1s);
+        REQUIRE(cluster[1].leads());
+        cluster.make_sick(1);
+        cluster.run_for(100ms);
+        CHECK(cluster[1].log.count("handing leadership over to replica 2") == handovers);
     }
-    REQUIRE(cluster[1].log.count("handing leadership over to replica 2") == 1);
+}
+
+TEST_CASE("driver_of_a_sick_leader_whose_only_fitter_successor_declines") {
     Ending removal;
-    cluster[1].remove({2}, removal);
-    REQUIRE(cluster.within(5s, [&] { return !removal.is_open(); }));
-    CHECK(removal.kind == "done");
+    Prioritized cluster({0, 0, 0});
+    cluster.fail_a_snapshot(3);
+    cluster.leave_an_entry_unapplied(2);
+    cluster.make_sick(1);
+    cluster.run_for(300ms);
+    REQUIRE(cluster[1].log.count("handing leadership over to replica 2") == 1);
+    const Term term = cluster[1].status().term;
+    SUBCASE("does not turn to a voter that is just as sick") { cluster.run_for(5s); }
+    SUBCASE("can remove that successor") {
+        cluster[1].remove({2}, removal);
+        CHECK(cluster.within(5s, [&] { return removal.kind == "done"; }));
+    }
+    CHECK(cluster[1].leads());
+    CHECK(cluster[1].status().term == term);
 }
 
 TEST_CASE("driver_of_a_sick_leader_stays_if_the_others_are_as_sick") {
