@@ -55,7 +55,10 @@ class Succession {
         // changes. Each attempt is therefore followed by a pause of the same length.
         gives_way_at_ = now + 2 * attempt_time_;
         if (handed_over_in_ != status_.term)
-            transport_.logger().warn("this leader is stepping down, because {}", why);
+            transport_.logger().warn(
+                "this leader is stepping down, because {}; it will ask the healthier voters in "
+                "turn",
+                why);
         transfer_to(*successor);
         placement_.on_giving_way(now);
     }
