@@ -4,9 +4,10 @@
 // Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
-#include <ctime>
+#include <chrono>
 #include <map>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "../testing/check_machine.hpp"
@@ -33,11 +34,22 @@ enum class Mistake {
 
 int ticks = 0;
 
-/// A clock in whole seconds. The test decides when it first ticks.
+/// Ticks right after it is first read. From then on it ticks only if nobody has read it for a
+/// second, so it advances while the kit waits but stands still while the kit runs a schedule.
+int read_clock_that_ticks_in_first_run() {
+    static std::chrono::steady_clock::time_point last_read;
+    const auto now = std::chrono::steady_clock::now();
+    const auto pause = now - std::exchange(last_read, now);
+    if (ticks == 0) return ticks++;
+    if (pause >= std::chrono::seconds(1)) ++ticks;
+    return ticks;
+}
+
+/// A clock in whole seconds. The test decides when it ticks.
 int seconds_now() {
     if (mistake == Mistake::clock_ticks_between_runs) return ticks;
-    if (mistake != Mistake::clock_ticks_in_first_run) return 0;
-    return static_cast<int>(std::time(nullptr) % 1000) + std::exchange(ticks, 1);
+    if (mistake == Mistake::clock_ticks_in_first_run) return read_clock_that_ticks_in_first_run();
+    return 0;
 }
 
 struct Grant {
@@ -186,8 +198,14 @@ TEST_CASE("a clock that ticks only between two schedules is found at the end") {
 }
 
 TEST_CASE("a clock in whole seconds is named although its failure does not repeat") {
-    finds(Mistake::clock_ticks_in_first_run,
-          {"State Machine Safety", "Likely cause: apply_transition reads a clock"});
+    mistake = Mistake::clock_ticks_in_first_run;
+    ticks = 0;
+    // Run only the schedules, because the checks that precede them would use up the first tick.
+    const Result found = swarm_detail::run_blocks<LeasesTest>(usual());
+    CHECK_FALSE(found.passed);
+    CHECK(found.schedules == 1);
+    require_parts(found.text, {"State Machine Safety", "does not fail every time",
+                               "Likely cause: apply_transition reads a clock"});
 }
 
 TEST_CASE("a release that keeps the count is found, shrunk and replayed") {
