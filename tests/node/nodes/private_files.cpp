@@ -32,15 +32,18 @@ struct Exposed {
     }
     ~Exposed() { umask(old_mask); }
 
-    std::vector<fs::path> subdirectories() const {
+    /// The database and its checkpoints. This leaves out kept/, which holds only log segments, and
+    /// exists only if the disk thread retired a segment before the loop released its entries.
+    std::vector<fs::path> database_directories() const {
         std::vector<fs::path> found;
         for (const auto& entry : fs::directory_iterator(directory))
-            if (entry.is_directory()) found.push_back(entry);
+            if (entry.is_directory() && entry.path().filename() != "kept") found.push_back(entry);
         REQUIRE(found.size() >= 2);  // The database and a checkpoint.
         return found;
     }
     void check_private() const {
-        for (const fs::path& path : subdirectories()) CHECK_MESSAGE(is_private(path), path);
+        for (const fs::path& path : database_directories()) CHECK_MESSAGE(is_private(path), path);
+        if (fs::exists(directory / "kept")) CHECK(is_private(directory / "kept"));
         CHECK(exposed == 0);
     }
 };
@@ -52,7 +55,7 @@ TEST_CASE("database_is_private") {
     replica.check_private();
     CHECK_MESSAGE(!is_private(replica.directory), "the operator's directory keeps its mode");
 
-    for (const fs::path& path : replica.subdirectories())
+    for (const fs::path& path : replica.database_directories())
         fs::permissions(path, fs::perms(0755));  // As version 0.2.0 left them.
     const std::string backup = replica.scratch.path + "/backup";
     Node<Journal>(replica.first, replica.machine).backup(backup).get();
@@ -75,7 +78,7 @@ TEST_CASE("backup_stays_out_of_the_database") {
     Node<Journal> node(replica.first, replica.machine);
     node.submit("a").get();
     const fs::path link = fs::path(replica.scratch.path) / "link";
-    for (const fs::path& inside : replica.subdirectories()) {
+    for (const fs::path& inside : replica.database_directories()) {
         fs::create_directory(inside / "deeper");
         fs::create_directory_symlink(inside / "deeper", link);
         for (const fs::path& target :
