@@ -21,7 +21,8 @@ def inspect(i, status=0):
 
 
 def contents(i):
-    return {path.name: path.read_bytes() for path in pathlib.Path(f"data{i}").iterdir() if not path.is_socket()}
+    directory = pathlib.Path(f"data{i}")
+    return {str(path.relative_to(directory)): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
 
 
 def lone_replica(c, words):
@@ -70,7 +71,9 @@ def test_init(c):
 
 def test_inspect(c):
     lone_replica(c, "x" * 40)
-    wait_until(lambda: os.path.exists("data1/snapshot"), "there is a snapshot")
+    wait_until(lambda: status_of(1)["snapshot_index"] > 0, "there is a snapshot")
+    c[1].insist("append x")  # Its sync comes after the log is compacted. Until then, a missing snapshot is not damage.
+    c[1].insist("list")  # The status can lag behind the reply to the last request.
     term, last, identity = map(c[1].status, ("term", "applied", "identity"))
     assert inspect(1, status=1) == {}, "it is in use"
     c[1].kill()
