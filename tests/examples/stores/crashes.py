@@ -192,7 +192,11 @@ def test_full_disk_of_a_single_replica():
         for number in kept:
             assert ask(f"put key{number} {value}") == str(len(value))
         for room in 5_000_000, 0, 6_000_000:
+            # The filler takes all the space for a moment, and a replica that measured it then would reject deletions too.
+            store.send_signal(signal.SIGSTOP)
+            os.waitpid(store.pid, os.WUNTRACED)
             with filling_disk("data", room):
+                store.send_signal(signal.SIGCONT)
                 serves_for(3, deletes=room > 0)
             wait_until(lambda: ask("append more x").isdigit(), "writes work again")
             assert ask("snapshot") == "ok"
