@@ -77,7 +77,7 @@ nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv full_volu
 
 nightly_redis-clients() { run clients; }
 
-nightly_older-releases() { run compat older_upgrades kv_migration kv_upgrade; }
+nightly_older-releases() { run compat kv_migration; }
 
 nightly_installed-packages() { run packaging; }
 

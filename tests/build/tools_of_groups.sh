@@ -10,7 +10,7 @@ tools_to_build() { # NAME
     case ${1%%.*} in
         node | node_* | deployment | monitoring | web | tests/node* | tests/kubernetes* | tests/proxies*) echo "${node_tools[@]}" ;;
         kv | kv_* | clients | tests/kv*) echo "${kv_tools[@]}" ;;
-        compat | upgrade | older_upgrades | fuzz | packaging | registry | slow | tests/addons/registry | tests/compat*)
+        compat | upgrade | fuzz | packaging | registry | slow | tests/addons/registry | tests/compat*)
             echo "${node_tools[@]}" "${kv_tools[@]}"
             ;;
         rocks_store) echo "${node_tools[@]}" rocksdb ;;

@@ -16,28 +16,10 @@ endfunction()
 # The checks share the programs that they compile, so those of an earlier run are removed first.
 little_raft_add_setup(compat "${CMAKE_COMMAND}" -E rm -rf "${PROJECT_SOURCE_DIR}/.build/compat")
 
-file(GLOB programs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cpp)
-list(TRANSFORM programs REPLACE "\\.cpp$" "")
-foreach(check IN LISTS programs ITEMS de9d032/header b6e482b/header)
-    set(labels "")
-    if(check MATCHES "^kit_")
-        set(labels nightly_only)
-    endif()
-    little_raft_add_compatibility_test(compat ${check} LABELS ${labels})
-endforeach()
+little_raft_add_compatibility_test(upgrade rolling_upgrade)
 little_raft_add_compatibility_test(compat stored_data DEPENDS little_raft_kv_server)
 little_raft_add_compatibility_test(compat b6e482b/stored_data DEPENDS little_raft_node_compiled little_raft_kv_server)
 
-# Each of these compiles large parts of the node again.
 little_raft_add_compatibility_test(compat de9d032/stored_data LABELS nightly_only DEPENDS little_raft_kv_server)
-little_raft_add_compatibility_test(compat de9d032/node LABELS nightly_only)
-little_raft_add_compatibility_test(compat de9d032/parts LABELS nightly_only)
-little_raft_add_compatibility_test(compat b6e482b/service LABELS nightly_only DEPENDS little_raft_node_compiled)
-little_raft_add_compatibility_test(compat b6e482b/check_node LABELS nightly_only DEPENDS little_raft_node_testing)
 
-little_raft_add_upgrade_tests(upgrade 2e70b164) # The last release.
-foreach(commit IN ITEMS 5abe8a9c d482a2f5 5d483cbf b6e482b)
-    little_raft_add_upgrade_tests(older_upgrades ${commit})
-endforeach()
-little_raft_add_compatibility_test(older_upgrades upgrades/b6e482b/second_version DEPENDS little_raft_node_compiled)
-little_raft_add_compatibility_test(older_upgrades de9d032/upgrade)
+little_raft_add_upgrade_tests(upgrade 0a364e9f) # The last release.

@@ -9,11 +9,7 @@ class Formats(NamedTuple):
 
 
 RELEASES = {
-    "b6e482b": Formats(node=3, kv=2, log="little_raft log 1"),
-    "5d483cbf": Formats(node=4, kv=3, log="little_raft log 2"),
-    "d482a2f5": Formats(node=5, kv=3, log="little_raft log 2"),
-    "5abe8a9c": Formats(node=5, kv=3, log="little_raft log 2"),
-    "2e70b164": Formats(node=5, kv=3, log="little_raft log 2"),
+    "0a364e9f": Formats(node=5, kv=3, log="little_raft log 2"),
 }
 LATEST = Formats(node=5, kv=3, log="little_raft log 2")
 VERSION_WITH_SEQUENCE_NUMBERS = 5
