@@ -27,7 +27,6 @@ using v0::KeepsOwnState;
 using v0::LargeStateRaftProfile;
 using v0::LeadershipTransfer;
 using v0::LinearizableReads;
-using v0::Log;
 using v0::LogPosition;
 using v0::Member;
 using v0::Membership;
@@ -38,7 +37,6 @@ using v0::never;
 using v0::Noop;
 using v0::Options;
 using v0::Progress;
-using v0::quorum;
 using v0::RaftApplyStep;
 using v0::RaftCapability;
 using v0::RaftEvent;
@@ -64,7 +62,6 @@ using v0::TimeoutNow;
 using v0::Transition;
 using v0::TransitionState;
 using v0::Volatile;
-using v0::volatile_storage;
 #ifdef __cpp_lib_shared_mutex
 using v0::Notifier;
 #endif

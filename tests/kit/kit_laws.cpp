@@ -607,16 +607,16 @@ TEST_CASE("Bounded Memory: applied entries, uncommitted entries, the window, and
 
     Cluster window;
     window.elect_and_commit();
-    window.statuses[0].progress[1].inflight.resize(2);
+    window.statuses[0].progress[1].internal.inflight.resize(2);
     window.poll(0);
     CHECK(window.broken() == "nothing");
-    window.statuses[0].progress[1].inflight.resize(3);
+    window.statuses[0].progress[1].internal.inflight.resize(3);
     window.poll(0);
     CHECK(window.broken() == "Bounded Memory");
 
     Cluster bytes;
     bytes.elect_and_commit();
-    bytes.statuses[0].progress[1].inflight_bytes = 110;
+    bytes.statuses[0].progress[1].internal.inflight_bytes = 110;
     bytes.poll(0);
     CHECK(bytes.broken() == "Bounded Memory");
 

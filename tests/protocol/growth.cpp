@@ -192,7 +192,7 @@ TEST_CASE("nothing grows in 10^6 ticks of a partition and of a disk that hangs")
             waiting = std::max(waiting, lr::Inspect::waiting(replica));
             length = std::max(length, status.last_log_index + 1 - status.first_log_index);
             for (const lr::Progress& peer : status.progress)
-                inflight = std::max(inflight, peer.inflight.size());
+                inflight = std::max(inflight, peer.internal.inflight.size());
         }
     }
     std::size_t early = *std::max_element(most.begin(), most.begin() + samples / 2);

@@ -207,7 +207,7 @@ TEST_CASE("kept entries fill the window by their bytes and by their messages") {
         const lr::Progress& peer = *lr::detail::find_peer(cluster[1].status().progress, {3});
         cluster.entries_sent.clear();
         REQUIRE(cluster.run_until(cluster.timeout, [&] { return cluster.entries_sent[3] > 20; }));
-        CHECK(peer.inflight.size() == std::min<std::size_t>(entries, 3));
+        CHECK(peer.internal.inflight.size() == std::min<std::size_t>(entries, 3));
     }
 }
 

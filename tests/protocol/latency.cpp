@@ -105,7 +105,8 @@ class StillCluster {
         if (status.role != Role::leader) return;
         for (const lr::Progress& peer : status.progress)
             if (peer.state == lr::Progress::replicate &&
-                !peer.window_full(options_.inflight_messages_max, options_.inflight_bytes_max))
+                !peer.internal.window_full(options_.inflight_messages_max,
+                                           options_.inflight_bytes_max))
                 REQUIRE(peer.next_index > status.last_log_index);
     }
     /// The one exception: a follower ignores an append that begins before its commit index, even

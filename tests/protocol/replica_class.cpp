@@ -69,7 +69,7 @@ struct ReplicaCore {
 struct Core {
     int core = 2;
 };
-constexpr int greatest(const auto&, const auto&) { return 3; }
+constexpr int size_in_chunks(const auto&) { return 3; }
 
 struct Derived : Plain, ReplicaCore, Core {
     using Replica::Replica;
@@ -81,7 +81,7 @@ TEST_CASE("a derived class keeps the names of its program") {
     Network network;
     Derived derived({1}, {}, network, machine);
     CHECK(derived.sum() == 6);
-    CHECK(greatest(derived, derived) == 3);  // Lookup must not find detail::greatest.
+    CHECK(size_in_chunks(derived) == 3);  // Lookup must not find detail::size_in_chunks.
     CHECK(role_after_timeouts(derived) == Role::leader);
 }
 

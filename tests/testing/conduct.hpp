@@ -136,7 +136,7 @@ class Conduct {
         const Status& now = s_.status(i);
         const Witnessed& seen = s_.nodes[i].witnessed;
         if (now.role != Role::leader) return void(++s_.coverage()[Event::read_on_follower]);
-        Time heard = little_raft::quorum(now.progress, &Progress::last_contact, never);
+        Time heard = little_raft::detail::quorum(now.progress, &Progress::last_contact, never);
         bool asked = heard > seen.reads.stamp;
         ++s_.coverage()[asked ? Event::read_on_leader : Event::read_by_lease];
         // An earlier poll may have confirmed the read, by a majority of other members.
@@ -165,9 +165,10 @@ class Conduct {
                          "a former leader did not release its snapshot handle", i);
         if (!Inspect::outgoing(replica) || s_.nodes[i].witnessed.poll.only_applies) return;
         for (const Progress& peer : s_.status(i).progress)
-            s_.ghost.require(Law::liveness,
-                             !peer.chunks.awaits_read || peer.chunk_sent == Inspect::stamp(replica),
-                             "a poll did not retry the snapshot chunk that had not been ready", i);
+            s_.ghost.require(
+                Law::liveness,
+                !peer.internal.chunks.awaits_read || peer.chunk_sent == Inspect::stamp(replica),
+                "a poll did not retry the snapshot chunk that had not been ready", i);
     }
 
     /// A log that is cut too far costs followers a snapshot.
@@ -241,7 +242,8 @@ class Conduct {
         if (!append || append->read != AppendEntries::needs_no_response) return;
         for (const Progress& peer : s_.status(i).progress) {
             if (peer.id != message.to) continue;
-            s_.ghost.require(Law::leader_bookkeeping, append->entries.empty() && !peer.waiting,
+            s_.ghost.require(Law::leader_bookkeeping,
+                             append->entries.empty() && !peer.internal.waiting,
                              "a message that needs a response was marked as a commit notification, "
                              "which gets none",
                              i);

@@ -507,7 +507,8 @@ class Explorer {
             rank += 5 + 20 * status.commit_index.value;
             if (status.role != Role::leader) continue;
             for (const Progress& peer : status.progress)
-                rank += peer.match_index.value + peer.next_index.value + peer.sent_commit.value;
+                rank += peer.match_index.value + peer.next_index.value +
+                        peer.internal.sent_commit.value;
         }
         return rank;
     }
@@ -627,12 +628,13 @@ class Explorer {
                 continue;
             }
             // Only of a chunk it matters that it is overdue.
-            bool overdue = peer.overdue && peer.state == Progress::snapshot;
+            bool overdue = peer.internal.overdue && peer.state == Progress::snapshot;
             h = mix(h, peer.match_index.value << 32 | peer.next_index.value);
-            h = mix(h, peer.sent_commit.value << 32 | peer.offset << 8 |
-                           static_cast<std::uint64_t>(peer.state) << 4 | (peer.waiting ? 2U : 0U) |
-                           (overdue ? 1U : 0U));
-            for (const auto& [last_index, bytes] : peer.inflight) h = mix(h, last_index.value);
+            h = mix(h, peer.internal.sent_commit.value << 32 | peer.offset << 8 |
+                           static_cast<std::uint64_t>(peer.state) << 4 |
+                           (peer.internal.waiting ? 2U : 0U) | (overdue ? 1U : 0U));
+            for (const auto& [last_index, bytes] : peer.internal.inflight)
+                h = mix(h, last_index.value);
         }
         return h;
     }

@@ -14,8 +14,9 @@
 //   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
 //     contact_ waiting_ members_
 //   Status: role term voted_for leader commit_index last_applied snapshot progress fault
-//   Progress: id votes votes_outgoing member lost next_index state match_index sent_commit waiting
-//     overdue vote_granted last_contact read offset inflight
+//   Progress: id votes votes_outgoing member lost next_index state match_index vote_granted
+//     last_contact offset internal
+//   Bookkeeping: sent_commit waiting overdue read inflight
 //   Sent: last_index
 //   Log: base last
 //   OnDisk: written vote_changed compacted
@@ -52,7 +53,7 @@
 //   Leading: change
 //   Change: wanted
 //   Status: first_log_index last_log_index log_bytes_since_snapshot
-//   Progress: inflight_bytes removed_by
+//   Bookkeeping: inflight_bytes removed_by
 //   Sent: bytes
 //   Log: chunks retired
 //   Outstanding: settled bytes
@@ -76,7 +77,8 @@
 // These decide when a step happens or how large it is. The search has no clock: it fires the timers
 // itself, in every order.
 //   ReplicaCore: stamp_ health_ snapshot_policy_
-//   Progress: succeeded read_since responded chunk_sent chunks offset_max longest_silence
+//   Progress: responded chunk_sent offset_max
+//   Bookkeeping: succeeded read_since chunks longest_silence
 //   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read
 //   ElectionTimer: range random timeout elections_lost late_vote slow_votes_until
 //   OnDisk: vote_changed_at
@@ -162,12 +164,13 @@ struct Fingerprint {
         for (const Progress& peer : status.progress) {
             h = mix(h, peer.match_index.value << 32 | peer.next_index.value);
             bool contact = now < peer.last_contact + max;
-            h = mix(h, (peer.lost ? 1U : 0U) + (peer.read != Time{} ? 2U : 0U));
-            h = mix(h, peer.sent_commit.value << 32 | peer.offset << 8 |
-                           static_cast<std::uint64_t>(peer.state) << 4 | (peer.waiting ? 8U : 0U) |
-                           (peer.overdue ? 4U : 0U) | (peer.vote_granted ? 2U : 0U) |
-                           (contact ? 1U : 0U));
-            for (const auto& [last_index, bytes] : peer.inflight) h = mix(h, last_index.value);
+            h = mix(h, (peer.lost ? 1U : 0U) + (peer.internal.read != Time{} ? 2U : 0U));
+            h = mix(h, peer.internal.sent_commit.value << 32 | peer.offset << 8 |
+                           static_cast<std::uint64_t>(peer.state) << 4 |
+                           (peer.internal.waiting ? 8U : 0U) | (peer.internal.overdue ? 4U : 0U) |
+                           (peer.vote_granted ? 2U : 0U) | (contact ? 1U : 0U));
+            for (const auto& [last_index, bytes] : peer.internal.inflight)
+                h = mix(h, last_index.value);
         }
         for (const auto& own : Inspect::own(replica)) h = mix(h, hash(own.at));
         if (const auto* incoming = Inspect::incoming(replica)) h = mix(h, hash(*incoming));

@@ -21,7 +21,7 @@ inline std::uint64_t Ghost::held_for_followers(std::size_t i, const Status& stat
     if (status.role != Role::leader) return held.entries;
     for (const Progress& peer : status.progress) {
         bool responds =
-            now - peer.responded <= peer.longest_silence + 4 * ElectionTimeoutRange{}.max;
+            now - peer.responded <= peer.internal.longest_silence + 4 * ElectionTimeoutRange{}.max;
         if (peer.chunk_sent == Time{} || peer.lost || !responds) continue;
         bool installs = peer.state == Progress::snapshot;
         Index has = installs ? peer.next_index - 1 : peer.match_index;
@@ -106,10 +106,10 @@ inline void Ghost::check_bookkeeping(std::size_t i, const Status& status) {
         }
         require(law, peer.next_index > peer.match_index,
                 "a leader's next index for a follower is not above that follower's match index", i);
-        require(Law::bounded_memory, peer.inflight.size() <= limits_.inflight_messages,
+        require(Law::bounded_memory, peer.internal.inflight.size() <= limits_.inflight_messages,
                 "more messages are in flight to a follower than inflight_messages_max allows", i);
         require(Law::bounded_memory,
-                peer.inflight_bytes < limits_.inflight_bytes + limits_.bytes_per_message,
+                peer.internal.inflight_bytes < limits_.inflight_bytes + limits_.bytes_per_message,
                 "more bytes are in flight to a follower than inflight_bytes_max allows", i);
         Index& highest = seen_[i].matches[k % replicas_max];
         require(law, peer.match_index >= highest, "a match index decreased", i);

@@ -423,7 +423,7 @@ class Healing {
         return std::all_of(progress.begin(), progress.end(), [&](const Progress& peer) {
             bool counts = std::find(core.begin(), core.end(), replica_of(peer.id)) != core.end();
             return !counts || (peer.match_index == s_.status(leader).last_log_index &&
-                               peer.inflight.empty() && !peer.waiting);
+                               peer.internal.inflight.empty() && !peer.internal.waiting);
         });
     }
 

@@ -424,7 +424,7 @@ class Ghost {
                  Time now) {
         if (other.term > status.term) return;
         // Times of polls in quick succession may run ahead of the clock.
-        Time heard = little_raft::quorum(other.progress, &Progress::last_contact, now);
+        Time heard = little_raft::detail::quorum(other.progress, &Progress::last_contact, now);
         require(Law::leases_exclude, (std::min)(heard, now) + lease <= now,
                 "a leader was elected while another leader's lease was still valid", i);
     }

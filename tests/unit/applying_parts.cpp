@@ -18,8 +18,8 @@ using enum lr::TransitionState;
 const lr::Time now = lr::Time{} + 1h;
 
 /// Entries of term 1, whose ids are their indexes.
-lr::Log<Entry> log_of_length(std::uint64_t length) {
-    lr::Log<Entry> log;
+parts::Log<Entry> log_of_length(std::uint64_t length) {
+    parts::Log<Entry> log;
     for (std::uint64_t id = 1; id <= length; ++id) log.append({{1}, Command{id}});
     return log;
 }
@@ -165,7 +165,7 @@ struct Applying {
     }
 
     M machine;
-    lr::Log<Entry> log = log_of_length(100);
+    parts::Log<Entry> log = log_of_length(100);
     Index last_applied, ready{100};
     Applier applier;
 };
@@ -284,7 +284,7 @@ struct Sized {
 };
 
 TEST_CASE("Backlog: its limit depends on the unapplied entries alone, whatever was compacted") {
-    lr::Log<lr::Entry<Sized>> whole;
+    parts::Log<lr::Entry<Sized>> whole;
     for (std::uint64_t i = 1; i <= 40; ++i) whole.append({{1}, Sized{100 + i * 7 % 5 * 300}});
     const Options options{.uncommitted_entries_max = 9, .uncommitted_bytes_max = 6'000};
     const auto expected = [&](Index match, Index last_applied) {
@@ -397,12 +397,12 @@ TEST_CASE("Leading: a ReadIndex request counts from its first arrival, for each 
     CHECK(!begins_round(peer, older, 2ms));
     CHECK(!begins_round(peer, {}, 3ms));
     CHECK(begins_round(other, older, 4ms));
-    CHECK((peer.read == older && peer.read_since == now + 1ms));
+    CHECK((peer.internal.read == older && peer.internal.read_since == now + 1ms));
     CHECK(begins_round(peer, newer, 5ms));
-    CHECK((peer.read == newer && peer.read_since == now + 5ms));
+    CHECK((peer.internal.read == newer && peer.internal.read_since == now + 5ms));
     // After a restart, a follower's numbers may be lower.
     CHECK(begins_round(peer, older, 6ms));
-    CHECK((peer.read == older && peer.read_since == now + 6ms));
+    CHECK((peer.internal.read == older && peer.internal.read_since == now + 6ms));
 }
 
 }  // namespace

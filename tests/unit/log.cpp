@@ -15,7 +15,7 @@ namespace {
 
 using namespace support;
 using lr::LogPosition;
-using Log = lr::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
+using Log = lr::detail::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
 using Terms = std::vector<std::uint64_t>;
 
 LogPosition at(std::uint64_t index, std::uint64_t term) { return {Term{term}, Index{index}}; }
@@ -172,7 +172,7 @@ TEST_CASE("regression: what was compacted was kept until its whole chunk could g
         std::shared_ptr<int> owned;
         std::uint64_t get_id() const { return 0; }
     };
-    lr::Log<lr::Entry<Shared>> log;
+    lr::detail::Log<lr::Entry<Shared>> log;
     std::vector<std::shared_ptr<int>> payloads;
     for (int i = 0; i < 10; ++i) {
         payloads.push_back(std::make_shared<int>(i));
@@ -236,7 +236,7 @@ TEST_CASE("a slice has as many entries as fit, and at least one") {
         {15, 1, 0, 0},
         {15, ~std::uint64_t{0}, 0, 0},
     };
-    lr::Log<lr::Entry<Sized>, 3> log;
+    lr::detail::Log<lr::Entry<Sized>, 3> log;
     log.compact(late);
     for (std::uint64_t size : sizes) log.append({Term{3}, Sized{size}});
     for (const Row& row : table) {
@@ -249,7 +249,7 @@ TEST_CASE("a slice has as many entries as fit, and at least one") {
             CHECK(std::get<Sized>(entries[i].command).size == sizes[row.first - 11 + i]);
         }
     }
-    CHECK(lr::Log<lr::Entry<Sized>, 3>{}.slice(Index{1}, 100).first.empty());
+    CHECK(lr::detail::Log<lr::Entry<Sized>, 3>{}.slice(Index{1}, 100).first.empty());
 }
 
 TEST_CASE("positions are in the order of their terms, then of their indexes") {

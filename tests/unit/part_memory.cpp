@@ -13,8 +13,8 @@ using Response = lr::AppendEntriesResponse;
 const lr::Time now = lr::Time{} + 1h;
 
 template <class T = Command>
-lr::Log<lr::Entry<T>> log_of_length(int length) {
-    lr::Log<lr::Entry<T>> log;
+parts::Log<lr::Entry<T>> log_of_length(int length) {
+    parts::Log<lr::Entry<T>> log;
     for (int i = 0; i < length; ++i) log.append({{1}, T{}});
     return log;
 }
@@ -43,7 +43,7 @@ TEST_CASE(
     "Log: a cut of any length leaves the earlier entries, and appending continues behind it") {
     constexpr std::uint64_t length = 12;
     for (std::uint64_t cut = 1; cut <= length; ++cut) {
-        lr::Log<Entry, 4> log;
+        parts::Log<Entry, 4> log;
         for (std::uint64_t id = 1; id <= length; ++id) log.append({{1}, Command{id}});
         log.truncate_from({cut});
         for (std::uint64_t id = cut; id <= length; ++id) log.append({{2}, Command{id}});
@@ -61,7 +61,7 @@ TEST_CASE("Log: a long compacted part is freed step by step, and a short one at 
     };
     const auto counter = std::make_shared<int>();
     const auto entries_alive = [&] { return counter.use_count() - 1; };
-    lr::Log<Counted, 4> log;
+    parts::Log<Counted, 4> log;
     const auto append_and_compact = [&](int count) {
         for (int i = 0; i < count; ++i) log.append({{1}, counter});
         log.compact(log.position_of(log.last.index - 1));
@@ -84,27 +84,27 @@ TEST_CASE("Log: a long compacted part is freed step by step, and a short one at 
 
 TEST_CASE("Progress: a response is new if it is later, or if it reports more than any before") {
     lr::Progress peer{.id = {2}, .match_index = {5}, .last_contact = now};
-    CHECK(peer.is_new(acknowledgement_of(5, now + 1ms)));
-    CHECK(peer.is_new(acknowledgement_of(6, now)));
-    CHECK(!peer.is_new(acknowledgement_of(5, now)));
+    CHECK(parts::is_new(peer, acknowledgement_of(5, now + 1ms)));
+    CHECK(parts::is_new(peer, acknowledgement_of(6, now)));
+    CHECK(!parts::is_new(peer, acknowledgement_of(5, now)));
 
-    CHECK(!peer.is_new(has_bytes(8)));
-    peer.become(lr::Progress::snapshot, {9});
-    CHECK(peer.is_new(has_bytes(8)));
-    peer.on_reject(has_bytes(8), Shares{});
-    peer.on_reject(has_bytes(4), Shares{});
-    CHECK(!peer.is_new(has_bytes(8)));
-    CHECK(peer.is_new(has_bytes(9)));
+    CHECK(!parts::is_new(peer, has_bytes(8)));
+    parts::set_state(peer, lr::Progress::snapshot, {9});
+    CHECK(parts::is_new(peer, has_bytes(8)));
+    parts::on_reject(peer, has_bytes(8), Shares{});
+    parts::on_reject(peer, has_bytes(4), Shares{});
+    CHECK(!parts::is_new(peer, has_bytes(8)));
+    CHECK(parts::is_new(peer, has_bytes(9)));
 }
 
 TEST_CASE("Progress: an overdue chunk is lost only if the follower has heard a later message") {
     for (const lr::Time heard : {now - 1ms, now}) {
         lr::Progress peer{};
-        peer.become(lr::Progress::snapshot, {9});
+        parts::set_state(peer, lr::Progress::snapshot, {9});
         peer.chunk_sent = now;
-        peer.waiting = peer.overdue = true;
-        peer.on_reject(has_bytes(0, heard), Shares{});
-        CHECK(peer.waiting == (heard < now));
+        peer.internal.waiting = peer.internal.overdue = true;
+        parts::on_reject(peer, has_bytes(0, heard), Shares{});
+        CHECK(peer.internal.waiting == (heard < now));
     }
 }
 
@@ -223,9 +223,9 @@ TEST_CASE("SnapshotCopies: a transfer begins anew unless that follower gets this
     REQUIRE(sender.prepare(machine, peer, status, Index{9}));
     CHECK((peer.state == lr::Progress::snapshot));
     peer.offset = 3;
-    peer.chunks.awaits_read = true;
+    peer.internal.chunks.awaits_read = true;
     REQUIRE(sender.prepare(machine, peer, status, Index{9}));
-    CHECK((peer.offset == 3 && !peer.chunks.awaits_read));
+    CHECK((peer.offset == 3 && !peer.internal.chunks.awaits_read));
 
     status.snapshot = {{1}, {20}};
     machine.saved = {status.snapshot, "fghij"};
@@ -394,7 +394,7 @@ TEST_CASE("Change: entries are no snapshot, and the lag counts anew after a snap
     status.commit_index = {100};
     CHECK(progresses_at(now + 1s));
     CHECK(!progresses_at(now + 2s));
-    peer.become(lr::Progress::snapshot, {50});
+    parts::set_state(peer, lr::Progress::snapshot, {50});
     peer.offset = 10;
     CHECK(progresses_at(now + 3s));
     CHECK(progresses_at(now + 30s));

@@ -13,8 +13,8 @@ using Response = lr::AppendEntriesResponse;
 
 const lr::Time now = lr::Time{} + 1h;
 
-lr::Log<Entry> log_of_length(int length) {
-    lr::Log<Entry> log;
+parts::Log<Entry> log_of_length(int length) {
+    parts::Log<Entry> log;
     for (int i = 0; i < length; ++i) log.append({{1}, Command{}});
     return log;
 }
@@ -65,7 +65,7 @@ struct Applying {
     }
 
     M machine;
-    lr::Log<Entry> log = log_of_length(100);
+    parts::Log<Entry> log = log_of_length(100);
     Index last_applied;
     Applier applier;
     int entries_seen = 0;
@@ -357,7 +357,7 @@ TEST_CASE("Members: the last membership in the log is in force, until it is cut 
     status.progress.push_back({.id = {1}});
     parts::Members<lr::Membership> members;
     members.applied = {{{{1}}, {{2}}}};
-    lr::Log<lr::Entry<Command, lr::Membership>> log;
+    parts::Log<lr::Entry<Command, lr::Membership>> log;
     log.append({{1}, lr::Membership{{{{3}}}, members.applied.members}});
     log.append({{1}, lr::Membership{{{{3}}}}});
     members.adopt(log, status);

@@ -17,7 +17,7 @@ using Windows = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
 
 Progress progress(State state, std::uint64_t match, std::uint64_t next) {
     Progress result{.id = ReplicaId{2}, .next_index = Index{next}};
-    result.become(state, Index{next});
+    lr::detail::set_state(result, state, Index{next});
     result.match_index = Index{match};
     return result;
 }
@@ -25,13 +25,13 @@ Progress progress(State state, std::uint64_t match, std::uint64_t next) {
 /// Streams, with these messages on their way: last index and bytes.
 Progress streaming(std::uint64_t match, const Windows& messages) {
     Progress result = progress(State::replicate, match, match + 1);
-    for (auto [last, bytes] : messages) result.on_sent(Index{last}, bytes);
+    for (auto [last, bytes] : messages) lr::detail::on_sent(result, Index{last}, bytes);
     return result;
 }
 
 Windows window_of(const Progress& peer) {
     Windows result;
-    for (const auto& [last_index, bytes] : peer.inflight) {
+    for (const auto& [last_index, bytes] : peer.internal.inflight) {
         result.emplace_back(last_index.value, bytes);
     }
     return result;
@@ -43,9 +43,9 @@ void check(const Progress& peer, State state, std::uint64_t match, std::uint64_t
     CHECK(peer.match_index == Index{match});
     CHECK(peer.next_index == Index{next});
     std::uint64_t bytes = 0;
-    for (const auto& message : peer.inflight) bytes += message.bytes;
-    CHECK(peer.inflight_bytes == bytes);
-    if (state != State::replicate) CHECK(peer.inflight.empty());
+    for (const auto& message : peer.internal.inflight) bytes += message.bytes;
+    CHECK(peer.internal.inflight_bytes == bytes);
+    if (state != State::replicate) CHECK(peer.internal.inflight.empty());
 }
 
 }  // namespace
@@ -53,8 +53,8 @@ void check(const Progress& peer, State state, std::uint64_t match, std::uint64_t
 TEST_CASE("it begins by probing, with nothing known") {
     Progress peer{.id = ReplicaId{2}, .next_index = Index{8}, .last_contact = lr::Time{} + 3s};
     check(peer, State::probe, 0, 8);
-    CHECK_FALSE(peer.waiting);
-    CHECK_FALSE(peer.overdue);
+    CHECK_FALSE(peer.internal.waiting);
+    CHECK_FALSE(peer.internal.overdue);
     CHECK_FALSE(peer.vote_granted);
     CHECK(peer.last_contact == lr::Time{} + 3s);
 }
@@ -62,22 +62,22 @@ TEST_CASE("it begins by probing, with nothing known") {
 TEST_CASE("a probe is one message, with entries or without, and then a wait") {
     for (std::uint64_t bytes : {0U, 100U}) {
         Progress peer = progress(State::probe, 0, 8);
-        peer.on_sent(Index{9}, bytes);
-        CHECK(peer.waiting);
+        lr::detail::on_sent(peer, Index{9}, bytes);
+        CHECK(peer.internal.waiting);
         check(peer, State::probe, 0, 8);  // Nothing is assumed.
     }
 }
 
 TEST_CASE("entries are streamed without a wait, each message in the window") {
     Progress peer = streaming(4, {});
-    peer.on_sent(Index{6}, 200);
+    lr::detail::on_sent(peer, Index{6}, 200);
     check(peer, State::replicate, 4, 7);
-    peer.on_sent(Index{7}, 50);
+    lr::detail::on_sent(peer, Index{7}, 50);
     check(peer, State::replicate, 4, 8);
-    CHECK_FALSE(peer.waiting);
+    CHECK_FALSE(peer.internal.waiting);
     CHECK(window_of(peer) == Windows{{6, 200}, {7, 50}});
     // A message without entries is news alone and takes no room.
-    peer.on_sent(Index{7}, 0);
+    lr::detail::on_sent(peer, Index{7}, 0);
     check(peer, State::replicate, 4, 8);
     CHECK(window_of(peer) == Windows{{6, 200}, {7, 50}});
 }
@@ -102,7 +102,7 @@ TEST_CASE("a success while streaming frees the window up to its match") {
     for (const Row& row : table) {
         CAPTURE(row.success);
         Progress peer = streaming(4, sent);
-        peer.on_success(Index{row.success}, Index{1});
+        lr::detail::on_success(peer, Index{row.success}, Index{1});
         check(peer, State::replicate, row.match, row.next);
         CHECK(window_of(peer) == row.left);
     }
@@ -110,9 +110,9 @@ TEST_CASE("a success while streaming frees the window up to its match") {
 
 TEST_CASE("successes in disorder never lower the match") {
     Progress peer = streaming(4, {{6, 10}, {8, 20}, {9, 40}});
-    peer.on_success(Index{8}, Index{1});
-    peer.on_success(Index{6}, Index{1});
-    peer.on_success(Index{0}, Index{1});
+    lr::detail::on_success(peer, Index{8}, Index{1});
+    lr::detail::on_success(peer, Index{6}, Index{1});
+    lr::detail::on_success(peer, Index{0}, Index{1});
     check(peer, State::replicate, 8, 10);
     CHECK(window_of(peer) == Windows{{9, 40}});
 }
@@ -128,10 +128,10 @@ TEST_CASE("a success ends the probing, at once behind what is known") {
                     {0, 8, 11, 11, 12}}) {
         CAPTURE(row.success);
         Progress peer = progress(State::probe, row.match, row.next);
-        peer.on_sent(Index{row.next}, 10);
-        peer.on_success(Index{row.success}, Index{1});
+        lr::detail::on_sent(peer, Index{row.next}, 10);
+        lr::detail::on_success(peer, Index{row.success}, Index{1});
         check(peer, State::replicate, row.new_match, row.new_next);
-        CHECK_FALSE(peer.waiting);
+        CHECK_FALSE(peer.internal.waiting);
     }
 }
 
@@ -152,16 +152,16 @@ TEST_CASE("a success ends a transfer once the log, or the snapshot, reaches back
         CAPTURE(row.success);
         CAPTURE(row.log_first);
         Progress peer = progress(State::snapshot, 2, 21);
-        peer.waiting = true;
+        peer.internal.waiting = true;
         peer.offset = 8;
-        peer.on_success(Index{row.success}, Index{row.log_first});
+        lr::detail::on_success(peer, Index{row.success}, Index{row.log_first});
         if (row.ends) {
             check(peer, State::replicate, row.success, row.success + 1);
-            CHECK_FALSE(peer.waiting);
+            CHECK_FALSE(peer.internal.waiting);
             CHECK(peer.offset == 0);
         } else {
             check(peer, State::snapshot, row.success, 21);
-            CHECK(peer.waiting);
+            CHECK(peer.internal.waiting);
             CHECK(peer.offset == 8);
         }
     }
@@ -183,9 +183,10 @@ TEST_CASE("a refusal while streaming goes back to probing, at the hint but above
         CAPTURE(row.rejected);
         CAPTURE(row.hint);
         Progress peer = streaming(4, {{6, 10}, {9, 40}});
-        peer.on_reject({false, Index{row.rejected}, {{}, Index{row.hint}}}, Shares{{row.hint}});
+        lr::detail::on_reject(peer, {false, Index{row.rejected}, {{}, Index{row.hint}}},
+                              Shares{{row.hint}});
         check(peer, State::probe, 4, row.next);
-        CHECK_FALSE(peer.waiting);
+        CHECK_FALSE(peer.internal.waiting);
     }
 }
 
@@ -193,14 +194,14 @@ TEST_CASE("a refusal of what is known to match is out of date") {
     for (std::uint64_t rejected : {0U, 3U, 4U}) {
         CAPTURE(rejected);
         Progress streamed = streaming(4, {{6, 10}, {9, 40}});
-        streamed.on_reject({false, Index{rejected}, {}}, Shares{{0}});
+        lr::detail::on_reject(streamed, {false, Index{rejected}, {}}, Shares{{0}});
         check(streamed, State::replicate, 4, 10);
         CHECK(window_of(streamed) == Windows{{6, 10}, {9, 40}});
         Progress probing = progress(State::probe, 4, 5);
-        probing.on_sent(Index{5}, 10);
-        probing.on_reject({false, Index{rejected}, {}}, Shares{{0}});
+        lr::detail::on_sent(probing, Index{5}, 10);
+        lr::detail::on_reject(probing, {false, Index{rejected}, {}}, Shares{{0}});
         check(probing, State::probe, 4, 5);
-        CHECK(probing.waiting);
+        CHECK(probing.internal.waiting);
     }
 }
 
@@ -227,10 +228,11 @@ TEST_CASE("a refused probe moves to the hint, down by one at least and never bel
         CAPTURE(row.rejected);
         CAPTURE(row.hint);
         Progress peer = progress(State::probe, row.match, row.next);
-        peer.on_sent(Index{row.next}, 10);
-        peer.on_reject({false, Index{row.rejected}, {{}, Index{row.hint}}}, Shares{{row.hint}});
+        lr::detail::on_sent(peer, Index{row.next}, 10);
+        lr::detail::on_reject(peer, {false, Index{row.rejected}, {{}, Index{row.hint}}},
+                              Shares{{row.hint}});
         check(peer, State::probe, row.match, row.new_next);
-        CHECK(peer.waiting == !row.answers_it);
+        CHECK(peer.internal.waiting == !row.answers_it);
     }
 }
 
@@ -240,13 +242,13 @@ TEST_CASE("a refusal during a transfer calls for a chunk if it says something ne
             CAPTURE(offset);
             CAPTURE(overdue);
             Progress peer = progress(State::snapshot, 2, 21);
-            peer.waiting = true;
-            peer.overdue = overdue;
+            peer.internal.waiting = true;
+            peer.internal.overdue = overdue;
             peer.offset = 16;
-            peer.on_reject({false, Index{20}, {}, offset}, Shares{{0}});
+            lr::detail::on_reject(peer, {false, Index{20}, {}, offset}, Shares{{0}});
             check(peer, State::snapshot, 2, 21);
-            CHECK(peer.waiting == (offset == 16 && !overdue));
-            CHECK_FALSE(peer.overdue);
+            CHECK(peer.internal.waiting == (offset == 16 && !overdue));
+            CHECK_FALSE(peer.internal.overdue);
             CHECK(peer.offset == offset);
         }
     }
@@ -255,13 +257,13 @@ TEST_CASE("a refusal during a transfer calls for a chunk if it says something ne
 TEST_CASE("a change of state starts with nothing on its way") {
     for (State state : {State::probe, State::replicate, State::snapshot}) {
         Progress peer = streaming(4, {{6, 10}, {9, 40}});
-        peer.waiting = peer.overdue = true;
+        peer.internal.waiting = peer.internal.overdue = true;
         peer.offset = 5;
-        peer.become(state, Index{7});
+        lr::detail::set_state(peer, state, Index{7});
         check(peer, state, 4, 7);
-        CHECK(peer.inflight.empty());
-        CHECK_FALSE(peer.waiting);
-        CHECK_FALSE(peer.overdue);
+        CHECK(peer.internal.inflight.empty());
+        CHECK_FALSE(peer.internal.waiting);
+        CHECK_FALSE(peer.internal.overdue);
         CHECK(peer.offset == 0);
     }
 }

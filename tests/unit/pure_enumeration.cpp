@@ -18,7 +18,7 @@ namespace {
 
 using namespace support;
 using lr::LogPosition;
-using Log = lr::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
+using Log = lr::detail::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
 
 /// Calls `visit` with every vector of `size` values below `values`.
 void for_all_vectors(std::size_t size, std::uint64_t values,
@@ -135,7 +135,7 @@ void enumerate_quorums(Tally& tally, const std::vector<Value>& values, Value unl
                 bool majority = 2 * reached > voters && voters > 0;
                 if (majority && (!best || *best < candidate)) best = candidate;
             }
-            Value found = lr::quorum(all, &Voter<Value>::reached, unlimited);
+            Value found = lr::detail::quorum(all, &Voter<Value>::reached, unlimited);
             tally.expect(found == std::min(best.value_or(unlimited), unlimited), {drawn}, {});
         });
     }
@@ -161,7 +161,7 @@ TEST_CASE("quorums of up to five voters") {
                 all.push_back({(bits >> i) % 2 == 1});
                 granted += all.back().reached ? 1 : 0;
             }
-            bool won = lr::quorum(all, &Voter<bool>::reached, true);
+            bool won = lr::detail::quorum(all, &Voter<bool>::reached, true);
             tally.expect(won == (voters == 0 || 2 * granted > voters), {}, {voters, bits});
         }
     }
@@ -282,12 +282,13 @@ TEST_CASE("leader and follower find where their logs meet, whatever is compacted
                         LogPosition probe{leader[prev].term, prev};
                         ++rounds;
                         if (prev < follower.base.index) {
-                            peer.on_success(follower.base.index, leader.base.index + 1);
+                            lr::detail::on_success(peer, follower.base.index,
+                                                   leader.base.index + 1);
                         } else if (follower.holds(probe)) {
-                            peer.on_success(prev, leader.base.index + 1);
+                            lr::detail::on_success(peer, prev, leader.base.index + 1);
                         } else {
                             LogPosition hint = follower.last_not_after(probe);
-                            peer.on_reject({false, prev, hint}, leader);
+                            lr::detail::on_reject(peer, {false, prev, hint}, leader);
                         }
                     }
                     most_rounds = std::max(most_rounds, rounds);

@@ -22,7 +22,7 @@ namespace {
 using namespace support;
 using lr::LogPosition;
 using lr::Progress;
-using Log = lr::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
+using Log = lr::detail::Log<lr::Entry<Command>, 3>;  // In small chunks, so that they matter.
 using State = lr::Progress::State;
 
 /// Runs a property, and reports its smallest counterexample through doctest. RC_PARAMS="seed=N"
@@ -70,7 +70,7 @@ struct Sized {
     std::uint64_t get_id() const { return id; }
     std::uint64_t get_size() const { return size; }
 };
-using SizedLog = lr::Log<lr::Entry<Sized>, 3>;
+using SizedLog = lr::detail::Log<lr::Entry<Sized>, 3>;
 
 /// All that ever was in the log, by index: simple, wasteful and obvious.
 struct NaiveLog {
@@ -254,7 +254,7 @@ struct Voter {
 std::uint64_t quorum_of(const std::vector<std::uint64_t>& values, std::uint64_t unlimited) {
     std::vector<Voter> voters;
     for (std::uint64_t value : values) voters.push_back({value});
-    return lr::quorum(voters, &Voter::reached, unlimited);
+    return lr::detail::quorum(voters, &Voter::reached, unlimited);
 }
 
 rc::Gen<std::vector<std::uint64_t>> voters() {
@@ -345,48 +345,49 @@ struct Stream {
         RC_ASSERT(peer.next_index <= Index{last + 1});
         std::uint64_t bytes = 0;
         Index before = peer.match_index;
-        for (const auto& message : peer.inflight) {
+        for (const auto& message : peer.internal.inflight) {
             RC_ASSERT(before < message.last_index);
             before = message.last_index;
             bytes += message.bytes;
         }
         RC_ASSERT(before < peer.next_index);
-        RC_ASSERT(peer.inflight_bytes == bytes);
-        RC_ASSERT(peer.inflight.size() <= messages_max);
+        RC_ASSERT(peer.internal.inflight_bytes == bytes);
+        RC_ASSERT(peer.internal.inflight.size() <= messages_max);
         RC_ASSERT(bytes < bytes_max + 1000);  // All but the last message were below the limit.
-        if (peer.state != State::replicate) RC_ASSERT(peer.inflight.empty());
-        if (peer.state == State::replicate) RC_ASSERT(!peer.waiting);
+        if (peer.state != State::replicate) RC_ASSERT(peer.internal.inflight.empty());
+        if (peer.state == State::replicate) RC_ASSERT(!peer.internal.waiting);
     }
 
     /// As ReplicaCore::replicate_to, for one message. `size` is how many entries it may take.
     bool send_one(std::uint64_t size) {
         std::uint64_t next = peer.next_index.value;
-        if (peer.waiting) return false;
+        if (peer.internal.waiting) return false;
         if (peer.state == State::snapshot || next < first) {
             if (peer.state != State::snapshot) {
-                peer.become(State::snapshot, Index{snapshot + 1});
+                lr::detail::set_state(peer, State::snapshot, Index{snapshot + 1});
                 ++seen.transfers;
             }
-            peer.waiting = true;
-            peer.overdue = false;
+            peer.internal.waiting = true;
+            peer.internal.overdue = false;
             there.push_back({0, peer.next_index.value - 1, true});
             return true;
         }
-        if (peer.inflight.size() >= messages_max || peer.inflight_bytes >= bytes_max) {
+        if (peer.internal.inflight.size() >= messages_max ||
+            peer.internal.inflight_bytes >= bytes_max) {
             ++seen.full;
             return false;
         }
         if (peer.state != State::probe && next > last) return false;
         std::uint64_t end = std::min(last, next - 1 + size);
         there.push_back({next - 1, end, false});
-        peer.on_sent(Index{end}, (end + 1 - next) * 50);
+        lr::detail::on_sent(peer, Index{end}, (end + 1 - next) * 50);
         ++seen.sent;
         return true;
     }
 
     void heartbeat() {
-        peer.overdue = peer.waiting;
-        if (peer.waiting && peer.state == State::probe) {
+        peer.internal.overdue = peer.internal.waiting;
+        if (peer.internal.waiting && peer.state == State::probe) {
             peer.next_index = std::max(peer.next_index, Index{first});
         }
         std::uint64_t prev = std::max(peer.next_index.value, first) - 1;
@@ -410,10 +411,11 @@ struct Stream {
     void answer(const Answer& what) {
         Index match = peer.match_index;
         if (what.success) {
-            peer.on_success(Index{what.match}, Index{first});
+            lr::detail::on_success(peer, Index{what.match}, Index{first});
             ++seen.successes;
         } else {
-            peer.on_reject({false, Index{what.match}, {{}, Index{what.hint}}}, Shares{what.hint});
+            lr::detail::on_reject(peer, {false, Index{what.match}, {{}, Index{what.hint}}},
+                                  Shares{what.hint});
             ++seen.refusals;
         }
         RC_ASSERT(peer.match_index >= match);
@@ -512,11 +514,12 @@ TEST_CASE("Progress keeps its books under answers that no follower would give") 
             // What Replica lets through: a success within its log, a hint that is in its log.
             if (op.kind % 3 == 0) {
                 stream.has = 30;  // It is believed.
-                stream.peer.on_success(Index{op.a % 31}, Index{stream.first});
+                lr::detail::on_success(stream.peer, Index{op.a % 31}, Index{stream.first});
             } else if (op.kind % 3 == 1) {
                 std::uint64_t rejected = op.a % 5 == 0 ? ~std::uint64_t{0} - op.b % 3 : op.a % 40;
                 Index hint{op.b % 31};
-                stream.peer.on_reject({false, Index{rejected}, {{}, hint}}, Shares{hint});
+                lr::detail::on_reject(stream.peer, {false, Index{rejected}, {{}, hint}},
+                                      Shares{hint});
                 ++refusals;
             } else {
                 stream.send_one(1 + op.a % 6);

@@ -13,7 +13,7 @@
 namespace {
 
 using namespace support;
-using lr::quorum;
+using lr::detail::quorum;
 
 template <class Value>
 struct Voter {

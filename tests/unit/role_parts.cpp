@@ -166,7 +166,7 @@ TEST_CASE("Health: only stalls in a row count, and the offers go round and round
 // ----- Leases and transfers ----------------------------------------------------------------------
 
 TEST_CASE("Lease: a leader has led until a majority heard it, or until this poll within a lease") {
-    lr::Log<Entry> log;
+    parts::Log<Entry> log;
     log.append({{1}, Command{}});
     log.append({{2}, Command{}});
     lr::Status status = leader_of(3);
@@ -231,7 +231,7 @@ struct Led {
     lr::Progress* find(std::uint64_t id) { return parts::find_peer(status.progress, {id}); }
 
     lr::Status status = leader_of(1);
-    lr::Log<lr::Entry<Command, lr::Membership>> log;
+    parts::Log<lr::Entry<Command, lr::Membership>> log;
     parts::Members<lr::Membership> members;
 };
 
@@ -271,7 +271,7 @@ TEST_CASE("Members: a removed replica keeps the entry that removed it, and retur
     led.append(of({1, 2}));
     led.append(of({1}, {2}));
     CHECK((!led.find(3)->member && !led.find(3)->votes_outgoing));
-    CHECK(led.find(3)->removed_by == Index{3});
+    CHECK(led.find(3)->internal.removed_by == Index{3});
     CHECK(led.find(3)->match_index == Index{1});
     led.append(of({1, 2, 3}));
     CHECK((led.find(2)->votes && led.find(2)->match_index == Index{1}));

@@ -20,7 +20,7 @@ struct Sized {
     std::uint64_t get_id() const { return 0; }
     std::uint64_t get_size() const { return size; }
 };
-using SizedLog = lr::Log<lr::Entry<Sized>>;
+using SizedLog = parts::Log<lr::Entry<Sized>>;
 
 /// Entries of 1000 bytes. Those up to 50 are of term 1, and those up to 100 of term 2.
 SizedLog hundred_entries() {
@@ -289,7 +289,7 @@ TEST_CASE("SnapshotPolicy: the log stays for the follower that needs most of it"
     cutting.add_follower(60);
     CHECK(cutting.base() == 40);
     lr::Progress& peer = cutting.add_follower(5);
-    peer.become(lr::Progress::snapshot, {31});
+    parts::set_state(peer, lr::Progress::snapshot, {31});
     CHECK(cutting.base() == 30);
     cutting.spare = {35};
     CHECK(cutting.base() == 30);
@@ -303,7 +303,7 @@ TEST_CASE("SnapshotPolicy: only a follower that was sent a snapshot and responds
     SUBCASE("it was never sent one") { peer.chunk_sent = {}; }
     SUBCASE("it lost its disk") { peer.lost = true; }
     SUBCASE("it is silent for four timeouts longer than it ever was") {
-        peer.longest_silence = 10s;
+        peer.internal.longest_silence = 10s;
         peer.responded = now - 14s;
         CHECK(cutting.base() == 40);
         peer.responded -= 1ms;
@@ -369,25 +369,27 @@ TEST_CASE("ChunkWindow: one chunk always has room, and more only within each of 
 TEST_CASE("Progress: chunks go on after a response with more bytes, and again after a gap") {
     for (const std::uint64_t arrived : {0U, 10U, 20U}) {
         lr::Progress peer{};
-        peer.become(lr::Progress::snapshot, {9});
+        parts::set_state(peer, lr::Progress::snapshot, {9});
         peer.offset = 10;
-        peer.chunks = {.end = 50, .bytes_max = 40};
-        peer.waiting = peer.overdue = true;
-        peer.on_reject({false, {8}, {}, arrived, now}, Shares{});
+        peer.internal.chunks = {.end = 50, .bytes_max = 40};
+        peer.internal.waiting = peer.internal.overdue = true;
+        parts::on_reject(peer, {false, {8}, {}, arrived, now}, Shares{});
         CHECK(peer.offset == arrived);
-        CHECK(peer.chunks.end == (arrived > 10 ? 50 : 0));
-        CHECK((!peer.waiting && !peer.overdue));
+        CHECK(peer.internal.chunks.end == (arrived > 10 ? 50 : 0));
+        CHECK((!peer.internal.waiting && !peer.internal.overdue));
     }
 }
 
 TEST_CASE("Progress: the bytes of an earlier transfer do not hide the progress of the next") {
     lr::Progress peer{.id = {2}, .last_contact = now};
-    peer.become(lr::Progress::snapshot, {9});
-    peer.on_reject({false, {8}, {}, 500, now}, Shares{});
-    peer.chunks = {.end = 600, .bytes_max = 100, .period_began = now, .arrived_before = 400};
-    peer.become(lr::Progress::snapshot, {20});
-    CHECK(peer.is_new({false, {19}, {}, 10, now}));
-    CHECK((peer.chunks.end == 0 && peer.chunks.bytes_max == 0 && !peer.chunks.period_began));
+    parts::set_state(peer, lr::Progress::snapshot, {9});
+    parts::on_reject(peer, {false, {8}, {}, 500, now}, Shares{});
+    peer.internal.chunks = {
+        .end = 600, .bytes_max = 100, .period_began = now, .arrived_before = 400};
+    parts::set_state(peer, lr::Progress::snapshot, {20});
+    CHECK(parts::is_new(peer, {false, {19}, {}, 10, now}));
+    CHECK((peer.internal.chunks.end == 0 && peer.internal.chunks.bytes_max == 0 &&
+           !peer.internal.chunks.period_began));
 }
 
 TEST_CASE("OutgoingSnapshot: it fills the window from where the last chunk ended") {
@@ -409,9 +411,9 @@ TEST_CASE("OutgoingSnapshot: it fills the window from where the last chunk ended
     CHECK((peer.chunk_sent == now));
     peer.offset = 2;
     peer.last_contact = now;
-    peer.chunks.bytes_max = 5;
+    peer.internal.chunks.bytes_max = 5;
     CHECK(sent_at(now + 2ms) == "2cd 4ef 6gh ");
-    CHECK((peer.chunk_sent == now + 2ms && peer.chunks.shortest_trip == 2ms));
+    CHECK((peer.chunk_sent == now + 2ms && peer.internal.chunks.shortest_trip == 2ms));
     peer.offset = 8;
     CHECK(sent_at(now + 3ms) == "8ij 10k.");
     peer.offset = 11;
