@@ -11,7 +11,7 @@ using namespace part_tests;
 struct Sending {
     Sending() {
         status.commit_index = status.first_log_index = {1000};
-        peer.become(Progress::snapshot, {101});
+        little_raft::detail::set_state(peer, Progress::snapshot, {101});
     }
 
     Index base() const { return kept_base; }
@@ -45,7 +45,7 @@ TEST_CASE("a_catch_up_shows_its_progress_and_its_end") {
           "in about 16 min; "
           "it must then load the snapshot and receive the later entries");
     CHECK(leader.log.count("MB of the snapshot") == 1);
-    leader.peer.on_success({100}, {1000});
+    little_raft::detail::on_success(leader.peer, {100}, {1000});
     auto receives = [&](std::uint64_t entries) {
         return [&, entries] {
             leader.status.commit_index.value += 10;

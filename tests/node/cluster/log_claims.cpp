@@ -24,7 +24,7 @@ TEST_CASE("a_claim_ends_after_a_time_that_suits_the_snapshot_or_at_the_limit") {
 TEST_CASE("a_transfer_claims_the_log_for_as_long_as_the_follower_responds") {
     Status status = status_with_leader(1);
     status.commit_index = status.snapshot.index = status.progress[1].match_index = {900};
-    status.progress[2].become(Progress::snapshot, {101});
+    little_raft::detail::set_state(status.progress[2], Progress::snapshot, {101});
     LogClaims claims(status, 10min);
     CHECK(claims.update({10}, 1, {}) == Index{100});
     status.progress[2].responded = Time(5h);

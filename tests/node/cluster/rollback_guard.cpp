@@ -116,7 +116,7 @@ TEST_CASE("rollback_reminder_names_what_was_acknowledged") {
     leader.status.commit_index = {17};
     leader.status.progress = {{.id = {1}, .match_index = {25}}, {.id = {2}, .match_index = {20}}};
     leader.guard.after_poll();
-    leader.status.progress[1].reset({1});
+    little_raft::detail::reset_progress(leader.status.progress[1], {1});
 
     const std::string text =
         Introduction{.you_acknowledged = leader.guard.acknowledged_by({2})}.text();

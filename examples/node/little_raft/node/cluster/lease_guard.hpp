@@ -82,7 +82,7 @@ class LeaseGuard {
             voters_.push_back({.votes = peer.votes,
                                .votes_outgoing = peer.votes_outgoing,
                                .until = peer.id == status_.id ? never : promise_of(peer.id).until});
-        return little_raft::quorum(voters_, &Voter::until, never);
+        return little_raft::detail::quorum(voters_, &Voter::until, never);
     }
 
     /// Records promises, and returns whether the message may reach the Replica. An abstaining
