@@ -128,14 +128,15 @@ endif()
 
 find_program(little_raft_clang clang++ NO_CACHE)
 if(little_raft_clang AND Python3_FOUND)
-    little_raft_add_test(fingerprint_fields kit kit/fingerprint_fields.py
-                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kit/fingerprint_fields.py" "${little_raft_clang}")
+    foreach(name fingerprint_fields public_names)
+        little_raft_add_test(${name} kit kit/${name}.py
+                             COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kit/${name}.py" "${little_raft_clang}")
+    endforeach()
 else()
-    message(STATUS "The test fingerprint_fields is left out: it needs clang++ and Python 3.11")
+    message(STATUS "The tests fingerprint_fields and public_names are left out: they need clang++ and Python 3.11")
 endif()
 
 little_raft_add_script(kit_refuses_header kit tests/kit/refuses_header LABELS slow long_with_sanitizers)
-little_raft_add_script(kit_with_oldest_header kit tests/kit/with_oldest_header LABELS slow long_with_sanitizers)
 
 add_subdirectory(bench)
 if(LITTLE_RAFT_EXAMPLES)

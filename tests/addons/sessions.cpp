@@ -1023,15 +1023,17 @@ struct ClusterTest : lrt::Subject<CountedBank> {
     static std::uint64_t digest(const CountedBank& bank) {
         const Ledger& ledger = bank.machine();
         lr::SessionState<std::uint64_t> state = bank.sessions();
-        std::uint64_t hash = lrt::mix(state.opened, ledger.total);
+        std::uint64_t hash = lrt::detail::mix(state.opened, ledger.total);
         for (const auto& session : state.sessions) {
-            hash = lrt::mix(hash, session.client.value);
-            hash = lrt::mix(lrt::mix(hash, session.first_unanswered), session.answers_max);
+            hash = lrt::detail::mix(hash, session.client.value);
+            hash = lrt::detail::mix(lrt::detail::mix(hash, session.first_unanswered),
+                                    session.answers_max);
             for (const auto& kept : session.answers)
-                hash = lrt::mix(lrt::mix(hash, kept.sequence), kept.answer);
+                hash = lrt::detail::mix(lrt::detail::mix(hash, kept.sequence), kept.answer);
         }
         for (const auto& [request, answer] : ledger.done)
-            hash = lrt::mix(lrt::mix(lrt::mix(hash, request.first), request.second), answer);
+            hash = lrt::detail::mix(
+                lrt::detail::mix(lrt::detail::mix(hash, request.first), request.second), answer);
         return hash;
     }
     static Report observe(const CountedBank& bank, const Asked& asked) {
@@ -1066,7 +1068,7 @@ std::string check_books(const Ledger& ledger, const Clients& clients) {
 class ClientRun {
  public:
     explicit ClientRun(std::uint64_t index)
-        : drawn_(lrt::draw_case(lrt::Settings::from_environment().seed + 1000, index)),
+        : drawn_(lrt::detail::draw_case(lrt::Settings::from_environment().seed + 1000, index)),
           clients(index) {
         asking = &clients;
         simulator_.emplace(drawn_.configuration);
@@ -1075,7 +1077,7 @@ class ClientRun {
 
     /// What is wrong.
     std::string run() {
-        for (const lrt::Op& step : drawn_.schedule) {
+        for (const lrt::ScheduleStep& step : drawn_.schedule) {
             simulator_->apply(step);
             listen(false);
             if (simulator_->failure()) break;
@@ -1097,7 +1099,9 @@ class ClientRun {
     std::uint64_t again = 0;      // ... and how often one of them is there again.
 
  private:
-    const std::vector<lrt::Committed>& committed() const { return simulator_->ghost().committed(); }
+    const std::vector<lrt::detail::Committed>& committed() const {
+        return simulator_->ghost().committed();
+    }
 
     void listen(bool to_all) {
         for (std::size_t i = 0; i < simulator_->replicas(); ++i) {
@@ -1107,8 +1111,8 @@ class ClientRun {
 
     void count_requests() {
         std::set<std::pair<std::uint64_t, std::uint64_t>> seen;
-        for (const lrt::Committed& entry : committed()) {
-            if (entry.mark.number == lrt::noop_number) continue;
+        for (const lrt::detail::Committed& entry : committed()) {
+            if (entry.mark.number == lrt::detail::noop_number) continue;
             const Asked& asked = simulator_->transition(entry.mark.number);
             if (!std::holds_alternative<Deposit>(asked.command)) continue;
             bool is_new = seen.emplace(asked.client.value, asked.sequence).second;

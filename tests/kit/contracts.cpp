@@ -31,6 +31,8 @@ namespace {
 
 namespace lr = little_raft;
 using namespace little_raft::testing;
+using little_raft::testing::detail::mix;
+using little_raft::testing::detail::Watch;
 using lr::Index;
 using lr::ReplicaId;
 using lr::Term;

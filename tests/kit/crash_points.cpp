@@ -22,11 +22,12 @@
 #include "../../examples/syncs_beside.hpp"
 #include "../testing/check_storage.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 void fields(auto& bytes, Command& command) { bytes(command.id); }
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 namespace lr = little_raft;
 namespace fs = std::filesystem;
 

@@ -19,6 +19,7 @@
 #include "kit_subjects.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using kit::some;
 using little_raft::Role;
 
@@ -141,16 +142,6 @@ TEST_CASE("a copy of a simulator goes on as the original does, and independently
         CHECK(copy.fingerprint() == original.fingerprint());
         CHECK(!copy.failure());
     }
-}
-
-TEST_CASE("a driver that is constructed from a simulator acts on that simulator") {
-    Simulator<DigestTest> simulator(Configuration{.replicas = 3});
-    for (int k = 0; k < 100; ++k) simulator.apply({Step::run, 0, 50});
-    const std::size_t leader = Targets<DigestTest>(std::as_const(simulator)).leader_or(0);
-    CHECK(simulator.status(leader).role == Role::leader);
-    Steps<DigestTest>(simulator).propose(leader, 2);
-    CHECK(simulator.history().size() == 2);
-    CHECK(!simulator.failure());
 }
 
 TEST_CASE("fingerprints tell states apart, and orders of independent steps together") {

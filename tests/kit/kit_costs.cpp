@@ -11,6 +11,7 @@
 #include "kit_subjects.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using namespace std::chrono_literals;
 using kit::some;
 

@@ -15,6 +15,7 @@
 #include "../testing/subject.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using little_raft::AppendEntries;
 using little_raft::AppendEntriesResponse;
 using little_raft::Entry;

@@ -17,6 +17,7 @@
 #include "../testing/swarm.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using machines::Mistake;
 
 namespace {

@@ -46,7 +46,7 @@ struct Files {
 template <bool keeps_state, bool background>
 class Machine {
  public:
-    using Transition = lrt::Command;
+    using Transition = lrt::detail::Command;
     using SnapshotData = std::string;
     using Snapshot = lr::Snapshot<std::string>;
 
@@ -55,12 +55,14 @@ class Machine {
         if (std::optional<Snapshot> state = load("state")) take(*state);
     }
 
-    std::vector<lrt::Command> pending;
+    std::vector<lrt::detail::Command> pending;
     std::uint64_t digest = 0;
 
     void register_transition_state(std::uint64_t, lr::TransitionState) {}
-    std::vector<lrt::Command> get_pending_transitions() { return std::exchange(pending, {}); }
-    auto apply_transition(const lrt::Command& command) {
+    std::vector<lrt::detail::Command> get_pending_transitions() {
+        return std::exchange(pending, {});
+    }
+    auto apply_transition(const lrt::detail::Command& command) {
         if constexpr (keeps_state && background) {
             if (!prepared_) {
                 prepared_ = command;
@@ -72,13 +74,13 @@ class Machine {
             apply(command);
         }
     }
-    void apply(const lrt::Command& command) {
+    void apply(const lrt::detail::Command& command) {
         // This way a kit that tells no position, or one that does not rise, is found out.
         if (keeps_state && next_.index <= position_.index) return;
         position_ = next_;
         if (mistake == Mistake::term_not_stored) position_.term = lr::Term{1};
         if (mistake == Mistake::position_apart) store_state();
-        digest = lrt::mix(digest, command.id);
+        digest = lrt::detail::mix(digest, command.id);
         store_state();
         work();
     }
@@ -150,7 +152,7 @@ class Machine {
     Files files_;
     std::optional<Snapshot> saved_;
     Snapshot begun_;
-    std::optional<lrt::Command> prepared_;
+    std::optional<lrt::detail::Command> prepared_;
     int steps_left_ = 0;
     lr::LogPosition position_, next_;
 };
@@ -158,7 +160,7 @@ class Machine {
 template <bool keeps_state, bool background>
 struct Test : lrt::Subject<Machine<keeps_state, background>> {
     static constexpr bool async_disk = true;
-    static lrt::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
+    static lrt::detail::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
     static std::uint64_t digest(const machines::Machine<keeps_state, background>& machine) {
         return machine.digest;
     }
@@ -175,7 +177,7 @@ struct Streamed {
 /// is asked, as if they were threads. Its digest includes the positions of the transitions.
 class StreamingMachine {
  public:
-    using Transition = lrt::Command;
+    using Transition = lrt::detail::Command;
     using SnapshotData = Streamed;
     using Snapshot = lr::Snapshot<Streamed>;
 
@@ -184,10 +186,11 @@ class StreamingMachine {
     std::uint64_t digest() const { return inner_.digest; }
 
     void register_transition_state(std::uint64_t, lr::TransitionState) {}
-    std::vector<lrt::Command> get_pending_transitions() { return {}; }
+    std::vector<lrt::detail::Command> get_pending_transitions() { return {}; }
     void register_raft_position(lr::LogPosition at) { next_ = at; }
-    lr::RaftApplyStep apply_transition(const lrt::Command& command) {
-        inner_.apply({lrt::mix(command.id, lrt::mix(next_.index.value, next_.term.value))});
+    lr::RaftApplyStep apply_transition(const lrt::detail::Command& command) {
+        inner_.apply(
+            {lrt::detail::mix(command.id, lrt::detail::mix(next_.index.value, next_.term.value))});
         return lr::RaftApplyStep::done;
     }
 
@@ -216,7 +219,8 @@ class StreamingMachine {
         if (mistake == Mistake::handle_follows && file.bytes != get_snapshot()->data.bytes)
             return Streamed{};
         if (mistake == Mistake::chunk_too_long) bytes_max = file.size;
-        return make(file.bytes->substr(lrt::as_size(offset), lrt::as_size(bytes_max)));
+        return make(
+            file.bytes->substr(lrt::detail::as_size(offset), lrt::detail::as_size(bytes_max)));
     }
     bool append_raft_chunk(Streamed& received, const lr::InstallSnapshot<Streamed>& chunk) {
         if (!is_ready()) return false;

@@ -16,6 +16,7 @@
 #include "kit_subjects.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using kit::some;
 using little_raft::Role;
 
@@ -95,7 +96,7 @@ TEST_CASE("a change by one is a change to a set: resolved, it means the same any
     CHECK(resolved(learner + 2) == (0b111 | 0b100 << 7));  // ... or does without a vote.
     CHECK(resolved(vote + 1) == 0b001);                    // 2 goes,
     CHECK(resolved(learner + 1) == (0b011 | 0b010 << 7));  // ... or loses its vote.
-    Op again = cluster.simulator.resolve({Step::change, 16, learner + 1});
+    ScheduleStep again = cluster.simulator.resolve({Step::change, 16, learner + 1});
     CHECK(cluster.simulator.resolve(again) == again);
     CHECK(again.a == cluster.leader());
 }

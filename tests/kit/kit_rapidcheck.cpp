@@ -23,6 +23,7 @@
 #include "../testing/rapidcheck.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 namespace {
 

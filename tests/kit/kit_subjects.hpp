@@ -130,28 +130,28 @@ struct BankTest : lrt::Subject<Bank> {
 // ----- A machine without snapshots, without copies -----------------------------------------------
 
 struct Counter {
-    using Transition = lrt::Command;
+    using Transition = lrt::detail::Command;
     std::uint64_t sum = 0;
 
     Counter() = default;
     Counter(const Counter&) = delete;
     Counter& operator=(const Counter&) = delete;
     void register_transition_state(std::uint64_t, lr::TransitionState) {}
-    void apply_transition(const lrt::Command& command) { sum += command.id; }
-    std::vector<lrt::Command> get_pending_transitions() { return {}; }
+    void apply_transition(const lrt::detail::Command& command) { sum += command.id; }
+    std::vector<lrt::detail::Command> get_pending_transitions() { return {}; }
 };
 struct CounterTest : lrt::Subject<Counter> {
-    static lrt::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
+    static lrt::detail::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
     static std::uint64_t digest(const Counter& counter) { return counter.sum; }
 };
 
 // ----- A machine whose state is a digest of what it applied -------------------------------------
 
-struct DigestMachine : lrt::DigestMachine {
+struct DigestMachine : lrt::detail::DigestMachine {
     std::optional<lr::Snapshot<std::string>> first;
 
-    void apply_transition(const lrt::Command& command) {
-        lrt::DigestMachine::apply_transition(command);
+    void apply_transition(const lrt::detail::Command& command) {
+        lrt::detail::DigestMachine::apply_transition(command);
         if (bug == Bug::own_calls && calls == 7) ++digest;
     }
     std::optional<lr::Snapshot<std::string>> get_snapshot() {
@@ -161,7 +161,7 @@ struct DigestMachine : lrt::DigestMachine {
 };
 struct DigestTest : lrt::Subject<DigestMachine> {
     static constexpr bool async_disk = true;
-    static lrt::Command transition(lrt::Random&, std::uint64_t number) {
+    static lrt::detail::Command transition(lrt::Random&, std::uint64_t number) {
         return {bug == Bug::same_id ? 7 : number};
     }
     static std::uint64_t digest(const DigestMachine& machine) { return machine.digest; }
@@ -210,18 +210,18 @@ inline void read(std::istream& in, lr::Membership& membership) {
 
 /// With 0 for what is no transition, which follows then.
 template <class Config>
-void write(std::ostream& out, const lr::Entry<lrt::Command, Config>& entry) {
-    const auto* command = std::get_if<lrt::Command>(&entry.command);
+void write(std::ostream& out, const lr::Entry<lrt::detail::Command, Config>& entry) {
+    const auto* command = std::get_if<lrt::detail::Command>(&entry.command);
     out << ' ' << entry.term.value << ' ' << (command ? command->id : 0);
     if (!command) write(out, *std::get_if<Config>(&entry.command));
 }
 template <class Config>
-void read(std::istream& in, lr::Entry<lrt::Command, Config>& entry) {
+void read(std::istream& in, lr::Entry<lrt::detail::Command, Config>& entry) {
     std::uint64_t id = 0;
     in >> entry.term.value >> id;
     if (!in) return;
     if (id != 0) {
-        entry.command = lrt::Command{id};
+        entry.command = lrt::detail::Command{id};
     } else {
         read(in, *std::get_if<Config>(&entry.command));
     }
@@ -231,8 +231,8 @@ void read(std::istream& in, lr::Entry<lrt::Command, Config>& entry) {
 /// cannot read.
 template <class Config>
 struct Text {
-    using Message = lr::MessageOf<lrt::DigestMachine, Config>;
-    using AppendEntries = lr::AppendEntries<lrt::Command, Config>;
+    using Message = lr::MessageOf<lrt::detail::DigestMachine, Config>;
+    using AppendEntries = lr::AppendEntries<lrt::detail::Command, Config>;
     using InstallSnapshot = lr::InstallSnapshot<std::string, Config>;
 
     static std::string encode(const Message& message) {
@@ -308,7 +308,7 @@ struct Text {
         body.read = read_time(in);
         in >> count;
         for (std::size_t k = 0; k < count && in; ++k) {
-            lr::Entry<lrt::Command, Config> entry{};
+            lr::Entry<lrt::detail::Command, Config> entry{};
             kit::read(in, entry);
             body.entries.push_back(entry);
         }
@@ -344,11 +344,11 @@ inline bool eager = false;
 template <class Config>
 class FileStorage {
  public:
-    using Entry = lr::Entry<lrt::Command, Config>;
+    using Entry = lr::Entry<lrt::detail::Command, Config>;
 
     explicit FileStorage(std::filesystem::path directory) : path_(std::move(directory) / "state") {}
 
-    lr::StoredState<lrt::Command, Config> load() {
+    lr::StoredState<lrt::detail::Command, Config> load() {
         std::ifstream file(path_);
         std::uint64_t hash = 0;
         std::uint64_t voted = 0;
@@ -409,12 +409,12 @@ class FileStorage {
 
     static std::uint64_t hash_of(const std::string& text) {
         std::uint64_t hash = 0;
-        for (char c : text) hash = lrt::mix(hash, static_cast<unsigned char>(c));
+        for (char c : text) hash = lrt::detail::mix(hash, static_cast<unsigned char>(c));
         return hash;
     }
 
     std::filesystem::path path_;
-    lr::StoredState<lrt::Command, Config> state_;
+    lr::StoredState<lrt::detail::Command, Config> state_;
     std::uint64_t syncs_ = 0;
 };
 
@@ -428,25 +428,25 @@ struct FileTest : lrt::DigestTest {
 // ----- Members that change -----------------------------------------------------------------------
 
 /// Keeps the membership with its snapshots.
-struct KeepingMachine : lrt::DigestMachine {
+struct KeepingMachine : lrt::detail::DigestMachine {
     using Snapshot = lr::Snapshot<std::string, lr::Membership>;
     std::optional<Snapshot> kept;
 
     std::optional<Snapshot> get_snapshot() { return kept; }
     std::string create_snapshot(lr::Index index, lr::Term term, const lr::Membership& membership) {
-        std::string data = lrt::DigestMachine::create_snapshot(index, term);
+        std::string data = lrt::detail::DigestMachine::create_snapshot(index, term);
         kept = {{term, index}, data, bug == Bug::unaware ? lr::Membership{} : membership};
         return data;
     }
     void set_snapshot(const Snapshot& snapshot) {
-        lrt::DigestMachine::set_snapshot({snapshot.last_included, snapshot.data});
+        lrt::detail::DigestMachine::set_snapshot({snapshot.last_included, snapshot.data});
         kept = snapshot;
     }
 };
 
 struct KeepingTest : lrt::Subject<KeepingMachine>, Text<lr::Membership> {
     static constexpr bool members_change = true;
-    static lrt::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
+    static lrt::detail::Command transition(lrt::Random&, std::uint64_t number) { return {number}; }
     static std::uint64_t digest(const KeepingMachine& machine) { return machine.digest; }
 };
 

@@ -16,6 +16,7 @@
 #include "kit_subjects.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 using kit::some;
 
 namespace {

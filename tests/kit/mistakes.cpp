@@ -15,6 +15,7 @@
 #include "../testing/swarm.hpp"
 
 using namespace little_raft::testing;
+using little_raft::testing::detail::steps_of;
 namespace lr = little_raft;
 
 namespace {
@@ -201,7 +202,7 @@ TEST_CASE("a clock in whole seconds is named although its failure does not repea
     mistake = Mistake::clock_ticks_in_first_run;
     ticks = 0;
     // Run only the schedules, because the checks that precede them would use up the first tick.
-    const Result found = swarm_detail::run_blocks<LeasesTest>(usual());
+    const Result found = detail::run_blocks<LeasesTest>(usual());
     CHECK_FALSE(found.passed);
     CHECK(found.schedules == 1);
     require_parts(found.text, {"State Machine Safety", "does not fail every time",

@@ -17,8 +17,8 @@
 
 namespace {
 
-using little_raft::testing::Record;
-using little_raft::testing::to_html;
+using little_raft::testing::detail::Record;
+using little_raft::testing::detail::to_html;
 using What = Record::What;
 
 /// Tells a run by hand.
@@ -406,7 +406,8 @@ void check_page(const Record& record) {
 
     const bool failed = !record.invariant.empty();
     CHECK(count(page, "id='wrong'") == (failed && !record.steps.empty() ? 1 : 0));
-    const std::size_t shown = std::min(record.steps.size(), little_raft::testing::timeline_steps);
+    const std::size_t shown =
+        std::min(record.steps.size(), little_raft::testing::detail::timeline_steps);
     CHECK(count(page, "class='row") == shown);
     CHECK(count(page, "<section>") == shown);
     if (failed && shown > 0) {
@@ -580,13 +581,13 @@ TEST_CASE("text cannot become markup, whatever its bytes") {
     CHECK(contains(page, "&lt;/script&gt;&lt;script&gt;alert(1)"));
     std::size_t at = 0;
     for (std::size_t length = 1; length > 0 && at < page.size(); at += length) {
-        length = little_raft::testing::timeline::character_at(page, at);
+        length = little_raft::testing::detail::timeline::character_at(page, at);
     }
     CHECK(at == page.size());  // No byte that is not UTF-8 is left.
 }
 
 TEST_CASE("long text is cut between characters") {
-    using little_raft::testing::timeline::escaped;
+    using little_raft::testing::detail::timeline::escaped;
     CHECK(escaped("abc", 3) == "abc");
     CHECK(escaped("abcd", 3) == "ab&#8230;");
     CHECK(escaped("\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80", 3) ==

@@ -11,6 +11,7 @@
 #include "testing/swarm.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 int main(int count, char** arguments) {
     if (count != 3) return 2;

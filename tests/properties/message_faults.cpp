@@ -23,7 +23,7 @@ namespace {
 
 /// A step has a kind and two numbers. The first number selects a message in flight or a replica.
 /// The second number selects a detail, such as a duration or the writes that a crash loses.
-rc::Gen<Op> any_step(InjectedFaults faults) {
+rc::Gen<ScheduleStep> any_step(InjectedFaults faults) {
     const auto kind = rc::gen::weightedElement<Step>({
         {60, Step::deliver},   // With faults.reorder any message, otherwise the oldest of its link.
         {15, Step::time_out},  // A heartbeat or election timer fires.
@@ -36,7 +36,8 @@ rc::Gen<Op> any_step(InjectedFaults faults) {
         {faults.crash ? 8U : 0U, Step::restart},
     });
     const auto number = rc::gen::inRange<std::uint32_t>(0, 1 << 16);
-    return rc::gen::resize(rc::kNominalSize, rc::gen::construct<Op>(kind, number, number));
+    return rc::gen::resize(rc::kNominalSize,
+                           rc::gen::construct<ScheduleStep>(kind, number, number));
 }
 
 rc::Gen<Schedule> any_schedule(InjectedFaults faults) {
@@ -52,7 +53,7 @@ using Replicas = Simulator<DigestTest>;
 void check_properties(Replicas& cluster, const Schedule& schedule) {
     std::map<little_raft::Term, std::size_t> leader_of;
     std::map<little_raft::Index, std::uint64_t> state_at;
-    for (const Op& step : schedule) {
+    for (const ScheduleStep& step : schedule) {
         cluster.apply(step);
         for (std::size_t replica = 0; replica < cluster.replicas(); ++replica) {
             if (!cluster.is_alive(replica)) continue;

@@ -382,7 +382,7 @@ TEST_CASE("while a disk hangs, a leader hears its follower, and is promised noth
         CHECK(sent[0].success == meets);
         CHECK(sent[0].match_index == (meets ? Index{1} : Index{9}));
     }
-    CHECK(lr::Inspect::waiting(*node.replica) <= 2);
+    CHECK(lr::detail::Inspect::waiting(*node.replica) <= 2);
     node.disk.end();
     rest(node);
     auto sent = responses(node);
@@ -405,7 +405,7 @@ TEST_CASE("while a disk hangs and nobody leads, few messages wait for it") {
                    node.from(3, term - 1, RequestVote{true, {Term{1}, Index{1}}}),
                    node.from(3, term - 1, RequestVote{false, {Term{1}, Index{1}}}),
                    node.from(2, term - 1, AppendEntries{{Term{1}, Index{1}}, {}, {}})});
-        most = std::max(most, lr::Inspect::waiting(*node.replica));
+        most = std::max(most, lr::detail::Inspect::waiting(*node.replica));
     }
     CHECK(node.sent().empty());
     CHECK(most <= 20);

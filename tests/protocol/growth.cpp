@@ -189,7 +189,7 @@ TEST_CASE("nothing grows in 10^6 ticks of a partition and of a disk that hangs")
         for (const Node& node : cluster.nodes) {
             const Node::Replica& replica = *node.replica;
             const lr::Status& status = replica.status();
-            waiting = std::max(waiting, lr::Inspect::waiting(replica));
+            waiting = std::max(waiting, lr::detail::Inspect::waiting(replica));
             length = std::max(length, status.last_log_index + 1 - status.first_log_index);
             for (const lr::Progress& peer : status.progress)
                 inflight = std::max(inflight, peer.internal.inflight.size());

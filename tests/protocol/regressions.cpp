@@ -237,7 +237,7 @@ TEST_CASE("a copy on other objects goes on as the original would, and leaves it 
     Wire wire = node.wire;
     Machine machine = node.machine;
     Disk disk = node.disk;
-    auto copy = lr::Inspect::branch(*node.replica, wire, machine, disk);
+    auto copy = lr::detail::Inspect::branch(*node.replica, wire, machine, disk);
     machine.pending.push_back({5, 0});
     copy->poll(node.now);
     CHECK(copy->status().last_log_index == node.status().last_log_index + 1);
@@ -422,7 +422,7 @@ TEST_CASE("regression: a replica that was silent was sent a snapshot, of which a
     }
     REQUIRE(group[1].status().first_log_index > group[1].status().progress[2].next_index);
     CHECK(group[1].status().counters.snapshots_sent == transfers);
-    CHECK(lr::Inspect::outgoing(*group[1].replica) == nullptr);
+    CHECK(lr::detail::Inspect::outgoing(*group[1].replica) == nullptr);
     group.down.clear();
     REQUIRE(group.advance(1s));
     CHECK(group[3].machine.applied == group[1].machine.applied);

@@ -745,8 +745,8 @@ TEST_CASE("nobody keeps a copy of a snapshot that has arrived") {
     pair.commit(ids(1, 10));
     pair.settle();
     CHECK(pair.follower.machine.set_snapshot_calls == 1);
-    CHECK(lr::Inspect::incoming(*pair.follower.replica) == nullptr);
-    CHECK(lr::Inspect::outgoing(*pair.leader.replica) == nullptr);
+    CHECK(lr::detail::Inspect::incoming(*pair.follower.replica) == nullptr);
+    CHECK(lr::detail::Inspect::outgoing(*pair.leader.replica) == nullptr);
 }
 
 TEST_CASE("a loss costs one chunk, not the transfer") {

@@ -640,6 +640,6 @@ TEST_CASE("what is settled is forgotten") {
         node.machine.pending = {{id, id}};
         node.poll();
         REQUIRE(node.machine.states_of(id) == all_the_way);
-        REQUIRE(lr::Inspect::own(*node.replica).size() <= 2);
+        REQUIRE(lr::detail::Inspect::own(*node.replica).size() <= 2);
     }
 }

@@ -9,6 +9,7 @@
 #include "../testing/little_raft_testing.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 namespace {
 /// Adds to both what a hundred clusters do; false: something was wrong.

@@ -14,6 +14,7 @@
 #include <thread>
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 namespace {
 /// The bounds to walk; empty: those of each test.

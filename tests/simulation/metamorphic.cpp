@@ -16,6 +16,7 @@
 #include "../support/sanitized.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 namespace lr = little_raft;
 
 namespace {

@@ -21,6 +21,7 @@
 #include "../support/compiled/compiled.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 namespace {
 struct Arguments {

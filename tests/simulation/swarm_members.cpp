@@ -8,6 +8,7 @@
 #include "../support/compiled/compiled.hpp"
 
 using namespace little_raft::testing;
+using little_raft::testing::detail::MembersTest;
 
 TEST_CASE("random schedules of changes and faults break no law, and healed majorities converge") {
     Settings settings = Settings::from_environment({.schedules = 4'000, .title = "swarm_members"});

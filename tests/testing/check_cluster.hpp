@@ -215,8 +215,8 @@ class TransportTrial {
 template <class S, class C, class Settle>
 Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
                     ContractSettings settings = {}) {
-    SubjectTraits<S>::check();
-    static_assert(Cluster<C, typename S::Machine, typename SubjectTraits<S>::Config>,
+    detail::SubjectTraits<S>::check();
+    static_assert(Cluster<C, typename S::Machine, typename detail::SubjectTraits<S>::Config>,
                   "little_raft: the endpoints of check_cluster must satisfy the Cluster concept");
     if (endpoints.size() < 2) return {false, "check_cluster needs at least two endpoints"};
     return detail::TransportTrial<S, C, Settle>(endpoints, settle, settings).run();

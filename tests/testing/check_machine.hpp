@@ -71,9 +71,9 @@ std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& tr
 /// a follower's, and machines with and without snapshots or waiting clients.
 template <class S>
 Check check_machine(ContractSettings settings = {}) {
-    using Traits = SubjectTraits<S>;
+    using Traits = detail::SubjectTraits<S>;
     Traits::check();
-    Watch watch;
+    detail::Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
     bool told_apart = false;

@@ -74,7 +74,7 @@ std::string hand_over_fault(const std::vector<typename SubjectTraits<S>::T>& sub
 /// replica, a cluster of one, which applies what it is given.
 template <class S, class Submit>
 Check check_pending(Submit submit, ContractSettings settings = {}) {
-    using Traits = SubjectTraits<S>;
+    using Traits = detail::SubjectTraits<S>;
     using T = typename Traits::T;
     using Watched = detail::Watched<typename S::Machine>;
     Traits::check();

@@ -283,7 +283,7 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
 /// power losses, see check_restarts_on_memory_disk.
 template <class S, class Open>
 Check check_restarts(Open open, const StorageSettings& settings = {}) {
-    SubjectTraits<S>::check();
+    detail::SubjectTraits<S>::check();
     detail::DirectoryMedium medium(detail::open_buffered<S>(open), settings.parent);
     return detail::check_restarts_in<detail::Buffered<S>>(medium, settings.contract);
 }
@@ -294,7 +294,7 @@ Check check_restarts(Open open, const StorageSettings& settings = {}) {
 /// thread.
 template <class S, class Open>
 Check check_restarts_on_memory_disk(Open open, ContractSettings settings = {.length = 12}) {
-    SubjectTraits<S>::check();
+    detail::SubjectTraits<S>::check();
     detail::MemoryMedium medium(detail::open_buffered<S>(open));
     return detail::check_restarts_in<detail::Buffered<S>>(medium, settings);
 }

@@ -65,11 +65,11 @@ inline std::string damage(std::string text, Random& random) {
 /// damaged input must not crash `decode`. Run it under a sanitizer, to find reads past the end.
 template <class S>
 Check check_serialization(ContractSettings settings = {}) {
-    using Message = typename SubjectTraits<S>::Message;
-    SubjectTraits<S>::check();
-    static_assert(SubjectTraits<S>::encodes,
+    using Message = typename detail::SubjectTraits<S>::Message;
+    detail::SubjectTraits<S>::check();
+    static_assert(detail::SubjectTraits<S>::encodes,
                   "little_raft: check_serialization requires a subject with encode and decode");
-    Watch watch;
+    detail::Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
     std::uint64_t damaged = 0;
@@ -80,7 +80,7 @@ Check check_serialization(ContractSettings settings = {}) {
             std::string text;
             std::optional<Message> decoded;
             auto error = detail::thrown_by([&] {
-                text = SubjectTraits<S>::encode(message);
+                text = detail::SubjectTraits<S>::encode(message);
                 decoded = detail::decode_exactly<S>(text);
             });
             std::string what = error     ? *error
@@ -99,7 +99,7 @@ Check check_serialization(ContractSettings settings = {}) {
                 error = detail::thrown_by([&] {
                     // What is decoded is used, so that nothing of it can be left undefined.
                     if (auto other = detail::decode_exactly<S>(damaged_text)) {
-                        static_cast<void>(SubjectTraits<S>::encode(*other));
+                        static_cast<void>(detail::SubjectTraits<S>::encode(*other));
                     }
                 });
                 if (error)

@@ -256,12 +256,12 @@ std::string show_steps(const std::vector<SnapshotStep<typename SubjectTraits<S>:
 /// a saved snapshot does not change afterwards.
 template <class S>
 Check check_snapshots(ContractSettings settings = {}) {
-    using Traits = SubjectTraits<S>;
+    using Traits = detail::SubjectTraits<S>;
     using SnapshotStep = detail::SnapshotStep<typename Traits::T>;
     Traits::check();
     static_assert(Traits::snapshotting,
                   "little_raft: check_snapshots requires a state machine that takes snapshots");
-    Watch watch;
+    detail::Watch watch;
     Random random(settings.seed);
     std::uint64_t number = 0;
     bool has_tested = false;

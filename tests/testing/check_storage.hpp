@@ -440,7 +440,8 @@ Check check_storage_in(Medium& medium, ContractSettings settings) {
 /// Where check_storage has its directories, which it removes, and how much it does there.
 struct StorageSettings {
     ContractSettings contract = {.rounds = 30, .length = 8};  ///< The number and size of the cases.
-    std::filesystem::path parent = default_parent();  ///< Where the check creates its directories.
+    std::filesystem::path parent =
+        detail::default_parent();  ///< Where the check creates its directories.
 };
 
 /// A Storage must keep its promises through crashes: nothing synced is lost; what is loaded is what
@@ -462,7 +463,7 @@ Check check_storage(Open open, StorageSettings settings = {}) {
 template <class S>
 Check check_storage(StorageSettings settings = {}) {
     static_assert(
-        SubjectTraits<S>::stores,
+        detail::SubjectTraits<S>::stores,
         "little_raft: check_storage without a factory requires a subject with Storage and open");
     return check_storage<S>([](const std::filesystem::path& place) { return S::open(place); },
                             settings);

@@ -11,12 +11,10 @@
 #include "little_raft.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
-namespace detail {
 template <class S>
 struct SimulationState;
-}
 
 /// What the simulator saw of a process. With it, no law has to take a replica's word for these.
 struct Witnessed {
@@ -292,4 +290,4 @@ class Conduct {
     detail::SimulationState<S>& s_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -213,7 +213,6 @@ bool same_transitions(const std::vector<T>& a, const std::vector<T>& b) {
 }
 
 inline bool same(const Noop&, const Noop&) { return true; }
-using testing::same;
 
 template <class T, class Config>
 std::vector<T> transitions_in(const std::vector<Entry<T, Config>>& entries) {

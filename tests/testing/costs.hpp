@@ -15,7 +15,7 @@
 #include "schedule.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// The costs of a Configuration, by replica; and how long work may take where they are all that it
 /// waits for.
@@ -261,4 +261,4 @@ inline Configuration prepared(Configuration is) {
 }
 
 }  // namespace timed
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

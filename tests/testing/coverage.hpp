@@ -110,6 +110,9 @@ enum class Event : std::uint8_t {
     chunks_lost,
     state_busy,
 };
+
+namespace detail {
+
 inline constexpr std::size_t event_kinds = 95;
 
 inline const char* name_of(Event event) {
@@ -212,10 +215,12 @@ inline const char* name_of(Event event) {
     return names[static_cast<std::size_t>(event)];
 }
 
+}  // namespace detail
+
 /// How often each event happened and each law was put to the test.
 struct Coverage {
-    std::array<std::uint64_t, event_kinds> events{};
-    std::array<std::uint64_t, law_kinds> laws{};
+    std::array<std::uint64_t, detail::event_kinds> events{};
+    std::array<std::uint64_t, detail::law_kinds> laws{};
 
     std::uint64_t& operator[](Event event) { return events[static_cast<std::size_t>(event)]; }
     std::uint64_t operator[](Event event) const { return events[static_cast<std::size_t>(event)]; }
@@ -223,20 +228,20 @@ struct Coverage {
     std::uint64_t operator[](Law law) const { return laws[static_cast<std::size_t>(law)]; }
 
     void add(const Coverage& other) {
-        for (std::size_t i = 0; i < event_kinds; ++i) events[i] += other.events[i];
-        for (std::size_t i = 0; i < law_kinds; ++i) laws[i] += other.laws[i];
+        for (std::size_t i = 0; i < detail::event_kinds; ++i) events[i] += other.events[i];
+        for (std::size_t i = 0; i < detail::law_kinds; ++i) laws[i] += other.laws[i];
     }
     /// The names of the events that never happened and of the laws never put to the test, less
     /// those that the subject cannot show.
     std::vector<std::string> missing(const Coverage& impossible) const {
         std::vector<std::string> names;
-        for (std::size_t i = 0; i < event_kinds; ++i) {
+        for (std::size_t i = 0; i < detail::event_kinds; ++i) {
             if (events[i] + impossible.events[i] == 0)
-                names.emplace_back(name_of(static_cast<Event>(i)));
+                names.emplace_back(detail::name_of(static_cast<Event>(i)));
         }
-        for (std::size_t i = 0; i < law_kinds; ++i) {
+        for (std::size_t i = 0; i < detail::law_kinds; ++i) {
             if (laws[i] + impossible.laws[i] == 0)
-                names.emplace_back(text_of(static_cast<Law>(i)).name);
+                names.emplace_back(detail::text_of(static_cast<Law>(i)).name);
         }
         return names;
     }
@@ -244,12 +249,14 @@ struct Coverage {
 
     std::string to_text() const {
         std::string text = "What happened:\n";
-        for (std::size_t i = 0; i < event_kinds; ++i) {
-            text += "  " + std::to_string(events[i]) + ' ' + name_of(static_cast<Event>(i)) + '\n';
+        for (std::size_t i = 0; i < detail::event_kinds; ++i) {
+            text += "  " + std::to_string(events[i]) + ' ' +
+                    detail::name_of(static_cast<Event>(i)) + '\n';
         }
         text += "How often each invariant was checked:\n";
-        for (std::size_t i = 0; i < law_kinds; ++i) {
-            text += "  " + std::to_string(laws[i]) + ' ' + text_of(static_cast<Law>(i)).name + '\n';
+        for (std::size_t i = 0; i < detail::law_kinds; ++i) {
+            text += "  " + std::to_string(laws[i]) + ' ' +
+                    detail::text_of(static_cast<Law>(i)).name + '\n';
         }
         return text;
     }

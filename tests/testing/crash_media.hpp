@@ -21,9 +21,7 @@
 #include "memory_disk.hpp"
 #include "random.hpp"
 
-namespace little_raft::testing {
-
-namespace detail {
+namespace little_raft::testing::detail {
 
 using Files = std::map<std::string, std::string>;
 
@@ -288,6 +286,4 @@ class MemoryMedium {
     Open open_;
 };
 
-}  // namespace detail
-
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -10,9 +10,7 @@
 #include "little_raft.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
-
-namespace detail {
+namespace little_raft::testing::detail {
 
 template <class S>
 struct SimulationState;
@@ -107,5 +105,4 @@ class Diagnosis {
     Index applied_;
 };
 
-}  // namespace detail
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

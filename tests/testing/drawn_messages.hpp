@@ -15,9 +15,7 @@
 #include "random.hpp"
 #include "streams.hpp"
 
-namespace little_raft::testing {
-
-namespace detail {
+namespace little_raft::testing::detail {
 
 inline constexpr std::size_t message_kinds =
     std::variant_size_v<decltype(MessageOf<DigestMachine>::body)>;
@@ -261,6 +259,4 @@ std::string show_message(const typename SubjectTraits<S>::Message& message) {
     return text.str();
 }
 
-}  // namespace detail
-
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

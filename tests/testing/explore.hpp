@@ -87,7 +87,7 @@ struct Bounds {
     /// The reverse of to_text; what is not named keeps its default. Nothing if the text names
     /// something else, or no number, or replicas or newcomers that no cluster can have.
     static std::optional<Bounds> of(const std::string& text) {
-        std::optional<Bounds> bounds = read_fields<Bounds>(text);
+        std::optional<Bounds> bounds = detail::read_fields<Bounds>(text);
         bool possible = bounds && bounds->newcomers < bounds->replicas &&
                         bounds->replicas <= Configuration::replicas_max;
         return possible ? bounds : std::nullopt;
@@ -107,6 +107,8 @@ struct Exploration {
     /// If a law broke: the shortest, unless it lies deeper than search_max states show.
     Case counterexample;
 };
+
+namespace detail {
 
 /// States that were seen: of those that differ only in their messages, the ones with the most.
 class SeenStates {
@@ -151,6 +153,8 @@ class SeenStates {
     std::uint64_t size_ = 0;
 };
 
+}  // namespace detail
+
 /// Visits every state that a small cluster of the subject's machines can reach.
 template <class S>
 class Explorer {
@@ -192,15 +196,15 @@ class Explorer {
     }
 
  private:
-    using Traits = SubjectTraits<S>;
+    using Traits = detail::SubjectTraits<S>;
     using Cluster = Simulator<S>;
     using Node = detail::SimulatedNode<S>;
     static constexpr std::uint64_t search_max = 300'000;
 
     /// One step of the walk: an op, after another that says when the replica dies in it.
     struct Move {
-        Op op;
-        std::optional<Op> crash = std::nullopt;
+        ScheduleStep op;
+        std::optional<ScheduleStep> crash = std::nullopt;
     };
 
     /// A state as it is compared with others.
@@ -215,7 +219,7 @@ class Explorer {
         std::unique_ptr<Cluster> cluster;
         std::uint64_t local = 0;  // As in Print; so is ...
         std::uint64_t all = 0;    // ... this.
-        SeenStates::Set messages = {};
+        detail::SeenStates::Set messages = {};
         std::uint64_t rank = 0;
         std::size_t link = 0;  // The last step of the way here.
         std::size_t depth = 0;
@@ -235,13 +239,13 @@ class Explorer {
 
         template <class Tell>
         Exploration run(Tell tell, std::uint64_t threads) {
-            threads_ = threading::is_available ? threads : 1;
+            threads_ = detail::threading::is_available ? threads : 1;
             auto start = std::make_unique<Cluster>(explorer_.start_.configuration);
-            for (const Op& op : explorer_.start_.schedule) start->apply(op);
+            for (const ScheduleStep& op : explorer_.start_.schedule) start->apply(op);
             links_.push_back({});
             Print print = explorer_.print_of(*start);
             add({}, {std::move(start), {}, std::move(print)});
-            threading::run(threads, [&] { work(tell); });
+            detail::threading::run(threads, [&] { work(tell); });
             result_.maximal = seen_.size();
             result_.complete = !result_.failure && heap_.empty();
             return std::move(result_);
@@ -264,7 +268,7 @@ class Explorer {
         template <class Tell>
         void work(Tell& tell) {
             Deliveries without_effect;
-            threading::Lock lock(mutex_);
+            detail::threading::Lock lock(mutex_);
             while (std::optional<State> state = next(lock)) {
                 lock.unlock();
                 Exploration part;
@@ -288,7 +292,7 @@ class Explorer {
         }
 
         /// Nothing once all are walked.
-        std::optional<State> next(threading::Lock& lock) {
+        std::optional<State> next(detail::threading::Lock& lock) {
             ++idle_;
             while (true) {
                 changed_.wait(lock, [&] { return over_ || !heap_.empty() || idle_ == threads_; });
@@ -313,14 +317,14 @@ class Explorer {
                                       Deliveries& without_effect) const {
             std::vector<std::uint64_t> receivers = explorer_.receivers_of(*state.cluster);
             std::vector<Successor> successors;
-            std::optional<Op> done;
+            std::optional<ScheduleStep> done;
             for (const Move& move : explorer_.moves_of(*state.cluster)) {
                 if (move.crash && move.op == done) continue;
                 std::uint64_t delivery = 0;
                 if (move.op.step == Step::duplicate) {
                     const auto& flying = state.cluster->shared_state().network.flying()[move.op.a];
-                    delivery = mix(mix(receivers[flying.to], flying.from),
-                                   mix(flying.message->term.value, flying.hash));
+                    delivery = detail::mix(detail::mix(receivers[flying.to], flying.from),
+                                           detail::mix(flying.message->term.value, flying.hash));
                     if (!move.crash && without_effect.contains(delivery)) {
                         ++part.transitions;
                         done = move.op;
@@ -394,13 +398,13 @@ class Explorer {
         bool shortest_ = false;
         std::uint64_t states_max_ = 0;
         std::uint64_t threads_ = 1;
-        threading::Mutex mutex_;  // Of what follows.
-        threading::Condition changed_;
+        detail::threading::Mutex mutex_;  // Of what follows.
+        detail::threading::Condition changed_;
         std::uint64_t idle_ = 0;
         bool over_ = false;
         std::vector<State> heap_;
         std::vector<Link> links_;
-        SeenStates seen_;
+        detail::SeenStates seen_;
         std::unordered_map<std::uint64_t, std::uint32_t> numbers_;  // Of messages.
         Exploration result_;
     };
@@ -427,9 +431,9 @@ class Explorer {
 
     /// Coverage counts from the start along a path, so the largest count stands for all.
     static void merge(Coverage& all, const Coverage& path) {
-        for (std::size_t i = 0; i < event_kinds; ++i)
+        for (std::size_t i = 0; i < detail::event_kinds; ++i)
             all.events[i] = (std::max)(all.events[i], path.events[i]);
-        for (std::size_t i = 0; i < law_kinds; ++i)
+        for (std::size_t i = 0; i < detail::law_kinds; ++i)
             all.laws[i] = (std::max)(all.laws[i], path.laws[i]);
     }
 
@@ -442,35 +446,36 @@ class Explorer {
         auto number = [](std::size_t i) { return static_cast<std::uint32_t>(i); };
         // `replica` is the one that the op polls: it may die in that, before each call of its disk
         // or after the last, and of what it wrote since its last sync more or less may survive.
-        auto add = [&](Op op, std::size_t replica) {
+        auto add = [&](ScheduleStep op, std::size_t replica) {
             moves.push_back({op});
             if (!may_crash || !cluster.is_alive(replica)) return;
             for (std::uint32_t calls = 1; calls <= 5; ++calls) {
                 for (std::uint32_t kept = 0; kept < (calls == 1 ? 1 : 2 * calls); ++kept)
-                    moves.push_back({op, Op{Step::crash, number(replica), calls % 6 + 6 * kept}});
+                    moves.push_back(
+                        {op, ScheduleStep{Step::crash, number(replica), calls % 6 + 6 * kept}});
             }
         };
         for (std::size_t k = 0; k < cluster.messages_in_flight(); ++k) {
-            std::size_t to = replica_of(cluster.message(k).to);
-            if (cluster.is_alive(to)) add(Op{Step::duplicate, number(k), 0}, to);
+            std::size_t to = detail::replica_of(cluster.message(k).to);
+            if (cluster.is_alive(to)) add(ScheduleStep{Step::duplicate, number(k), 0}, to);
         }
         for (std::size_t i = 0; i < cluster.replicas(); ++i) {
             if (!cluster.is_alive(i)) {
-                moves.push_back({Op{Step::restart, number(i), 0}});
+                moves.push_back({ScheduleStep{Step::restart, number(i), 0}});
                 continue;
             }
             bool leads = cluster.status(i).role == Role::leader;
-            add(Op{Step::time_out, number(i), 0}, i);
-            if (leads) add(Op{Step::time_out, number(i), 1}, i);
+            add(ScheduleStep{Step::time_out, number(i), 0}, i);
+            if (leads) add(ScheduleStep{Step::time_out, number(i), 1}, i);
             if (leads && used.transitions < base_.transitions + bounds_.transitions)
-                add(Op{Step::propose, number(i), 0}, i);
+                add(ScheduleStep{Step::propose, number(i), 0}, i);
             if (Traits::members_change && leads && used.changes < base_.changes + bounds_.changes) {
-                const Electorate& now = cluster.ghost().in_force(i);
+                const detail::Electorate& now = cluster.ghost().in_force(i);
                 for (std::uint32_t voters = 1; voters >> cluster.replicas() == 0; ++voters)
                     if (now.joint || voters != now.voters)
-                        add(Op{Step::change, number(i), voters}, i);
+                        add(ScheduleStep{Step::change, number(i), voters}, i);
             }
-            if (may_crash) moves.push_back({Op{Step::crash, number(i), 0}});
+            if (may_crash) moves.push_back({ScheduleStep{Step::crash, number(i), 0}});
         }
         return moves;
     }
@@ -485,7 +490,7 @@ class Explorer {
         Cluster cluster(start_.configuration);
         while (start_.schedule.size() < wanted.harvest_steps) {
             std::vector<Move> moves = moves_of(cluster);
-            Op op = moves[random.index(moves.size())].op;
+            ScheduleStep op = moves[random.index(moves.size())].op;
             if (cluster.messages_in_flight() > few)
                 op = {Step::drop, static_cast<std::uint32_t>(random.below(100)), 0};
             cluster.apply(op);
@@ -499,7 +504,7 @@ class Explorer {
     std::uint64_t rank_of(const Cluster& cluster) const {
         std::uint64_t rank = 10'000 * cluster.ghost().coverage()[Event::crash];
         for (std::size_t i = 0; i < cluster.replicas(); ++i) {
-            const DiskImage& disk = cluster.ghost().disk(i);
+            const detail::DiskImage& disk = cluster.ghost().disk(i);
             rank += 500 * disk.term.value + 20 * disk.log.last_index().value;
             rank += disk.voted_for ? 5 : 0;
             if (!cluster.is_alive(i)) continue;
@@ -538,13 +543,14 @@ class Explorer {
 
     template <class Local>
     Print print_of(const Cluster& cluster, const Local& local) const {
+        using detail::mix;
         std::array<std::uint8_t, Configuration::replicas_max> rank{};
         std::vector<std::size_t> order(cluster.replicas());
         for (std::size_t k = 0; k < order.size(); ++k) {
             order[k] = local[k].second;
             rank[order[k]] = static_cast<std::uint8_t>(k);
         }
-        auto rank_of = [&](ReplicaId id) -> std::uint64_t { return rank[replica_of(id)]; };
+        auto rank_of = [&](ReplicaId id) -> std::uint64_t { return rank[detail::replica_of(id)]; };
         Print print;
         print.local = cluster.ghost().fingerprint(order, rank_of);
         print.local = mix(print.local, cluster.ghost().coverage()[Event::crash]);
@@ -558,8 +564,8 @@ class Explorer {
         std::uint64_t messages = 0;  // In any order.
         for (std::size_t k = 0; k < cluster.messages_in_flight(); ++k) {
             const auto& flying = cluster.shared_state().network.flying()[k];
-            print.messages.push_back(Fingerprint::hash(rank[flying.from], rank[flying.to],
-                                                       flying.message->term, flying.hash));
+            print.messages.push_back(detail::Fingerprint::hash(rank[flying.from], rank[flying.to],
+                                                               flying.message->term, flying.hash));
             messages += print.messages.back();
         }
         print.all = mix(print.local, messages);
@@ -568,29 +574,31 @@ class Explorer {
 
     /// Of each replica, all that decides what it makes of a message, and what it has in flight.
     std::vector<std::uint64_t> receivers_of(const Cluster& cluster) const {
+        using detail::mix;
         std::vector<std::uint64_t> hashes(cluster.replicas());
         for (const auto& flying : cluster.shared_state().network.flying())
-            hashes[flying.from] +=
-                Fingerprint::hash(flying.from, flying.to, flying.message->term, flying.hash);
+            hashes[flying.from] += detail::Fingerprint::hash(flying.from, flying.to,
+                                                             flying.message->term, flying.hash);
         for (std::size_t i = 0; i < hashes.size(); ++i) {
             const Node& node = cluster.shared_state().nodes[i];
             hashes[i] = mix(mix(hashes[i], i), local_hash(cluster, i));
-            if (node.replica) hashes[i] = mix(hashes[i], Fingerprint::hash(*node.replica));
+            if (node.replica) hashes[i] = mix(hashes[i], detail::Fingerprint::hash(*node.replica));
         }
         return hashes;
     }
 
     /// Of one replica, what does not speak of others by name.
     std::uint64_t local_hash(const Cluster& cluster, std::size_t i) const {
+        using detail::mix;
         const Node& node = cluster.shared_state().nodes[i];
-        const DiskImage& disk = cluster.ghost().disk(i);
+        const detail::DiskImage& disk = cluster.ghost().disk(i);
         std::uint64_t h = mix(disk.term.value, disk.log.last_index().value);
         if constexpr (Traits::members_change) {
             h = mix(h, i);
-            h = mix(h, node.cluster.wanted ? number_of(*node.cluster.wanted) : 0);
+            h = mix(h, node.cluster.wanted ? detail::number_of(*node.cluster.wanted) : 0);
         }
         h = mix(h, disk.log.marks.empty() ? disk.log.base_hash : disk.log.marks.back().hash);
-        h = mix(h, disk.voted_for ? (*disk.voted_for == id_of(i) ? 2 : 1) : 0);
+        h = mix(h, disk.voted_for ? (*disk.voted_for == detail::id_of(i) ? 2 : 1) : 0);
         h = mix(h, node.machine.fingerprint());
         h = mix(h, node.machine.saved ? node.machine.saved->last_included.index.value : 0);
         if (!node.replica) return h;
@@ -598,28 +606,30 @@ class Explorer {
         const Status& status = replica.status();
         h = mix(h, 8 + static_cast<std::uint64_t>(status.role));
         h = mix(h, status.term.value << 8 |
-                       (status.leader ? (*status.leader == id_of(i) ? 2U : 1U) : 0U));
+                       (status.leader ? (*status.leader == detail::id_of(i) ? 2U : 1U) : 0U));
         h = mix(h, status.commit_index.value << 32 | status.snapshot.index.value);
-        h = mix(h, Inspect::log(replica).base.index.value);
-        for (const auto& own : Inspect::own(replica))
+        h = mix(h, detail::Inspect::log(replica).base.index.value);
+        for (const auto& own : detail::Inspect::own(replica))
             h = mix(h, own.at.index.value << 16 | own.at.term.value);
-        if constexpr (Traits::members_change) h = mix(h, Fingerprint::hash_of_members(replica));
+        if constexpr (Traits::members_change)
+            h = mix(h, detail::Fingerprint::hash_of_members(replica));
         return h;
     }
 
     /// What it knows of others. A follower keeps no account of them, a candidate only of votes.
     template <class Replica, class Order, class RankOf>
     static std::uint64_t relations_of(const Replica& replica, const Order& order, RankOf rank_of) {
+        using detail::mix;
         const Status& status = replica.status();
         std::uint64_t h = status.leader ? rank_of(*status.leader) : ~0ULL;
-        if (const auto* incoming = Inspect::incoming(replica))
+        if (const auto* incoming = detail::Inspect::incoming(replica))
             h = mix(h, incoming->last_included.index.value);
-        if (const auto* outgoing = Inspect::outgoing(replica))
+        if (const auto* outgoing = detail::Inspect::outgoing(replica))
             h = mix(h, outgoing->last_included.index.value);
         if (status.role == Role::follower) return h;
         for (std::size_t i : order) {
             auto found = std::find_if(status.progress.begin(), status.progress.end(),
-                                      [i](const Progress& p) { return p.id == id_of(i); });
+                                      [i](const Progress& p) { return p.id == detail::id_of(i); });
             h = mix(h, found == status.progress.end() ? 0 : 1);
             if (found == status.progress.end()) continue;
             const Progress& peer = *found;

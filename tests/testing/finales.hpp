@@ -24,7 +24,7 @@
 #include "timed_health.hpp"
 #include "timed_work.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 template <class S>
 class Finales {
@@ -450,4 +450,4 @@ class Finales {
     Healing<S> healing_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

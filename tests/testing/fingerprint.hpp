@@ -125,7 +125,7 @@
 #include "members.hpp"
 #include "random.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Whatever is given as `number_of` tells entries apart.
 struct Fingerprint {
@@ -239,4 +239,4 @@ struct Fingerprint {
     }
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -9,7 +9,7 @@
 #include "invariants.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Whether anyone else led, or leads, in that term. True: it is the first word of it.
 inline bool Ghost::note_leader(std::size_t i, Term term) {
@@ -207,4 +207,4 @@ inline void Ghost::check_order(std::size_t i, const Status& status, bool is_due,
             "the log's first index is beyond its end", i);
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

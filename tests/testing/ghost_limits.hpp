@@ -9,7 +9,7 @@
 #include "invariants.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// How many entries a replica kept for followers that it had sent a snapshot, when it last cut its
 /// log.
@@ -126,4 +126,4 @@ inline void Ghost::check_bookkeeping(std::size_t i, const Status& status) {
     }
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

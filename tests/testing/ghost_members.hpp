@@ -9,7 +9,7 @@
 #include "invariants.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 inline std::size_t Ghost::known(std::uint64_t number) const {
     for (std::size_t k = memberships_.size(); k > 0; --k)
@@ -201,4 +201,4 @@ inline void Ghost::change_ended(std::size_t i, const Membership& membership,
                                            : Event::change_overruled];
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -11,7 +11,7 @@
 #include "members.hpp"
 #include "random.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Transitions are numbered from 1 in the order in which they are proposed; 0 is the no-op.
 /// Memberships have numbers of their own, which are far above.
@@ -140,4 +140,4 @@ struct Limits {
     bool applies_synced = false;  ///< Machines are given only what their replicas have synced.
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

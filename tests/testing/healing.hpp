@@ -20,9 +20,7 @@
 #include "simulated_steps.hpp"
 #include "simulation_state.hpp"
 
-namespace little_raft::testing {
-
-namespace detail {
+namespace little_raft::testing::detail {
 
 /// Refers to a function that returns bool. A function that takes it is compiled once, and not for
 /// each lambda.
@@ -40,8 +38,6 @@ class ConditionRef {
     const void* condition_;
     bool (*call_)(const void*);
 };
-
-}  // namespace detail
 
 template <class S>
 class Healing {
@@ -450,4 +446,4 @@ class Healing {
     detail::SimulationState<S>& s_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -21,10 +21,12 @@ struct ClientCall {
     std::uint64_t number = 0;  ///< Each transition is a client of its own.
     std::uint64_t invoked = 0;
     std::optional<std::uint64_t> answered = std::nullopt;  ///< Nothing: its outcome is not known.
-    std::optional<AnswerOf<S>> answer = std::nullopt;
+    std::optional<detail::AnswerOf<S>> answer = std::nullopt;
     bool refused = false;  ///< It was told that it has no effect, now or later.
     bool taken = false;    ///< By a replica from its machine: before that it has no effect either.
 };
+
+namespace detail {
 
 /// The model: what is applied to the machine, one after another, and what it answers then.
 template <class S>
@@ -86,5 +88,7 @@ Linearizability check_history(const std::vector<ClientCall<S>>& calls,
     }
     return check_linearizability<Model>(operations, limits);
 }
+
+}  // namespace detail
 
 }  // namespace little_raft::testing

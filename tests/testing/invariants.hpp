@@ -23,7 +23,7 @@
 #include "members.hpp"
 #include "random.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Watches a cluster. It is told what happens in the order in which it happens: what disks do, what
 /// is sent, what is reported, and, after every poll, the replica's Status.
@@ -715,7 +715,7 @@ class Ghost {
     Coverage coverage_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail
 
 #include "ghost_consensus.hpp"
 #include "ghost_limits.hpp"

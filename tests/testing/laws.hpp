@@ -44,6 +44,9 @@ enum class Law : std::uint8_t {
     progress,
     own_invariant,
 };
+
+namespace detail {
+
 inline constexpr std::size_t law_kinds = 31;
 
 struct LawText {
@@ -193,6 +196,8 @@ inline const LawText& text_of(Law law) {
     }};
     return texts[static_cast<std::size_t>(law)];
 }
+
+}  // namespace detail
 
 /// The first law that broke in a run.
 struct Failure {

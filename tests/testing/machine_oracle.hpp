@@ -19,7 +19,7 @@
 #include "step_recorder.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 template <class S>
 class MachineOracle {
@@ -197,4 +197,4 @@ class MachineOracle {
     std::vector<Shadow> shadows_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -11,7 +11,7 @@
 #include "random.hpp"
 #include "supported_header.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Replicas are counted from 0, and called 1, 2, ... to themselves and to people.
 inline ReplicaId id_of(std::size_t replica) { return ReplicaId{replica + 1}; }
@@ -99,4 +99,4 @@ inline Membership founders(std::size_t replicas, std::size_t newcomers) {
     return made;
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -14,7 +14,7 @@
 #include "record.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 template <class S>
 class Narration {
@@ -157,4 +157,4 @@ class Narration {
     }
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

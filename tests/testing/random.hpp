@@ -11,9 +11,13 @@
 
 namespace little_raft::testing {
 
+namespace detail {
+
 /// The kit counts in 64 bits on every machine. This is for such a number that stands for a place in
 /// memory, and so fits.
 constexpr std::size_t as_size(std::uint64_t number) { return static_cast<std::size_t>(number); }
+
+}  // namespace detail
 
 /// A generator of random numbers (SplitMix64). A seed gives the same numbers on every platform.
 class Random {
@@ -30,7 +34,7 @@ class Random {
     /// One of 0 to bound - 1. Precondition: bound > 0.
     std::uint64_t below(std::uint64_t bound) { return next() % bound; }
     /// Returns a position in a container of this size. Precondition: size > 0.
-    std::size_t index(std::size_t size) { return as_size(below(size)); }
+    std::size_t index(std::size_t size) { return detail::as_size(below(size)); }
     /// An element of a container. Precondition: the container is not empty.
     template <class Container>
     const auto& pick(const Container& container) {
@@ -44,9 +48,13 @@ class Random {
     std::uint64_t state_;
 };
 
+namespace detail {
+
 /// A hash of two numbers, the same everywhere.
 inline std::uint64_t mix(std::uint64_t a, std::uint64_t b) {
     return Random(a * 0x9e3779b97f4a7c15 ^ (b + 0x2545f4914f6cdd1d)).next();
 }
+
+}  // namespace detail
 
 }  // namespace little_raft::testing

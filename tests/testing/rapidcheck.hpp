@@ -26,7 +26,7 @@
 namespace little_raft::testing {
 
 /// Prints a step in rapidcheck's counterexamples.
-inline void showValue(const Op& op, std::ostream& out) { out << to_text(op); }
+inline void showValue(const ScheduleStep& op, std::ostream& out) { out << detail::to_text(op); }
 
 /// Prints the two arguments of `replay`.
 inline void showValue(const Case& what, std::ostream& out) {
@@ -213,9 +213,9 @@ rc::Gen<Case> simulation_cases(InjectedFaults faults = InjectedFaults::all()) {
 namespace rc {
 /// Deliveries, time-outs and transitions make a cluster live; the rest are faults and their ends.
 template <>
-struct Arbitrary<little_raft::testing::Op> {
-    static Gen<little_raft::testing::Op> arbitrary() {
-        using little_raft::testing::Op;
+struct Arbitrary<little_raft::testing::ScheduleStep> {
+    static Gen<little_raft::testing::ScheduleStep> arbitrary() {
+        using little_raft::testing::ScheduleStep;
         using little_raft::testing::Step;
         auto step = gen::weightedElement<Step>(
             {{60, Step::deliver},  {6, Step::duplicate},  {6, Step::drop},
@@ -226,9 +226,10 @@ struct Arbitrary<little_raft::testing::Op> {
              {4, Step::resume},    {1, Step::clock_rate}, {1, Step::clock_jump},
              {1, Step::slow_disk}, {1, Step::fail_sync},  {2, Step::transfer},
              {4, Step::end_sync},  {2, Step::change}});
-        return gen::build<Op>(gen::set(&Op::step, step),
-                              gen::set(&Op::a, gen::resize(1000, gen::arbitrary<std::uint16_t>())),
-                              gen::set(&Op::b, gen::resize(1000, gen::arbitrary<std::uint16_t>())));
+        return gen::build<ScheduleStep>(
+            gen::set(&ScheduleStep::step, step),
+            gen::set(&ScheduleStep::a, gen::resize(1000, gen::arbitrary<std::uint16_t>())),
+            gen::set(&ScheduleStep::b, gen::resize(1000, gen::arbitrary<std::uint16_t>())));
     }
 };
 }  // namespace rc

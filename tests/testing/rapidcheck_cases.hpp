@@ -54,7 +54,7 @@ struct rc::gen::detail::DefaultArbitrary<T> {
     }
 };
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Generates transitions with rc::Arbitrary, whose ids must be unique with high probability.
 template <class T>
@@ -70,8 +70,6 @@ struct DrawTransition {
         });
     }
 };
-
-namespace detail {
 
 /// The transitions of a subject that has a `generator`.
 template <class S>
@@ -174,7 +172,7 @@ inline void add_deletions(const Case& what, std::vector<CaseEdit>& edits) {
 /// Adds edits that replace the deliveries in a window of steps with a single `run` step. Deletion
 /// alone cannot shorten an election, for example, because the election needs every message.
 inline void add_runs(const Case& what, std::vector<CaseEdit>& edits) {
-    auto is_delivery = [](const Op& op) { return op.step == Step::deliver; };
+    auto is_delivery = [](const ScheduleStep& op) { return op.step == Step::deliver; };
     const auto size = static_cast<std::ptrdiff_t>(what.schedule.size());
     for (std::ptrdiff_t length = size; length > 1; length /= 2) {
         for (std::ptrdiff_t first = 0; first + length <= size; first += (length + 3) / 4) {
@@ -213,8 +211,8 @@ inline void add_simpler_configurations(const Case& what, std::vector<CaseEdit>& 
 /// Adds edits that simplify a step, or remove one transition from a proposal.
 inline void add_simpler_steps(const Case& what, std::vector<CaseEdit>& edits) {
     for (std::size_t k = 0; k < what.schedule.size(); ++k) {
-        const Op& op = what.schedule[k];
-        for (const Op& simpler : simpler_ops(op)) {
+        const ScheduleStep& op = what.schedule[k];
+        for (const ScheduleStep& simpler : simpler_ops(op)) {
             if (is_simpler(simpler, op))
                 edits.push_back([k, simpler](Case& edited) { edited.schedule[k] = simpler; });
         }
@@ -284,7 +282,8 @@ inline Case generate_case(rc::Random source, int size, InjectedFaults faults, bo
     drawn.configuration = drawn.configuration.without_spared_faults();
     std::size_t length = 20 + 5 * static_cast<std::size_t>(size);
     drawn.schedule = draw_schedule(random, length, drawn.configuration, members_change);
-    std::erase_if(drawn.schedule, [&](const Op& op) { return !is_allowed(op.step, faults); });
+    std::erase_if(drawn.schedule,
+                  [&](const ScheduleStep& op) { return !is_allowed(op.step, faults); });
     drawn.transitions.resize(proposed_by(drawn.schedule, drawn.schedule.size()) +
                              proposed_while_healing);
     for (TransitionChoice& choice : drawn.transitions)
@@ -339,7 +338,7 @@ Case exact_case(const Case& what) {
     try {
         Simulator<S> simulator(what.configuration, nullptr, what.transitions);
         for (std::size_t k = 0; k < what.schedule.size() && !simulator.failure(); ++k) {
-            Op op = simulator.resolve(what.schedule[k]);
+            ScheduleStep op = simulator.resolve(what.schedule[k]);
             if (op.step == Step::propose && !simulator.is_alive(op.a)) continue;
             exact.schedule.push_back(op);
             simulator.apply(op);
@@ -385,7 +384,6 @@ TrialSubject trial_subject() {
     return {SubjectTraits<S>::members_change, run_trial<S>, exact_case<S>, count_shrinks<S>};
 }
 
-}  // namespace detail
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail
 
 #endif

@@ -10,7 +10,7 @@
 // It has a namespace `testing` within its inline one, which must be seen first.
 #include "supported_header.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Replicas are counted from 0 here and called 1, 2, ... by whatever shows them; their ReplicaId is
 /// that number too.
@@ -104,4 +104,4 @@ struct Record {
     std::string replay = {};                             ///< A C++ test case that repeats it.
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

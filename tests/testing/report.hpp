@@ -19,7 +19,7 @@
 #include "schedule.hpp"
 #include "timeline.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// The name of a type as one would write it, less namespaces that cannot be written.
 template <class T>
@@ -80,8 +80,6 @@ inline bool is_worth_telling(const Record::Event& event, bool is_ordinary) {
     }
 }
 
-namespace detail {
-
 /// Whether a long step may leave this event out. Snapshots, crashes and the like always stay.
 inline bool is_routine(const Record::Event& event) {
     using enum Record::What;
@@ -102,8 +100,6 @@ inline std::string absolute_path(const std::string& path) {
     const std::filesystem::path absolute = std::filesystem::absolute(path, error);
     return error ? path : absolute.string();
 }
-
-}  // namespace detail
 
 /// "replica 1: votes for 2, is follower; replica 2: is leader". A long step
 /// only counts its later routine events, except those of the replica at which a law broke in it.
@@ -201,4 +197,4 @@ inline std::string write_timeline(const Record& record, const std::string& direc
     return file.flush() ? path : std::string();
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

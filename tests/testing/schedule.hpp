@@ -48,6 +48,9 @@ enum class Step : std::uint8_t {
     yield,          ///< yield_first_campaign(), with true if b is odd.
     drop_entries,   ///< drop_covered_entries(), up to b entries before the snapshot's end.
 };
+
+namespace detail {
+
 inline constexpr std::size_t step_kinds = 27;
 
 inline const char* name_of(Step step) {
@@ -60,12 +63,14 @@ inline const char* name_of(Step step) {
     return names[static_cast<std::size_t>(step)];
 }
 
+}  // namespace detail
+
 /// One step. Every part of a schedule is a schedule: that is what makes shrinking work.
-struct Op {
+struct ScheduleStep {
     Step step = Step::deliver;
     std::uint32_t a = 0;
     std::uint32_t b = 0;
-    friend bool operator==(const Op&, const Op&) = default;
+    friend bool operator==(const ScheduleStep&, const ScheduleStep&) = default;
 
     /// Added to b where a says exactly which message is meant: by the link that it is on and its
     /// place there. Where there is none, nothing is done.
@@ -76,15 +81,17 @@ struct Op {
     }
 };
 
-using Schedule = std::vector<Op>;
+using Schedule = std::vector<ScheduleStep>;
 
-inline std::string to_text(const Op& op) {
+namespace detail {
+
+inline std::string to_text(const ScheduleStep& op) {
     return name_of(op.step) + (' ' + std::to_string(op.a)) + ' ' + std::to_string(op.b) + ';';
 }
 
 inline std::string to_text(const Schedule& schedule) {
     std::string text;
-    for (const Op& op : schedule) text += to_text(op) + ' ';
+    for (const ScheduleStep& op : schedule) text += to_text(op) + ' ';
     return text;
 }
 
@@ -93,7 +100,7 @@ inline std::optional<Schedule> schedule_of(const std::string& text) {
     Schedule schedule;
     std::istringstream in(text);
     for (std::string name; in >> name;) {
-        Op op;
+        ScheduleStep op;
         char end = 0;
         std::size_t kind = 0;
         while (kind < step_kinds && name != name_of(static_cast<Step>(kind))) ++kind;
@@ -103,6 +110,8 @@ inline std::optional<Schedule> schedule_of(const std::string& text) {
     }
     return schedule;
 }
+
+}  // namespace detail
 
 /// Selects a transition: the seed from which it is generated, and the way from there through
 /// rapidcheck's shrinks.
@@ -148,7 +157,7 @@ inline bool is_allowed(Step step, const InjectedFaults& faults) {
 inline std::vector<std::string> replay_words(const Schedule& schedule,
                                              const std::vector<TransitionChoice>& choices) {
     std::vector<std::string> words;
-    for (const Op& op : schedule) words.push_back(to_text(op));
+    for (const ScheduleStep& op : schedule) words.push_back(to_text(op));
     if (!choices.empty()) words.emplace_back("|");
     for (const TransitionChoice& choice : choices) {
         words.push_back(std::to_string(choice.seed));
@@ -169,8 +178,6 @@ inline std::optional<std::vector<TransitionChoice>> choices_of(const std::string
     }
     return choices;
 }
-
-}  // namespace detail
 
 // ----- Configurations ----------------------------------------------------------------------------
 
@@ -209,6 +216,8 @@ std::optional<T> read_fields(const std::string& text) {
     }
     return read;
 }
+
+}  // namespace detail
 
 /// A cluster and its limits. All but the size are small, so that every limit is met soon. The
 /// limits of bytes are given in entries of the subject's transition.
@@ -282,7 +291,7 @@ struct Configuration {
                  {"uncommitted_entries", &Configuration::uncommitted_entries, many},
                  {"flying_max", &Configuration::flying_max, many},
                  {"fifo", &Configuration::fifo, 1},
-                 {"finale", &Configuration::finale, finales - 1},
+                 {"finale", &Configuration::finale, detail::finales - 1},
                  {"leases", &Configuration::leases, 1},
                  {"async_disk", &Configuration::async_disk, 1},
                  {"long_polls", &Configuration::long_polls, 1},
@@ -328,12 +337,12 @@ struct Configuration {
         static constexpr std::array<std::uint64_t, 4> flying = {6, 12, 25, 60};
         drawn.flying_max = flying[random.index(flying.size())];
         drawn.fifo = random.one_in(3) ? 1 : 0;
-        constexpr auto last_of_any = static_cast<std::uint64_t>(Finale::slow);
+        constexpr auto last_of_any = static_cast<std::uint64_t>(detail::Finale::slow);
         drawn.finale = random.one_in(8) ? 1 + random.below(last_of_any) : 0;
         drawn.leases = random.one_in(4) ? 1 : 0;
         drawn.async_disk = random.one_in(3) ? 1 : 0;
         // An ending of its own, and of no use otherwise.
-        auto restarts = static_cast<std::uint64_t>(Finale::restarts);
+        auto restarts = static_cast<std::uint64_t>(detail::Finale::restarts);
         if (drawn.finale != 0 && drawn.leases != 0 && random.one_in(3)) drawn.finale = restarts;
         if (drawn.finale == restarts && drawn.leases == 0) drawn.finale = 1;
         drawn.long_polls = random.one_in(2) ? 1 : 0;
@@ -345,9 +354,9 @@ struct Configuration {
         drawn.origins = random.one_in(2) ? 1 : 0;
         drawn.batches = random.one_in(3) ? 1 : 0;
         if (drawn.finale == 0 && drawn.leases != 0 && random.one_in(4))
-            drawn.finale = static_cast<std::uint64_t>(Finale::lease_end);
+            drawn.finale = static_cast<std::uint64_t>(detail::Finale::lease_end);
         if (drawn.finale == 0 && random.one_in(20))
-            drawn.finale = static_cast<std::uint64_t>(Finale::lost_disk);
+            drawn.finale = static_cast<std::uint64_t>(detail::Finale::lost_disk);
         return drawn;
     }
 
@@ -382,7 +391,7 @@ struct Configuration {
     /// The reverse of to_text; fields that are not named keep their defaults. Nothing if the text
     /// is no configuration.
     static std::optional<Configuration> of(const std::string& text) {
-        std::optional<Configuration> read = read_fields<Configuration>(text);
+        std::optional<Configuration> read = detail::read_fields<Configuration>(text);
         if (!read) return std::nullopt;
         const Configuration& configuration = *read;
         for (const Field& field : fields()) {

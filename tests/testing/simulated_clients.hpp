@@ -136,7 +136,7 @@ class SimulatedClients {
  private:
     static std::uint64_t number_of_config(const Noop&) { return noop_number; }
     static std::uint64_t number_of_config(const Membership& membership) {
-        return testing::number_of(membership);
+        return detail::number_of(membership);
     }
 
     T draw(std::uint64_t number, const typename Traits::M* state) {

@@ -19,12 +19,10 @@
 #include "record.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
-namespace detail {
 template <class S>
 struct SimulationState;
-}
 
 template <class S>
 struct SimulatedClusterBase {
@@ -154,7 +152,7 @@ void SimulatedCluster<S, true>::register_membership(const Membership& membership
     if (SubjectTraits<S>::keeps_own_state && !lives && state == MembershipState::applied) return;
     if (state == MembershipState::applied)
         Conduct<S>(s).uses_state(this->node, "a membership was applied while the state was busy");
-    s.recorder.trace(testing::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
+    s.recorder.trace(detail::number_of(membership) * 16 + static_cast<std::uint64_t>(state));
     s.ghost.membership_reported(this->node, membership, state,
                                 lives ? s.status(this->node).last_applied : Index{},
                                 lives ? Inspect::log(*owner.replica).last.index : Index{});
@@ -164,4 +162,4 @@ void SimulatedCluster<S, true>::register_membership(const Membership& membership
     }
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

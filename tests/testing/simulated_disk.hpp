@@ -23,9 +23,8 @@
 #include "subject.hpp"
 #include "watch.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
-namespace detail {
 template <class S>
 struct SimulationState;
 
@@ -34,7 +33,6 @@ template <class S>
 void pass_time(SimulationState<S>& s, Duration time);
 template <class S>
 void run_others(SimulationState<S>& s, std::size_t i, Duration time);
-}  // namespace detail
 
 /// Where the subject's own Storage lives, if it has one: a directory for each replica, and a copy
 /// of each as of its last sync.
@@ -541,4 +539,4 @@ bool SimulatedDisk<S>::is_at(const State& state) const {
     return true;
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -23,12 +23,10 @@
 #include "streams.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
-namespace detail {
 template <class S>
 struct SimulationState;
-}
 
 /// A read is known by its number alone: what it would see follows from when it is answered.
 struct SimulatedRead {
@@ -564,7 +562,7 @@ void SimulatedMachine<S, true>::check_saved() {
     auto given = this->machine->get_snapshot();
     bool same = given && given->last_included == this->saved->last_included;
     if constexpr (SubjectTraits<S>::keeps_membership)
-        same = same && testing::same(given->membership, this->saved->membership);
+        same = same && detail::same(given->membership, this->saved->membership);
     if constexpr (streams) {
         same = same && given->data.get_raft_size() == this->saved_bytes;
     } else if constexpr (detail::Comparable<SnapshotData>) {
@@ -575,4 +573,4 @@ void SimulatedMachine<S, true>::check_saved() {
                                 this->node);
 }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

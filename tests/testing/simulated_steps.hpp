@@ -20,7 +20,7 @@
 #include "simulated_time.hpp"
 #include "simulation_state.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Which replica, message or members the numbers of a step mean at present.
 template <class S>
@@ -30,8 +30,8 @@ class Targets {
 
     explicit Targets(const detail::SimulationState<S>& shared) : s_(shared) {}
 
-    Op resolve(const Op& op) const {
-        Op exact{op.step, static_cast<std::uint32_t>(op.a % s_.nodes.size()), op.b};
+    ScheduleStep resolve(const ScheduleStep& op) const {
+        ScheduleStep exact{op.step, static_cast<std::uint32_t>(op.a % s_.nodes.size()), op.b};
         switch (op.step) {
             case Step::deliver:
             case Step::duplicate:
@@ -46,7 +46,8 @@ class Targets {
                                      s_.network.flying()[k].to == found.to
                                  ? 1
                                  : 0;
-                return {op.step, Op::on_link(found.from, found.to, place), op.b | Op::exact};
+                return {op.step, ScheduleStep::on_link(found.from, found.to, place),
+                        op.b | ScheduleStep::exact};
             }
             case Step::time_out:
                 if (s_.configuration.untimed != 0 || op.b % 4 >= 2) return exact;
@@ -89,16 +90,16 @@ class Targets {
     }
 
     /// The message that a step is about, if there is one.
-    std::optional<std::size_t> find(const Op& op) const {
+    std::optional<std::size_t> find(const ScheduleStep& op) const {
         if (s_.network.flying().empty()) return std::nullopt;
-        if (op.b < Op::exact) return s_.network.pick(op.a);
+        if (op.b < ScheduleStep::exact) return s_.network.pick(op.a);
         std::uint32_t place = op.a;
         for (std::size_t k = 0; k < s_.network.flying().size(); ++k) {
-            if (Op::on_link(s_.network.flying()[k].from, s_.network.flying()[k].to, 0) !=
-                op.a % Op::links)
+            if (ScheduleStep::on_link(s_.network.flying()[k].from, s_.network.flying()[k].to, 0) !=
+                op.a % ScheduleStep::links)
                 continue;
-            if (place < Op::links) return k;
-            place -= Op::links;
+            if (place < ScheduleStep::links) return k;
+            place -= ScheduleStep::links;
         }
         return std::nullopt;
     }
@@ -154,7 +155,7 @@ class Steps {
 
     explicit Steps(detail::SimulationState<S>& shared) : s_(shared), targets_(shared) {}
 
-    void apply(const Op& op) {
+    void apply(const ScheduleStep& op) {
         std::size_t a = op.a % s_.nodes.size();
         switch (op.step) {
             case Step::deliver:
@@ -302,7 +303,7 @@ class Steps {
  private:
     enum class Take { deliver, duplicate, drop, corrupt };
 
-    void take_message(const Op& op, Take how) {
+    void take_message(const ScheduleStep& op, Take how) {
         std::optional<std::size_t> found = targets_.find(op);
         if (!found) return;
         std::size_t at = *found;
@@ -327,7 +328,7 @@ class Steps {
             if (how == Take::corrupt)
                 s_.recorder.note(Record::What::corrupt, flying.to, "corrupted", flying.record);
         }
-        if (how == Take::corrupt) decode_damaged(message, op.b % Op::exact);
+        if (how == Take::corrupt) decode_damaged(message, op.b % ScheduleStep::exact);
         if (arrives)
             detail::Delivery<S>(s_).hand_over(std::move(message), flying.record,
                                               how == Take::duplicate);
@@ -486,7 +487,7 @@ class Steps {
         detail::end_step(s_);
     }
 
-    void steer(std::size_t i, const Op& op) {
+    void steer(std::size_t i, const ScheduleStep& op) {
         if (s_.recorder.is_on())
             s_.recorder.begin_step("The application on " + detail::replica_name(i) + " requests '" +
                                    name_of(op.step) + "'.");
@@ -526,4 +527,4 @@ class Steps {
     Targets<S> targets_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -26,14 +26,12 @@
 #include "step_recorder.hpp"
 #include "subject.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 namespace timed {
 template <class S>
 class World;
 }
-
-namespace detail {
 
 /// How the cluster is treated after its schedule.
 struct Ending {
@@ -202,5 +200,4 @@ struct SimulationState {
     }
 };
 
-}  // namespace detail
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -35,29 +35,30 @@ namespace little_raft::testing {
 template <class S>
 class Simulator {
  public:
-    using Traits = SubjectTraits<S>;         ///< What the subject and its machine offer.
-    using T = typename Traits::T;            ///< The machine's Transition.
-    using D = typename Traits::D;            ///< The machine's SnapshotData, or Noop.
-    using Config = typename Traits::Config;  ///< Membership if the members change, or else Noop.
+    using Traits = detail::SubjectTraits<S>;  ///< What the subject and its machine offer.
+    using T = typename Traits::T;             ///< The machine's Transition.
+    using D = typename Traits::D;             ///< The machine's SnapshotData, or Noop.
+    using Config = typename Traits::Config;   ///< Membership if the members change, or else Noop.
     using Entry = little_raft::Entry<T, Config>;  ///< An entry of the replicas' logs.
     /// The replicas' message with entries.
     using AppendEntries = little_raft::AppendEntries<T, Config>;
     /// The replicas' message with a chunk of a snapshot.
     using InstallSnapshot = little_raft::InstallSnapshot<D, Config>;
-    using Machine = SimulatedMachine<S>;       ///< The wrapper that observes your machine.
-    using Cluster = SimulatedCluster<S>;       ///< A replica's simulated transport.
-    using Disk = SimulatedDisk<S>;             ///< A replica's simulated Storage.
-    using Message = typename Traits::Message;  ///< A message between the replicas.
+    using Machine = detail::SimulatedMachine<S>;  ///< The wrapper that observes your machine.
+    using Cluster = detail::SimulatedCluster<S>;  ///< A replica's simulated transport.
+    using Disk = detail::SimulatedDisk<S>;        ///< A replica's simulated Storage.
+    using Message = typename Traits::Message;     ///< A message between the replicas.
     using Replica = little_raft::Replica<Cluster, Machine, Disk>;  ///< The type of the replicas.
 
     /// Starts the replicas. `choices` selects the first transitions; the others follow from the
     /// seed.
-    explicit Simulator(const Configuration& configuration, Record* record = nullptr,
+    explicit Simulator(const Configuration& configuration, detail::Record* record = nullptr,
                        std::vector<TransitionChoice> choices = {})
         : s_(configuration, record, std::move(choices)) {
         s_.recorder.begin_step("All replicas start.");
         for (std::size_t i = 0; i < s_.nodes.size(); ++i) {
-            if (s_.has_leases()) s_.nodes[i].rate = s_.bounded_rate(mix(configuration.seed, i));
+            if (s_.has_leases())
+                s_.nodes[i].rate = s_.bounded_rate(detail::mix(configuration.seed, i));
             if (s_.configuration.late != i + 1) detail::boot(s_, i);
         }
         detail::end_step(s_);
@@ -71,7 +72,7 @@ class Simulator {
     /// Runs a schedule, then heals a random majority and lets it converge. True: all was well.
     bool run(const Schedule& schedule) {
         if (schedule.size() >= 1'000) ++coverage()[Event::long_schedule];
-        for (const Op& op : schedule) {
+        for (const ScheduleStep& op : schedule) {
             apply(op);
             if (failure()) break;
         }
@@ -85,7 +86,7 @@ class Simulator {
     /// How often each kind of event has happened.
     Coverage& coverage() { return s_.ghost.coverage(); }
     /// The observer that knows the committed log, and checks the invariants.
-    const Ghost& ghost() const { return s_.ghost; }
+    const detail::Ghost& ghost() const { return s_.ghost; }
     /// The size and the limits of the cluster.
     const Configuration& configuration() const { return s_.configuration; }
     /// A hash of everything that was sent, applied and reported, in order.
@@ -135,32 +136,35 @@ class Simulator {
     /// The proposed transition with this number.
     const T& transition(std::uint64_t number) const { return s_.clients.transition(number); }
     /// Whether some order explains a history of this run, by the machine itself as the model.
-    Linearizability explain(const std::vector<ClientCall<S>>& calls) const requires
-        MachineModel<S>::is_possible {
+    Linearizability explain(const std::vector<ClientCall<S>>& calls)
+        const requires detail::MachineModel<S>::is_possible {
         return s_.clients.explain(calls);
     }
 
     /// Returns a step that names the exact message or replica which `op` selects at present. Such a
     /// step keeps its meaning when other steps are removed from the schedule.
-    Op resolve(const Op& op) const { return Targets<S>(s_).resolve(op); }
+    ScheduleStep resolve(const ScheduleStep& op) const {
+        return detail::Targets<S>(s_).resolve(op);
+    }
 
     /// Performs one step, and checks the invariants. failure() tells whether an invariant broke.
-    void apply(const Op& op) {
+    void apply(const ScheduleStep& op) {
         ++steps_;
         ++coverage()[Event::step];
-        if (detail::is_allowed(op.step, s_.faults)) Steps<S>(s_).apply(op);
+        if (detail::is_allowed(op.step, s_.faults)) detail::Steps<S>(s_).apply(op);
     }
 
     /// Every fault ends; a random majority is up, the rest stays dead. It must elect a leader,
     /// commit what the leader has without any new transition, then take one, and agree.
     void converge() {
         if (s_.configuration.untimed != 0) return;  // Only time can tell.
-        Finales<S>(s_).run();
+        detail::Finales<S>(s_).run();
     }
 
     /// A hash of the replicas' states and the messages in flight, without their history. It
     /// includes which timers are due and whether a leader counts as heard, but no times.
     std::uint64_t fingerprint() const {
+        using detail::mix;
         std::vector<std::size_t> order(s_.nodes.size());
         for (std::size_t i = 0; i < order.size(); ++i) order[i] = i;
         std::uint64_t hash = s_.ghost.fingerprint(order, [](ReplicaId id) { return id.value; });
@@ -174,7 +178,7 @@ class Simulator {
             for (std::uint64_t number : node.machine.pending) hash = mix(hash, number);
             hash = mix(hash, node.machine.reads.size());
             for (const Message& message : node.cluster.inbox) hash = mix(hash, hash_of(message));
-            hash = mix(hash, node.replica ? Fingerprint::hash(*node.replica) : 0);
+            hash = mix(hash, node.replica ? detail::Fingerprint::hash(*node.replica) : 0);
         }
         std::uint64_t messages = 0;  // In any order, unless links keep it.
         for (const auto& flying : s_.network.flying()) {
@@ -187,19 +191,14 @@ class Simulator {
     /// For the kit's own use: Explorer compares states by it.
     const detail::SimulationState<S>& shared_state() const { return s_; }
     /// For the kit's own use: messages skip the subject's encoding, and are copied to `sent`.
-    void bypass_encoding(std::vector<typename SubjectTraits<S>::Message>& sent) {
+    void bypass_encoding(std::vector<typename detail::SubjectTraits<S>::Message>& sent) {
         s_.unencoded = &sent;
     }
 
-    /// Programs may construct Steps, Targets, Healing, Finales and timed::World from a Simulator.
-    operator detail::SimulationState<S>&() { return s_; }
-    /// Gives the kit's helpers read access to the simulation.
-    operator const detail::SimulationState<S>&() const { return s_; }
-
  private:
     std::uint64_t hash_of(const Message& message) const {
-        return Fingerprint::hash(message.from.value, message.to.value, message.term,
-                                 s_.clients.hash_of_body(message));
+        return detail::Fingerprint::hash(message.from.value, message.to.value, message.term,
+                                         s_.clients.hash_of_body(message));
     }
 
     detail::SimulationState<S> s_;

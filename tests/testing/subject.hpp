@@ -63,6 +63,8 @@
 
 namespace little_raft::testing {
 
+namespace detail {
+
 /// Where Storages have their directories: a file system in memory, if there is one. Syncs cost
 /// nothing there, and power stays on.
 inline std::filesystem::path default_parent() {
@@ -82,6 +84,8 @@ const char* kind_of(const auto& message) {
     return names[message.body.index()];
 }
 
+}  // namespace detail
+
 /// The base of a subject: a struct that tells the kit how to test the machine `M`. Add a static
 /// `transition(random, number)` or `generator(number)` to make transitions, and a static
 /// `state(machine)` to compare machines. The top of subject.hpp lists the optional members.
@@ -91,13 +95,13 @@ struct Subject {
 };
 
 namespace detail {
+
 template <class S>
 struct GeneratedTransition;
 
 /// For each report of a wrong state. No quick experiment can rule out a coarse clock.
 inline constexpr const char* clock_hint =
     "A clock in apply_transition, such as time(nullptr), can also cause a wrong state.";
-}
 
 /// What a subject has, told by its members.
 template <class S>
@@ -413,17 +417,23 @@ struct DigestMachine {
     }
 };
 
+}  // namespace detail
+
 /// For volume: it costs next to nothing.
-struct DigestTest : Subject<DigestMachine> {
+struct DigestTest : Subject<detail::DigestMachine> {
     static constexpr bool async_disk = true;
-    static Command transition(Random&, std::uint64_t number) { return {number}; }
-    static std::uint64_t digest(const DigestMachine& machine) { return machine.digest; }
+    static detail::Command transition(Random&, std::uint64_t number) { return {number}; }
+    static std::uint64_t digest(const detail::DigestMachine& machine) { return machine.digest; }
 };
 
-/// The same, of clusters whose members change, and that have a clock.
+namespace detail {
+
+/// Like DigestTest, for clusters whose members change, and that have a clock.
 struct MembersTest : DigestTest {
     static constexpr bool raft_clock = true;
     static constexpr bool members_change = true;
 };
+
+}  // namespace detail
 
 }  // namespace little_raft::testing

@@ -5,7 +5,7 @@
 
 #include "supported_header.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 template <class S>
 struct SubjectTraits;
@@ -14,8 +14,6 @@ struct SubjectTraits;
 /// rapidcheck_cases.hpp.
 template <class T>
 struct DrawTransition;
-
-namespace detail {
 
 // As in little_raft.hpp, a mistake is a function that does not compile when it is called.
 #define LITTLE_RAFT_SUBJECT_MISTAKE(text) \
@@ -146,5 +144,4 @@ constexpr auto subject_verdict() {
 template <class S>
 using SubjectCheck = decltype(subject_verdict<S>());
 
-}  // namespace detail
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -41,6 +41,8 @@ namespace little_raft::testing {
 
 // ----- Drawing -----------------------------------------------------------------------------------
 
+namespace detail {
+
 /// How often each step comes, in 256ths.
 class Mix {
  public:
@@ -100,7 +102,7 @@ class Mix {
         return Mix(weights);
     }
 
-    Op op(Random& random) const {
+    ScheduleStep op(Random& random) const {
         std::uint64_t drawn = random.next();
         return {steps_[as_size(drawn % steps_.size())],
                 static_cast<std::uint32_t>(drawn >> 16 & 0xffff),
@@ -164,13 +166,15 @@ inline Schedule draw_schedule(Random& random, std::size_t length,
     bool bursts = random.one_in(3);
     std::size_t which = 0;
     Schedule schedule(length);
-    for (Op& op : schedule) {
+    for (ScheduleStep& op : schedule) {
         op = mixes[which].op(random);
         if (bursts && random.one_in(40)) which = 1 - which;
     }
     if (random.one_in(4)) shorten_lives(random, schedule);
     return schedule;
 }
+
+}  // namespace detail
 
 /// A cluster and what is done to it.
 struct Case {
@@ -179,6 +183,8 @@ struct Case {
     /// Selects the first transitions. The other transitions follow from the configuration's seed.
     std::vector<TransitionChoice> transitions = {};
 };
+
+namespace detail {
 
 /// One in so many schedules ends with work that has costs, and another one with a scenario.
 inline constexpr std::uint64_t work_each = 80;
@@ -198,7 +204,8 @@ inline Case draw_case(std::uint64_t seed, std::uint64_t index, bool members_chan
     }
     if (drawn.configuration.finale == static_cast<std::uint64_t>(Finale::costs)) {
         // Whose costs are meant is known only where the members stay.
-        std::erase_if(drawn.schedule, [](const Op& op) { return op.step == Step::change; });
+        std::erase_if(drawn.schedule,
+                      [](const ScheduleStep& op) { return op.step == Step::change; });
     }
     return drawn;
 }
@@ -208,9 +215,11 @@ inline void add_steering(Random& random, Schedule& schedule) {
     constexpr std::array steps = {Step::campaign, Step::campaign, Step::forget_leader, Step::yield,
                                   Step::drop_entries};
     const std::uint64_t distance = random.one_in(2) ? 10 : 40;
-    for (Op& op : schedule)
+    for (ScheduleStep& op : schedule)
         if (random.one_in(distance)) op.step = steps[random.index(steps.size())];
 }
+
+}  // namespace detail
 
 // ----- Settings and results ----------------------------------------------------------------------
 
@@ -266,10 +275,14 @@ struct Settings {
     }
 };
 
+namespace detail {
+
 /// Why what is repeated may end in another way.
 inline constexpr const char* unsteady =
     "This suggests that the subject is not deterministic. Look for a clock, a random number, an "
     "address, uninitialized memory, or a thread.\n";
+
+}  // namespace detail
 
 /// The result of check, check_with_rapidcheck or replay.
 struct Result {
@@ -282,9 +295,11 @@ struct Result {
     std::optional<std::uint64_t> failed = std::nullopt;  ///< The number of the failed schedule.
     std::optional<Failure> failure = std::nullopt;       ///< The invariant that broke.
     Case shortest = {};                                  ///< The failed case after shrinking.
-    Record record = {};                                  ///< The events of the case `shortest`.
+    detail::Record record = {};                          ///< The events of the case `shortest`.
     std::string timeline = {};                           ///< The path of the failure's timeline.
 };
+
+namespace detail {
 
 /// What a subject can never show, as counts that are not 0.
 template <class S>
@@ -343,22 +358,20 @@ Coverage impossible_for() {
 
 // ----- Shrinking ---------------------------------------------------------------------------------
 
-namespace detail {
-
 /// Candidates to replace a step: smaller numbers, and ordinary steps for rare steps.
-inline std::array<Op, 8> simpler_ops(const Op& op) {
-    return {Op{op.step, 0, 0},
-            Op{op.step, 0, op.b},
-            Op{op.step, op.a, 0},
-            Op{op.step, op.a % 8, op.b},
-            Op{op.step, op.a, op.b % 8},
-            Op{op.step, op.a, op.b % 64},
-            Op{op.step == Step::crash ? Step::crash : Step::deliver, op.a, op.b},
-            Op{Step::time_out, op.a, op.b}};
+inline std::array<ScheduleStep, 8> simpler_ops(const ScheduleStep& op) {
+    return {ScheduleStep{op.step, 0, 0},
+            ScheduleStep{op.step, 0, op.b},
+            ScheduleStep{op.step, op.a, 0},
+            ScheduleStep{op.step, op.a % 8, op.b},
+            ScheduleStep{op.step, op.a, op.b % 8},
+            ScheduleStep{op.step, op.a, op.b % 64},
+            ScheduleStep{op.step == Step::crash ? Step::crash : Step::deliver, op.a, op.b},
+            ScheduleStep{Step::time_out, op.a, op.b}};
 }
 
-inline bool is_simpler(const Op& a, const Op& b) {
-    auto cost = [](const Op& op) {
+inline bool is_simpler(const ScheduleStep& a, const ScheduleStep& b) {
+    auto cost = [](const ScheduleStep& op) {
         std::uint64_t rare = op.step == Step::deliver    ? 0
                              : op.step == Step::time_out ? 1
                              : Mix::is_fault(op.step)    ? 3
@@ -367,8 +380,6 @@ inline bool is_simpler(const Op& a, const Op& b) {
     };
     return cost(a) < cost(b);
 }
-
-}  // namespace detail
 
 /// Looks for a shorter and simpler case that breaks the same law.
 template <class S>
@@ -404,7 +415,7 @@ class Shrinker {
     void make_exact() {
         Case exact = best_;
         Simulator<S> simulator(exact.configuration, nullptr, exact.transitions);
-        for (Op& op : exact.schedule) {
+        for (ScheduleStep& op : exact.schedule) {
             op = simulator.resolve(op);
             simulator.apply(op);
             if (simulator.failure()) break;
@@ -461,7 +472,7 @@ class Shrinker {
     bool simplify_steps() {
         bool progress = false;
         for (std::size_t k = 0; k < best_.schedule.size(); ++k) {
-            for (const Op& simpler : detail::simpler_ops(best_.schedule[k])) {
+            for (const ScheduleStep& simpler : detail::simpler_ops(best_.schedule[k])) {
                 if (!detail::is_simpler(simpler, best_.schedule[k])) continue;
                 Case candidate = best_;
                 candidate.schedule[k] = simpler;
@@ -479,8 +490,6 @@ class Shrinker {
 
 // ----- Running -----------------------------------------------------------------------------------
 
-namespace detail {
-
 /// Replaces the likely cause in a report, or appends the cause.
 inline void blame(std::string& text, const std::string& cause) {
     const std::size_t begin = (std::min)(text.find("Likely cause: "), text.size());
@@ -492,10 +501,10 @@ inline void blame(std::string& text, const std::string& cause) {
 /// Runs one case. If an invariant breaks, the result has a report and a timeline.
 template <class S>
 Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 0) {
-    Watch watch;
+    detail::Watch watch;
     Result result;
     result.schedules = 1;
-    Record& record = result.record;
+    detail::Record& record = result.record;
     Simulator<S> simulator(what.configuration, &record, what.transitions);
     bool passed = simulator.run(what.schedule);
     result.coverage = simulator.coverage();
@@ -504,23 +513,24 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
         result.text = std::string(
                           "The schedule broke no invariant. If it failed earlier with the same "
                           "code, the failure is intermittent. ") +
-                      unsteady;
+                      detail::unsteady;
         return result;
     }
     result.passed = false;
     result.failed = index;
     result.shortest = what;
-    if constexpr (SubjectTraits<S>::encodes) {
+    if constexpr (detail::SubjectTraits<S>::encodes) {
         const std::string cause = detail::encoding_cause<S>(what.configuration, what.schedule,
                                                             what.transitions, result.failure->law);
         if (!cause.empty()) detail::blame(result.failure->explanation, cause);
     }
-    const LawText& law = text_of(result.failure->law);
+    const detail::LawText& law = detail::text_of(result.failure->law);
     if (!record.steps.empty()) {
-        record.steps.back().events.push_back({Record::What::violation, result.failure->replica,
-                                              std::nullopt, result.failure->detail});
+        record.steps.back().events.push_back({detail::Record::What::violation,
+                                              result.failure->replica, std::nullopt,
+                                              result.failure->detail});
     }
-    record.title = settings.title.empty() ? type_name<S>() : settings.title;
+    record.title = settings.title.empty() ? detail::type_name<S>() : settings.title;
     record.configuration = what.configuration.to_text();
     record.seed = settings.seed;
     record.invariant = law.name;
@@ -528,14 +538,15 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
     record.explanation = result.failure->explanation;
     record.source = law.source;
     record.violator = result.failure->replica;
-    record.replay = replay_test(type_name<S>(), what.configuration, what.schedule,
-                                std::string(law.name) + ", schedule " + std::to_string(index) +
-                                    " of seed " + std::to_string(settings.seed),
-                                what.transitions);
-    result.text = report(record);
+    record.replay =
+        detail::replay_test(detail::type_name<S>(), what.configuration, what.schedule,
+                            std::string(law.name) + ", schedule " + std::to_string(index) +
+                                " of seed " + std::to_string(settings.seed),
+                            what.transitions);
+    result.text = detail::report(record);
     std::string directory = settings.timeline_directory;
     if (directory.empty()) directory = detail::working_directory();
-    result.timeline = write_timeline(record, directory);
+    result.timeline = detail::write_timeline(record, directory);
     result.text += result.timeline.empty()
                        ? "\nThe timeline could not be written to " + directory
                        : "\nTo see it: " + detail::absolute_path(result.timeline);
@@ -549,7 +560,7 @@ Result replay(const std::string& configuration_text, const std::string& schedule
               const Settings& settings = Settings::from_environment()) {
     auto configuration = Configuration::of(configuration_text);
     const std::size_t bar = schedule_text.find('|');
-    auto schedule = schedule_of(schedule_text.substr(0, bar));
+    auto schedule = detail::schedule_of(schedule_text.substr(0, bar));
     auto choices =
         detail::choices_of(bar == std::string::npos ? "" : schedule_text.substr(bar + 1));
     if (configuration && schedule && choices)
@@ -560,6 +571,8 @@ Result replay(const std::string& configuration_text, const std::string& schedule
                                 : "This is not a valid configuration: " + configuration_text;
     return result;
 }
+
+namespace detail {
 
 /// Looks for another case that breaks the same law, in a small cluster and within few steps: it is
 /// easier to find one than to make a large one small.
@@ -586,8 +599,6 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
     }
     return std::nullopt;
 }
-
-namespace detail {
 
 /// Reports the shrunk form of a case that was `found` to fail. A machine that is not deterministic
 /// may need several runs to fail again, or the unshrunk case. The result is a failure even if no
@@ -716,8 +727,6 @@ Result check_hand_over([[maybe_unused]] const Settings& settings) {
     return result;
 }
 
-}  // namespace detail
-
 /// Shrinks a failed case, and reports it. The result is a failure even if the case passes now.
 template <class S>
 Result explain(const Case& found, const Failure& failure, const Settings& settings,
@@ -740,7 +749,6 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
     return result;
 }
 
-namespace swarm_detail {
 inline constexpr std::uint64_t block_size = 16;
 
 /// Consecutive schedules, run by one thread up to the first that fails.
@@ -826,7 +834,8 @@ Result run_blocks(const Settings& settings) {
     }
     return result;
 }
-}  // namespace swarm_detail
+
+}  // namespace detail
 
 /// Runs the schedules of a seed on clusters of the subject's machine, up to the first that breaks a
 /// law. Same settings, same result, however many threads.
@@ -836,7 +845,7 @@ Result check([[maybe_unused]] const Settings& settings = Settings::from_environm
     if constexpr (detail::SubjectCheck<S>::passes) {
         Result clients = detail::check_hand_over<S>(settings);
         if (!clients.passed) return clients;
-        Result result = swarm_detail::run_blocks<S>(settings);
+        Result result = detail::run_blocks<S>(settings);
         result.text += clients.text;
         return result;
     } else {

@@ -12,7 +12,7 @@
 #include <thread>
 #endif
 
-namespace little_raft::testing::threading {
+namespace little_raft::testing::detail::threading {
 
 #ifdef __cpp_lib_shared_mutex
 
@@ -55,4 +55,4 @@ void run(std::uint64_t, const auto& work) { work(); }
 
 #endif
 
-}  // namespace little_raft::testing::threading
+}  // namespace little_raft::testing::detail::threading

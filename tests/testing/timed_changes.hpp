@@ -13,7 +13,7 @@
 #include "random.hpp"
 #include "timed_client.hpp"
 
-namespace little_raft::testing::timed {
+namespace little_raft::testing::detail::timed {
 
 template <class S>
 class Changes {
@@ -124,4 +124,4 @@ class Changes {
     Duration latency_ = promptly;
 };
 
-}  // namespace little_raft::testing::timed
+}  // namespace little_raft::testing::detail::timed

@@ -8,7 +8,7 @@
 
 #include "timed_world.hpp"
 
-namespace little_raft::testing::timed {
+namespace little_raft::testing::detail::timed {
 
 template <class S>
 class Client {
@@ -81,4 +81,4 @@ class Client {
     detail::SimulationState<S>& s_;
 };
 
-}  // namespace little_raft::testing::timed
+}  // namespace little_raft::testing::detail::timed

@@ -13,7 +13,7 @@
 
 #include "timed_world.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 /// Runs the workload that a Configuration describes, and checks its deadlines.
 template <class S>
@@ -251,4 +251,4 @@ class Work {
     Time next_return_ = never, returned_at_ = {};  // For the replica that starts out dead.
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -23,7 +23,7 @@
 #include "simulated_time.hpp"
 #include "simulation_state.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 namespace timed {
 
@@ -259,4 +259,4 @@ class World {
 };
 
 }  // namespace timed
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

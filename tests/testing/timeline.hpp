@@ -22,7 +22,7 @@
 #include "timeline_style.hpp"
 #include "timeline_text.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 // A file stays of a size that a browser can open, however long the run was: it shows the last
 // steps, since there it went wrong, and of a step, a text or a log so much.
@@ -835,4 +835,4 @@ class Page {
 /// The whole page. The same record gives the same bytes.
 inline std::string to_html(const Record& record) { return timeline::Page(record).html(); }
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

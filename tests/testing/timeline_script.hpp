@@ -3,7 +3,7 @@
 
 #include "little_raft.hpp"
 
-namespace little_raft::testing::timeline {
+namespace little_raft::testing::detail::timeline {
 
 inline const char* script() {
     return R"(
@@ -82,4 +82,4 @@ show(asked >= 0 ? asked : rows.length - 1, false);
 )";
 }
 
-}  // namespace little_raft::testing::timeline
+}  // namespace little_raft::testing::detail::timeline

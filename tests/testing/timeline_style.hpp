@@ -3,7 +3,7 @@
 
 #include "little_raft.hpp"
 
-namespace little_raft::testing::timeline {
+namespace little_raft::testing::detail::timeline {
 
 inline const char* style() {
     return R"(
@@ -73,4 +73,4 @@ main{overflow:visible}#run,#panel,#what ol{overflow:visible;max-height:none}#nam
 )";
 }
 
-}  // namespace little_raft::testing::timeline
+}  // namespace little_raft::testing::detail::timeline

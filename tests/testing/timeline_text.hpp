@@ -12,7 +12,7 @@
 
 #include "little_raft.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 inline constexpr std::size_t timeline_letters = 400;  ///< The limit for a single text.
 
@@ -104,4 +104,4 @@ inline std::vector<std::string> wrapped(std::string_view text, std::size_t width
 }
 
 }  // namespace timeline
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

@@ -14,7 +14,7 @@
 #include "supported_header.hpp"
 #include "threads.hpp"
 
-namespace little_raft::testing {
+namespace little_raft::testing::detail {
 
 #ifdef __cpp_lib_shared_mutex
 /// While it lives, it looks after the calls that its thread makes. The kit's own checks make one
@@ -127,4 +127,4 @@ class WatchedStorage {
     Storage& storage_;
 };
 
-}  // namespace little_raft::testing
+}  // namespace little_raft::testing::detail

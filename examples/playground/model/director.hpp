@@ -63,7 +63,7 @@ class Director {
     void elect(std::size_t i) {
         auto leads = [&] { return world.is(i, raft::Role::leader); };
         auto of_rival = [&](const Message& m) {
-            return asks_for_vote(m) && m.from != kit::id_of(i);
+            return asks_for_vote(m) && m.from != kit::detail::id_of(i);
         };
         constexpr Millis round_trip = 90;
         for (int tries = 0; !leads(); ++tries) {

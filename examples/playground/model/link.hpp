@@ -30,8 +30,9 @@ inline std::uint32_t checksum_of(std::string_view text) {
 }
 
 inline std::uint32_t digest_of(const World& world) {
-    std::uint64_t hash = kit::mix(world.simulator().trace(), world.now());
-    for (const Flight& flight : world.network().flights) hash = kit::mix(hash, flight.arrival);
+    std::uint64_t hash = kit::detail::mix(world.simulator().trace(), world.now());
+    for (const Flight& flight : world.network().flights)
+        hash = kit::detail::mix(hash, flight.arrival);
     return static_cast<std::uint32_t>(hash);
 }
 

@@ -52,7 +52,7 @@ class Narrator {
           ghost_(simulator.ghost()),
           journal_(journal),
           i_(replica),
-          id_(kit::id_of(replica)),
+          id_(kit::detail::id_of(replica)),
           before_(simulator.status(replica)),
           disk_before_(ghost_.disk(replica)),
           counts_before_(ghost_.coverage()) {
@@ -115,8 +115,8 @@ class Narrator {
     }
 
     void tell_log(const raft::Status& now) {
-        const kit::DiskImage& disk = ghost_.disk(i_);
-        const kit::LogImage &log = disk.log, &old = disk_before_.log;
+        const kit::detail::DiskImage& disk = ghost_.disk(i_);
+        const kit::detail::LogImage &log = disk.log, &old = disk_before_.log;
         raft::Index index = std::max(log.base.index, old.base.index) + 1;
         while (index <= old.last_index() && log.hash_at(index) == old.hash_at(index)) ++index;
         if (index <= old.last_index())
@@ -133,19 +133,19 @@ class Narrator {
         }
     }
 
-    Sentence explain_new_entry(const kit::LogImage& log, raft::Index index) const {
+    Sentence explain_new_entry(const kit::detail::LogImage& log, raft::Index index) const {
         std::string label = label_of(log, index);
         if (label == "no-op")
             return {fill("{} begins its term with a no-op at index {}.", id_, index), "§8"};
         if (label != "config")
             return {fill("{} appends {} at index {} and replicates it.", id_, label, index),
                     "§5.3"};
-        const kit::Electorate& members = ghost_.electorate_of(log[index].number);
+        const kit::detail::Electorate& members = ghost_.electorate_of(log[index].number);
         if (members.joint)
             return {fill("{} enters joint consensus: decisions need majorities of both {} and {}.",
                          id_, names_of(members.outgoing), names_of(members.voters)),
                     "§6"};
-        if (kit::ReplicaSet learners = members.members & ~members.voters)
+        if (kit::detail::ReplicaSet learners = members.members & ~members.voters)
             return {fill("{} lets {} catch up without a vote.", id_, names_of(learners)), "§6"};
         return {fill("{} appends the new configuration: {}.", id_, names_of(members.voters)), "§6"};
     }
@@ -206,12 +206,12 @@ class Narrator {
     }
 
     Simulator& simulator_;
-    const kit::Ghost& ghost_;
+    const kit::detail::Ghost& ghost_;
     Journal& journal_;
     std::size_t i_;
     raft::ReplicaId id_;
     raft::Status before_;
-    kit::DiskImage disk_before_;
+    kit::detail::DiskImage disk_before_;
     kit::Coverage counts_before_;
     std::vector<std::size_t> writes_, reads_;  // The numbers of those that were open before.
     std::size_t first_new_write_, first_new_read_;

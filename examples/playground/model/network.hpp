@@ -48,7 +48,8 @@ class Network {
         constexpr Millis distance = 5, latency_min = 34, latency_spread = 7;
         for (; slots_ < simulator.messages_in_flight(); ++slots_) {
             const Message& message = simulator.message(slots_);
-            std::size_t from = kit::replica_of(message.from), to = kit::replica_of(message.to);
+            std::size_t from = kit::detail::replica_of(message.from),
+                        to = kit::detail::replica_of(message.to);
             std::uint32_t link = link_between(from, to);
             Millis latency = latency_min + link % latency_spread;
             if (slow[from] || slow[to]) latency *= slow_factor;

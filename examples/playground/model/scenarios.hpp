@@ -37,7 +37,8 @@ inline void split_vote(Director& d) {
         "be delayed, so that S2 hears S1 first and S4 hears S3 first.");
     d.until([&] { return d.status(s2).voted_for && d.world.network().flights.empty(); }, Do::delay,
             [](const Message& m) {
-                auto link = link_between(kit::replica_of(m.from), kit::replica_of(m.to));
+                auto link =
+                    link_between(kit::detail::replica_of(m.from), kit::detail::replica_of(m.to));
                 return Director::asks_for_vote(m) &&
                        (link == link_between(s1, s4) || link == link_between(s2, s3));
             });
@@ -48,7 +49,7 @@ inline void split_vote(Director& d) {
     d.say(
         fill("{} timed out ahead of the others and won term {}. Random timeouts make repeated "
              "splits unlikely (§5.2).",
-             kit::id_of(*d.world.leader()), d.status(*d.world.leader()).term));
+             kit::detail::id_of(*d.world.leader()), d.status(*d.world.leader()).term));
 }
 
 /// With the paper's replicas, terms and indexes. The entries are the leaders' no-ops.
@@ -60,7 +61,7 @@ inline void figure_8(Director& d) {
     d.wait(leader_forgotten);
     d.elect(s1);
     d.until([&] { return d.on_disk(s2) == 2; }, Do::drop,
-            [](const Message& m) { return carries_entry(2)(m) && m.to != kit::id_of(s2); });
+            [](const Message& m) { return carries_entry(2)(m) && m.to != kit::detail::id_of(s2); });
     d.say(
         "(a) S1 leads term 2, and its entry at index 2 has reached only S2: the other copies were "
         "dropped. Next, S1 crashes and S5 is made to time out. So that the paper's candidates win, "

@@ -21,7 +21,7 @@ inline constexpr std::array listed_laws = {
     kit::Law::commit_rule,         kit::Law::reads_see_commits};
 
 inline Json law_view(kit::Law law) {
-    const kit::LawText& text = kit::text_of(law);
+    const kit::detail::LawText& text = kit::detail::text_of(law);
     return object({{"name", text.name}, {"words", text.words}, {"source", text.source}});
 }
 
@@ -40,7 +40,7 @@ inline Json catalog_view() {
 }
 
 inline Json log_view(const Simulator& simulator, std::size_t i) {
-    const kit::DiskImage& disk = simulator.ghost().disk(i);
+    const kit::detail::DiskImage& disk = simulator.ghost().disk(i);
     raft::Index commit = simulator.is_alive(i) ? simulator.status(i).commit_index : raft::Index{};
     std::vector<Json> entries;
     for (raft::Index index = disk.log.base.index + 1; index <= disk.log.last_index(); ++index) {
@@ -56,33 +56,34 @@ inline const char* role_of(const World& world, std::size_t i) {
     constexpr std::array names = {"follower", "pre-candidate", "candidate", "leader"};
     if (!world.simulator().is_alive(i)) return "down";
     raft::Role role = world.simulator().status(i).role;
-    if (role == raft::Role::follower && !kit::contains(world.members().all_voters(), i))
-        return kit::contains(world.members().members, i) ? "learner" : "outside";
+    if (role == raft::Role::follower && !kit::detail::contains(world.members().all_voters(), i))
+        return kit::detail::contains(world.members().members, i) ? "learner" : "outside";
     return names[static_cast<std::size_t>(role)];
 }
 
 inline Json replica_view(const World& world, std::size_t i) {
     const Simulator& simulator = world.simulator();
-    const kit::DiskImage& disk = simulator.ghost().disk(i);
+    const kit::detail::DiskImage& disk = simulator.ghost().disk(i);
     bool alive = simulator.is_alive(i);
     auto timeout =
         alive && !world.is(i, raft::Role::leader) ? simulator.until_poll(i) : raft::Duration{};
-    return object({{"role", role_of(world, i)},
-                   {"term", disk.term.value},
-                   {"vote", disk.voted_for ? Json(kit::replica_of(*disk.voted_for)) : Json()},
-                   {"x", alive ? Json(simulator.machine(i).x) : Json()},
-                   {"member", kit::contains(world.members().voters, i)},
-                   {"slow", world.network().slow.test(i)},
-                   {"timeout", std::chrono::ceil<std::chrono::milliseconds>(timeout).count()},
-                   {"log", log_view(simulator, i)}});
+    return object(
+        {{"role", role_of(world, i)},
+         {"term", disk.term.value},
+         {"vote", disk.voted_for ? Json(kit::detail::replica_of(*disk.voted_for)) : Json()},
+         {"x", alive ? Json(simulator.machine(i).x) : Json()},
+         {"member", kit::detail::contains(world.members().voters, i)},
+         {"slow", world.network().slow.test(i)},
+         {"timeout", std::chrono::ceil<std::chrono::milliseconds>(timeout).count()},
+         {"log", log_view(simulator, i)}});
 }
 
 inline Json flight_view(const Simulator& simulator, const Flight& flight) {
     const Message& message = simulator.message(flight.slot);
     Description what = describe(message);
     return object({{"id", flight.id},
-                   {"from", kit::replica_of(message.from)},
-                   {"to", kit::replica_of(message.to)},
+                   {"from", kit::detail::replica_of(message.from)},
+                   {"to", kit::detail::replica_of(message.to)},
                    {"kind", what.kind},
                    {"name", what.name},
                    {"text", what.meaning.text},
@@ -101,7 +102,8 @@ inline Json line_view(const Journal::Line& line) {
 inline Json checks_view(const kit::Coverage& counts) {
     std::vector<Json> checks;
     std::uint64_t others = 0;
-    for (std::size_t k = 0; k < kit::law_kinds; ++k) others += counts[static_cast<kit::Law>(k)];
+    for (std::size_t k = 0; k < kit::detail::law_kinds; ++k)
+        others += counts[static_cast<kit::Law>(k)];
     for (kit::Law law : listed_laws) {
         checks.emplace_back(counts[law]);
         others -= counts[law];

@@ -25,17 +25,17 @@ inline std::string fill(std::string pattern, const auto&... arguments) {
     return pattern;
 }
 
-inline std::string names_of(kit::ReplicaSet replicas) {
+inline std::string names_of(kit::detail::ReplicaSet replicas) {
     std::string names;
     for (std::size_t i = 0; i < replicas_max; ++i)
-        if (kit::contains(replicas, i))
-            names += (names.empty() ? "" : ", ") + text_of(kit::id_of(i));
+        if (kit::detail::contains(replicas, i))
+            names += (names.empty() ? "" : ", ") + text_of(kit::detail::id_of(i));
     return names;
 }
 
 /// A leader's first entry repeats the members, so it changes nothing.
-inline std::string label_of(const kit::LogImage& log, raft::Index index) {
-    if (!kit::is_hidden(log[index].number)) return fill("x={}", log[index].number);
+inline std::string label_of(const kit::detail::LogImage& log, raft::Index index) {
+    if (!kit::detail::is_hidden(log[index].number)) return fill("x={}", log[index].number);
     return log.term_at(index - 1) < log[index].term ? "no-op" : "config";
 }
 

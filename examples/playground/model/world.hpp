@@ -49,8 +49,8 @@ class World {
         return found;
     }
 
-    const kit::Electorate& members() const {
-        const kit::Ghost& ghost = simulator_.ghost();
+    const kit::detail::Electorate& members() const {
+        const kit::detail::Ghost& ghost = simulator_.ghost();
         return leader() ? ghost.in_force(*leader()) : ghost.committed_electorate();
     }
 
@@ -124,7 +124,8 @@ class World {
             if (!simulator_.is_alive(i)) continue;
             if (auto sync = simulator_.until_synced(i); sync && round_up(*sync) == 0) {
                 journal_.detail(
-                    {fill("The disk of {} has synced its writes.", kit::id_of(i)), "Figure 2"});
+                    {fill("The disk of {} has synced its writes.", kit::detail::id_of(i)),
+                     "Figure 2"});
                 poll(i, Step::end_sync, i);
                 any = true;
             }
@@ -146,7 +147,7 @@ class World {
 
     void land(Flight flight) {
         const Message& message = simulator_.message(flight.slot);
-        std::size_t to = kit::replica_of(message.to);
+        std::size_t to = kit::detail::replica_of(message.to);
         Description what = describe(message);
         if (network_.cut[flight.link] || !simulator_.is_alive(to)) {
             const char* why =
@@ -199,7 +200,7 @@ class World {
 
     void act_on_replica(Do what, std::size_t i) {
         auto tell = [&](const char* pattern, const char* source) {
-            journal_.event({fill(pattern, kit::id_of(i)), source});
+            journal_.event({fill(pattern, kit::detail::id_of(i)), source});
         };
         if (what == Do::isolate) {
             for (std::size_t k = 0; k < replicas_max; ++k)
@@ -232,8 +233,8 @@ class World {
         if (a >= b || b >= size_) return;
         network_.cut.flip(link_between(a, b));
         bool cut = network_.cut[link_between(a, b)];
-        journal_.event({fill("The link between {} and {} {}.", kit::id_of(a), kit::id_of(b),
-                             cut ? "is cut" : "works again"),
+        journal_.event({fill("The link between {} and {} {}.", kit::detail::id_of(a),
+                             kit::detail::id_of(b), cut ? "is cut" : "works again"),
                         "§2"});
     }
 
@@ -242,13 +243,13 @@ class World {
         if (!leader())
             return journal_.event(
                 {"Only a leader can change the members, and there is none.", "§6"});
-        kit::ReplicaSet wanted = members().voters ^ kit::ReplicaSet{1} << i;
+        kit::detail::ReplicaSet wanted = members().voters ^ kit::detail::ReplicaSet{1} << i;
         if (std::popcount(wanted) < int{replicas_min})
             return journal_.event({"This page keeps at least three members.", "§6"});
         size_ = std::max(size_, i + 1);
-        journal_.event(
-            {fill("{} is asked to make {} the members.", kit::id_of(*leader()), names_of(wanted)),
-             "§6"});
+        journal_.event({fill("{} is asked to make {} the members.", kit::detail::id_of(*leader()),
+                             names_of(wanted)),
+                        "§6"});
         poll(*leader(), Step::change, *leader(), wanted);
     }
 

@@ -12,6 +12,7 @@
 #include "tests/testing/swarm.hpp"
 
 using namespace little_raft::testing;
+using namespace little_raft::testing::detail;
 
 struct Draws : Subject<DigestMachine> {
     static Command transition(Random&, std::uint64_t number) { return {number}; }

@@ -153,7 +153,7 @@ class Storm {
     /// What is in force by the book: the last one in the log, or that of the snapshot, or the
     /// first.
     static const Membership& in_force(const MemberNode& node) {
-        const auto& log = lr::Inspect::log(*node.replica);
+        const auto& log = lr::detail::Inspect::log(*node.replica);
         for (Index i = log.last.index; i >= log.base.index + 1; i = i - 1)
             if (const auto* found = std::get_if<Membership>(&log[i].command)) return *found;
         if (node.machine.saved) return node.machine.saved->membership;
@@ -190,7 +190,7 @@ class Storm {
     }
 
     static std::optional<Known> entry_of(const MemberNode& node, std::uint64_t index) {
-        const auto& log = lr::Inspect::log(*node.replica);
+        const auto& log = lr::detail::Inspect::log(*node.replica);
         if (index < (log.base.index + 1).value || index > log.last.index.value) return std::nullopt;
         return known(log[Index{index}]);
     }
@@ -237,7 +237,7 @@ class Storm {
     /// How many memberships in its log, after what anybody knows to be committed, are not the one
     /// before them.
     int changes_in_flight(const MemberNode& node) const {
-        const auto& log = lr::Inspect::log(*node.replica);
+        const auto& log = lr::detail::Inspect::log(*node.replica);
         std::uint64_t committed = committed_.empty() ? 0 : committed_.rbegin()->first;
         std::string last;
         if (node.machine.saved) last = exact(node.machine.saved->membership);
@@ -297,7 +297,7 @@ class Storm {
         if (leaders_.rbegin()->second != node.id.value) return;
         for (const auto& [index, known] : committed_) {
             std::optional<Known> entry = entry_of(node, index);
-            bool covered = lr::Inspect::log(*node.replica).base.index.value >= index;
+            bool covered = lr::detail::Inspect::log(*node.replica).base.index.value >= index;
             expect(covered || (entry && *entry == known), "Leader Completeness");
         }
     }
@@ -352,7 +352,7 @@ class Storm {
         expect(open < 2, "a change is taken when the last has ended");
         expect(in_force_now == exact(in_force(node)), "what is in force was told last");
         // By the index of the last membership in the log: it never falls but where that is cut.
-        const auto& log = lr::Inspect::log(*node.replica);
+        const auto& log = lr::detail::Inspect::log(*node.replica);
         Index at = log.last.index;
         while (at > log.base.index && log[at].command.index() != 0) at = at - 1;
         auto& [last_at, last_text] = tails_[node.id.value];
@@ -365,7 +365,7 @@ class Storm {
     std::vector<Membership> alive_memberships() const {
         std::vector<Membership> all;
         for (const MemberNode& node : group_.nodes) {
-            const auto& log = lr::Inspect::log(*node.replica);
+            const auto& log = lr::detail::Inspect::log(*node.replica);
             const Membership* base = node.machine.saved ? &node.machine.saved->membership : nullptr;
             if (base) all.push_back(*base);
             if (!node.peers.empty() && !base) all.push_back({node.peers});
@@ -373,7 +373,8 @@ class Storm {
                 if (const auto* membership = std::get_if<Membership>(&log[i].command))
                     all.push_back(*membership);
             // It may have heard enough of them, and begin the change though they die now.
-            if (const auto* wanted = lr::Inspect::wanted(*node.replica)) all.push_back(*wanted);
+            if (const auto* wanted = lr::detail::Inspect::wanted(*node.replica))
+                all.push_back(*wanted);
         }
         return all;
     }

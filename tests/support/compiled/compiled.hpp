@@ -12,6 +12,6 @@ namespace little_raft::testing {
     keyword template Result replay<S>(const std::string&, const std::string&, const Settings&)
 
 LITTLE_RAFT_COMPILED(extern, DigestTest);
-LITTLE_RAFT_COMPILED(extern, MembersTest);
+LITTLE_RAFT_COMPILED(extern, detail::MembersTest);
 
 }  // namespace little_raft::testing

@@ -1,5 +1,5 @@
 #include "compiled.hpp"
 
 namespace little_raft::testing {
-LITTLE_RAFT_COMPILED(, MembersTest);
+LITTLE_RAFT_COMPILED(, detail::MembersTest);
 }
