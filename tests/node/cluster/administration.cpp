@@ -46,7 +46,9 @@ struct Leader {
         REQUIRE(make_change() == "1 2 3 4L");
         status.progress.push_back({.id = {4}});
     }
-    Progress& peer(std::uint64_t id) { return status.progress.at(testing::as_size(id - 1)); }
+    Progress& peer(std::uint64_t id) {
+        return status.progress.at(testing::detail::as_size(id - 1));
+    }
     void respond(std::uint64_t id, std::uint64_t match = 10) {
         peer(id).match_index = {match};
         peer(id).responded = peer(id).last_contact = now;

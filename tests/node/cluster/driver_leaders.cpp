@@ -14,7 +14,7 @@ struct Prioritized : DrivenCluster {
     explicit Prioritized(const std::vector<std::uint64_t>& priorities)
         : DrivenCluster(priorities.size()) {
         for (std::uint64_t id = 1; id <= priorities.size(); ++id) {
-            options(id).priority = priorities.at(testing::as_size(id - 1));
+            options(id).priority = priorities.at(testing::detail::as_size(id - 1));
             options(id).heartbeat = 100ms;
             options(id).snapshot_every = 20;
         }

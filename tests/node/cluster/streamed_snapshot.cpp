@@ -160,7 +160,7 @@ TEST_CASE("sender_keeps_a_bounded_number_of_blocks_for_all_followers") {
     constexpr std::uint64_t few = 16, many = 128;
     for (const std::uint64_t blocks : {few, many}) {
         Sending leader;
-        leader.save(7, numbers_of_size(testing::as_size(blocks * block)));
+        leader.save(7, numbers_of_size(testing::detail::as_size(blocks * block)));
         leader.begin();
         for (std::uint64_t each = 0; each < blocks; ++each) leader.await(each * block, 1);
         CHECK(leader.read((blocks - few + 1) * block, 1) != "later");

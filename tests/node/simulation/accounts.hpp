@@ -70,7 +70,7 @@ struct Account {
     static Account at_version([[maybe_unused]] std::uint64_t version) {
         Account account;
         if constexpr (has_new_types)
-            account.totals.migrations.resize(testing::as_size(version - 1));
+            account.totals.migrations.resize(testing::detail::as_size(version - 1));
         return account;
     }
 

@@ -45,7 +45,9 @@ std::vector<Setting> settings_of(Arguments& to) {
             {"pause_ms", "the calls of such a period come at once", into(load.pause, 1ms)},
             {"kind", "0 commands, 1 keyed commands, 2 reads, 3 watches", into(to.kind)},
             {"at", "a replica that gets calls; 0 is the leader; may be repeated (all)",
-             [&load](std::uint64_t target) { load.replicas.push_back(testing::as_size(target)); }},
+             [&load](std::uint64_t target) {
+                 load.replicas.push_back(testing::detail::as_size(target));
+             }},
             {"light_rate", "commands per second of a second load, on all replicas",
              into(to.light_rate)},
             {"apply_us", "the time of an apply or a read (500)", into(load.cost, 1us)},

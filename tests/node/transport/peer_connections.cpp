@@ -35,7 +35,7 @@ class Peers {
 
     void start(std::uint64_t computer, std::uint64_t id) {
         processes_[computer] = std::make_shared<simulation::Process>(
-            scheduler_, volume_, wires_, testing::as_size(computer), random_.next());
+            scheduler_, volume_, wires_, testing::detail::as_size(computer), random_.next());
         in_process_.reset();
         in_process_.emplace(processes_[computer].get());
         TransportOptions<> options{.id = {id}, .address = address_of(computer), .queue_max = 1000};

@@ -25,7 +25,7 @@ struct Paced {
     }
     std::uint64_t propose() {
         const std::uint64_t batch = pace.has_room(1'000'000) ? pace.room() : 0;
-        pace.on_proposed(testing::as_size(batch));
+        pace.on_proposed(testing::detail::as_size(batch));
         return batch;
     }
 

@@ -181,7 +181,7 @@ TEST_CASE("flow_refuses_late_commands_of_a_backlog_with_nothing_in_flight") {
 TEST_CASE("flow_sends_a_backlog_in_several_batches") {
     const auto batches = [](int commands, bool pipelines) {
         Flow flow;
-        flow.add_many(commands, testing::as_size(flow.control.window.size() / 16 - 1));
+        flow.add_many(commands, testing::detail::as_size(flow.control.window.size() / 16 - 1));
         int sent = 0;
         while (const std::size_t size = flow.propose(pipelines)) sent += static_cast<int>(size);
         CHECK(sent == 16);
@@ -203,7 +203,7 @@ TEST_CASE("flow_makes_a_single_batch_last_for_a_round_trip") {
 TEST_CASE("flow_makes_no_batch_for_a_little_room") {
     const auto second_batch = [](int first, int waiting) {
         Flow flow;
-        const std::size_t size = testing::as_size(flow.control.window.size() / 100 - 1);
+        const std::size_t size = testing::detail::as_size(flow.control.window.size() / 100 - 1);
         flow.add_many(first, size);
         flow.propose();
         flow.add_many(waiting, size);

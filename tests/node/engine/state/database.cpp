@@ -190,7 +190,7 @@ TEST_CASE("database_has_nothing_beyond_its_position_after_a_crash") {
         const bool timers_store_position = seed % 2 == 0, loses_power = seed >= 2;
         for (std::uint64_t operation = 1;; ++operation) {
             INFO("seed ", seed, ", operation ", operation);
-            Site site(timers_store_position, testing::mix(seed, operation));
+            Site site(timers_store_position, testing::detail::mix(seed, operation));
             if (!site.crashes_at(operation, loses_power)) break;
             site.reopen();
             REQUIRE(site.effects() == site.position());

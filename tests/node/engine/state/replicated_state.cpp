@@ -308,7 +308,7 @@ TEST_CASE("state_goes_on_alike_after_a_snapshot") {
     for (std::uint64_t seed = 1; seed <= 60; ++seed) {
         CAPTURE(seed);
         const std::vector<Step> log = draw_log(seed);
-        const std::size_t saved_at = 10 + testing::as_size(seed), behind = saved_at / 2;
+        const std::size_t saved_at = 10 + testing::detail::as_size(seed), behind = saved_at / 2;
         Traced leader, fresh, used;
         leader.apply(log, 0, saved_at);
         const std::string snapshot = leader.state.begin_save()();

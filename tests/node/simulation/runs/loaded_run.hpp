@@ -71,7 +71,7 @@ class LoadedRun {
         Load burst = schedule_.loads.front();
         burst.kind = Load::commands;
         burst.duration = {};
-        burst.replicas = {testing::as_size(at.id.value)};
+        burst.replicas = {testing::detail::as_size(at.id.value)};
         burst.calls = (step.kind == Step::burst ? 50 : 5) * step.count;
         if (step.kind == Step::burst_of_large_answers) burst.answer_bytes = large_answer_bytes;
         bursts_.emplace_back(cluster_, burst);

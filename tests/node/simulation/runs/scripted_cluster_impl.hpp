@@ -14,7 +14,7 @@ struct ScriptedCluster::Parts {
         : cluster(subject, {seed, setup, {}}, /*is_verbose=*/true) {}
 
     Computer& computer(ReplicaId id) {
-        return cluster.computers.at(testing::as_size(id.value - 1));
+        return cluster.computers.at(testing::detail::as_size(id.value - 1));
     }
 
     const Subject subject = counter_subject();
@@ -83,12 +83,14 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::deploy(ReplicaId id, std::
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::set_distance(ReplicaId id, Duration one_way) {
-    parts_->world.wires.distances[testing::as_size(id.value)] = one_way;
+    parts_->world.wires.distances[testing::detail::as_size(id.value)] = one_way;
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::cut(ReplicaId a, ReplicaId b) {
-    parts_->world.wires.blocked.emplace(testing::as_size(a.value), testing::as_size(b.value));
-    parts_->world.wires.blocked.emplace(testing::as_size(b.value), testing::as_size(a.value));
+    parts_->world.wires.blocked.emplace(testing::detail::as_size(a.value),
+                                        testing::detail::as_size(b.value));
+    parts_->world.wires.blocked.emplace(testing::detail::as_size(b.value),
+                                        testing::detail::as_size(a.value));
 }
 
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::leave_room(

@@ -28,7 +28,7 @@ class SteadyClients {
     /// See Load::replicas.
     static Computer& find(SimulatedCluster& cluster, std::size_t target) {
         if (target != Load::follower) return cluster.find(target);
-        return cluster.find(testing::as_size(cluster.find(Load::leader).id.value) + 1);
+        return cluster.find(testing::detail::as_size(cluster.find(Load::leader).id.value) + 1);
     }
 
     const Load load;
@@ -53,7 +53,8 @@ class SteadyClients {
     void call_those_due() {
         const Time now = world_.scheduler.now();
         for (; next_ < load.calls && time_of(next_) <= now; ++next_)
-            if (Computer& at = *computers_[testing::as_size(next_ % computers_.size())]; at.run())
+            if (Computer& at = *computers_[testing::detail::as_size(next_ % computers_.size())];
+                at.run())
                 call(at);
         if (next_ < load.calls)
             world_.scheduler.after(std::max(time_of(next_) - now, shortest_gap),

@@ -12,7 +12,7 @@
 
 namespace little_raft::node::detail::simulation {
 
-using testing::mix, testing::Random;
+using testing::Random, testing::detail::as_size, testing::detail::mix;
 using testing::value_detail::ChangeCounts, testing::value_detail::HeldAlternative;
 
 }  // namespace little_raft::node::detail::simulation

@@ -171,7 +171,7 @@ class SimulatedFile {
     std::string read_all() const { return inode_->visible; }
     std::string read_past_cache(std::uint64_t offset, std::size_t size) const {
         const std::string& durable = inode_->durable;
-        return offset < durable.size() ? durable.substr(testing::as_size(offset), size) : "";
+        return offset < durable.size() ? durable.substr(as_size(offset), size) : "";
     }
     void seek(std::uint64_t offset) { offset_ = offset; }
     void write(std::string_view bytes) {

@@ -68,7 +68,7 @@ class KeptLogLaws {
     /// A leader must not send a snapshot to a follower whose missing entries are all still kept.
     void check_followers(const Status& leader, const KeptLog<SimulatedDisk>& kept) {
         for (const Progress& peer : leader.progress) {
-            const Computer& follower = computers_[testing::as_size(peer.id.value - 1)];
+            const Computer& follower = computers_[as_size(peer.id.value - 1)];
             const Index sent = peer.kept_prev.index;
             if (std::exchange(sent_[{leader.term, peer.id}], sent) < sent &&
                 peer.match_index >= sent)

@@ -69,16 +69,14 @@ class Ledger {
     /// The count of submitted commands is also the number of the next command.
     std::uint64_t submitted() const { return commands_.size(); }
     /// Whether the command's call has ended as not_done or refused.
-    bool is_denied(std::uint64_t number) const {
-        return commands_.at(testing::as_size(number)).is_denied;
-    }
+    bool is_denied(std::uint64_t number) const { return commands_.at(as_size(number)).is_denied; }
     const Conditions& conditions_of(std::uint64_t number) const {
-        return commands_.at(testing::as_size(number)).conditions;
+        return commands_.at(as_size(number)).conditions;
     }
     /// Whether the command's key was applied before its submission and among the first `count`
     /// commands, and must still be known.
     bool is_retry(std::uint64_t number, std::size_t count) const {
-        const Command& command = commands_.at(testing::as_size(number));
+        const Command& command = commands_.at(as_size(number));
         if (command.conditions.sequence > 0) {
             const auto* client = clients_.find(command.conditions.key);
             return client && client->sequence == command.conditions.sequence &&
@@ -97,7 +95,7 @@ class Ledger {
     const ClientModel& clients() const { return clients_; }
     /// Whether the command's client has been in the table ever since the submission.
     bool has_known_client_of(std::uint64_t number) const {
-        const Command& command = commands_.at(testing::as_size(number));
+        const Command& command = commands_.at(as_size(number));
         const auto* client = clients_.find(command.conditions.key);
         return client && client->known_since < command.applied_before;
     }

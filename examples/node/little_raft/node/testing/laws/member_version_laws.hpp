@@ -38,7 +38,7 @@ class MemberVersionLaws {
     }
 
     void check_member(const Member& member, const NodeStatus& status) {
-        const Computer& computer = computers_[testing::as_size(member.id.value - 1)];
+        const Computer& computer = computers_[as_size(member.id.value - 1)];
         if (status.cluster_version >
             std::max(earlier_.cluster_version, world_.setup.old_cluster_version))
             world_.verdict.require(

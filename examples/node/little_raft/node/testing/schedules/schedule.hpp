@@ -228,9 +228,7 @@ struct Setup {
     std::vector<std::uint64_t> priorities = {};  ///< Computers beyond this list have priority 0.
 
     std::uint64_t priority_of(ReplicaId computer) const {
-        return computer.value <= priorities.size()
-                   ? priorities[testing::as_size(computer.value - 1)]
-                   : 0;
+        return computer.value <= priorities.size() ? priorities[as_size(computer.value - 1)] : 0;
     }
     Duration link_latency = {}, disk_latency = {};  ///< Up to 1 ms is added at random.
     std::uint64_t old_cluster_version = first_cluster_version;

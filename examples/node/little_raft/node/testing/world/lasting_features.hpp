@@ -11,7 +11,7 @@ inline void record_member_features(World& world, const Computers& computers, con
                                    const NodeStatus& status) {
     std::size_t voters = 0;
     for (const Member& member : status.membership.members) {
-        const Computer& computer = computers[testing::as_size(member.id.value - 1)];
+        const Computer& computer = computers[as_size(member.id.value - 1)];
         voters += !member.learner;
         if (computer.has_lost_data && !computer.is_retired() &&
             !computer.volume.find(Computer::directory + std::string("/replica")))
