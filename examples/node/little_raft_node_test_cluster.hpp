@@ -125,8 +125,8 @@ class NodeTestCluster {
     /// Bytes to and from this replica take so much longer, in each direction. 0 ends the delay.
     void delay(std::size_t index, Duration one_way) {
         site_.check_index(index);
-        node::require(one_way >= Duration{} && one_way <= std::chrono::hours(1),
-                      "NodeTestCluster: a delay must be between 0 and 1 hour");
+        node::detail::require(one_way >= Duration{} && one_way <= std::chrono::hours(1),
+                              "NodeTestCluster: a delay must be between 0 and 1 hour");
         site_.relay.set_delay(index, one_way);
         log_fault(index, fmt::format("delayed by {} ms", one_way / std::chrono::milliseconds(1)));
     }
@@ -302,7 +302,7 @@ class NodeTestCluster {
     node::detail::test_cluster::ClusterSite site_;
     std::function<std::shared_ptr<M>(std::size_t)> make_;
     // Null: stopped, killed or not added yet. No element moves, because other threads use them.
-    std::array<std::unique_ptr<Node<M>>, node::members_max> nodes_;
+    std::array<std::unique_ptr<Node<M>>, node::detail::members_max> nodes_;
 };
 
 }  // namespace little_raft

@@ -34,21 +34,14 @@ def layer_of(header: Path) -> Path:
     return header if header in ENGINE else header.parent
 
 
-def only_forwards(header: Path) -> bool:
-    """Such a header keeps the path of an earlier release."""
-    return bool(re.fullmatch(r"(//.*\n)*#include .* // IWYU pragma: export\n", header.read_text()))
-
-
 def mistakes_in(root: Path, layers: list[Path]) -> Iterator[str]:
     for header in sorted(root.rglob("*.hpp")):
-        if only_forwards(header):
-            continue
         if layer_of(header) not in layers:
             yield f"{header} is in no layer"
             continue
         allowed = layers[: layers.index(layer_of(header)) + 1]
         for included in includes_of(header):
-            if included not in BELOW_ALL and (layer_of(included) not in allowed or only_forwards(included)):
+            if included not in BELOW_ALL and layer_of(included) not in allowed:
                 yield f"{header} includes {included}, which is in no lower layer"
 
 

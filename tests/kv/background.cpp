@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "cluster.hpp"
-#include "little_raft/node/storage/snapshot_file.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 
 namespace kv_tests {
 
@@ -40,7 +40,7 @@ TEST_CASE("snapshot_hangs") {
 
     // So does one whose checksum is right and whose state is none: no empty store is served.
     cluster.process(0).kill_now();
-    little_raft::node::SnapshotFile<> file(cluster.directory(0) / "snapshot");
+    little_raft::node::detail::SnapshotFile<> file(cluster.directory(0) / "snapshot");
     auto snapshot = file.read().value();
     snapshot.data = little_raft::node::SharedBytes(std::string("no state"));
     file.write(snapshot);

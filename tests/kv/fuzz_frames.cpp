@@ -25,9 +25,9 @@ struct Network {
     std::optional<kv::Membership> get_pending_membership() { return std::nullopt; }
     void register_membership(const kv::Membership& membership, little_raft::MembershipState) {
         for (const auto* half : {&membership.members, &membership.outgoing}) {
-            EXPECT(half->size() <= kv::node::members_max);
+            EXPECT(half->size() <= kv::node::detail::members_max);
             for (const auto& member : *half)
-                EXPECT(member.address.size() <= kv::node::address_bytes_max);
+                EXPECT(member.address.size() <= kv::node::detail::address_bytes_max);
         }
     }
 };
@@ -90,7 +90,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             std::string bytes = encoded(*message);
             auto again = kv::node::decode_message<Frame>(bytes);
             EXPECT(again && encoded(*again) == bytes);
-            if (kv::node::is_within_limits(*message))
+            if (kv::node::detail::is_within_limits(*message))
                 network.incoming.push_back(std::move(*message));
         }
         // Frames come alone or in company; some come after an election timeout.

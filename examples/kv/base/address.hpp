@@ -19,7 +19,7 @@ struct Address {
         if (!clients) return std::nullopt;
         const auto& [name, number] = *clients;
         const std::string usual = std::to_string(number + 10000);
-        auto peer = little_raft::node::to_positive(
+        auto peer = little_raft::node::detail::to_positive(
             at == text.npos ? std::string_view(usual) : text.substr(at + 1), UINT16_MAX);
         if (!peer || *peer == number) return std::nullopt;
         return Address{name, number, static_cast<std::uint16_t>(*peer)};

@@ -10,7 +10,7 @@ namespace kv {
 
 namespace node = little_raft::node;
 using little_raft::Membership, little_raft::ReplicaId, little_raft::Time;
-using node::make_room, node::Reader, node::SharedBytes, node::Writer;
+using node::detail::make_room, node::detail::Reader, node::SharedBytes, node::detail::Writer;
 
 /// Names a command: the process that proposed it, by a number drawn when it started, and its place
 /// among those. So no replica takes another's command, or one of its last run, for its own.
@@ -61,7 +61,7 @@ inline std::optional<std::uint64_t> unpack_command(std::string_view body, Words&
 
 /// On the wire and on disk. An entry of the first version is as 0.1.0a and 0.1.0b have it.
 template <>
-struct little_raft::node::TransitionFormat<kv::Command> {
+struct little_raft::node::detail::TransitionFormat<kv::Command> {
     /// No body begins so, since MessagePack does not use this byte.
     static constexpr std::string_view has_version = "\xc1";
 

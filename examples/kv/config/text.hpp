@@ -10,8 +10,9 @@
 namespace kv {
 
 namespace node = little_raft::node;
-using node::blank_size, node::ends_with_blank, node::is_legible, node::is_utf8, node::read_all,
-    node::to_secret, node::to_text, node::trim_back;
+using node::detail::blank_size, node::detail::ends_with_blank, node::detail::is_legible,
+    node::detail::is_utf8, node::detail::read_all, node::detail::to_secret, node::detail::to_text,
+    node::detail::trim_back;
 
 inline std::string_view trim_front(std::string_view text) {
     while (std::size_t size = blank_size(text)) text.remove_prefix(size);

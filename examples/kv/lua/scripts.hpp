@@ -49,7 +49,7 @@ class Scripts {
         unsigned char digest[SHA_DIGEST_LENGTH];
         if (!SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest))
             throw std::runtime_error("OpenSSL cannot compute SHA-1");
-        return node::to_hex({reinterpret_cast<const char*>(digest), sizeof(digest)});
+        return node::detail::to_hex({reinterpret_cast<const char*>(digest), sizeof(digest)});
     }
 
     End refuse(std::string_view error) {

@@ -308,7 +308,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
 
     /// The first one in the log counts. Two leaders may have proposed one each.
     void take_identity() {
-        bool sound = words_.size() == 2 && words_[1].size() == node::identity_size;
+        bool sound = words_.size() == 2 && words_[1].size() == node::detail::identity_size;
         if (!sound || !store_.identity().empty()) return;
         store_.set_identity(words_[1]);
         save_origin();

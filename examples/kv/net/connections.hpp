@@ -33,7 +33,7 @@ class Connections {
     std::optional<std::time_t> certificate_expiry() const { return tls_watcher_.valid_until(); }
 
     void listen() {
-        node::listen_on(acceptor_, options_.bind, options_.port);
+        node::detail::listen_on(acceptor_, options_.bind, options_.port);
         if (tls_) tls_watcher_.start(acceptor_.get_executor(), *tls_);
         accept();
     }

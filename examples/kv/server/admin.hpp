@@ -71,7 +71,8 @@ class Admin {
     bool is_password(std::string_view user, std::string_view password) const {
         return server_.options.password.empty()
                    ? user == "default"
-                   : user == "default" && node::equals_secret(password, server_.options.password);
+                   : user == "default" &&
+                         node::detail::equals_secret(password, server_.options.password);
     }
 
     static constexpr std::string_view wrong_password =

@@ -26,14 +26,14 @@ struct Changes {
     }
 
     /// The error for a client whose command has not succeeded.
-    static std::string error_of(const node::Outcome& outcome) {
+    static std::string error_of(const node::detail::Outcome& outcome) {
         static constexpr const char* codes[] = {"", "ERR ", "TRYAGAIN ", "UNKNOWN "};
         return codes[outcome.kind] + outcome.why + outcome.obstacle;
     }
 
     /// Called on a leader. `ended` is called once, and maybe at once.
-    void begin(const Words& words, Time now, const node::OnOutcome& ended) {
-        auto refuse = [&](const char* why) { ended({node::Outcome::refused, why}); };
+    void begin(const Words& words, Time now, const node::detail::OnOutcome& ended) {
+        auto refuse = [&](const char* why) { ended({node::detail::Outcome::refused, why}); };
         if (equals_nocase(words[1], "transfer")) {
             if (words.size() != 3) return refuse("usage: RAFT TRANSFER id");
             ReplicaId to = to_replica(words[2]).value_or(ReplicaId{});
@@ -58,11 +58,11 @@ struct Changes {
                              : std::nullopt;
     }
 
-    static node::OnOutcome logged(const char* verb, ReplicaId id, const char* success,
-                                  const node::OnOutcome& ended) {
-        return [=](const node::Outcome& outcome) {
+    static node::detail::OnOutcome logged(const char* verb, ReplicaId id, const char* success,
+                                          const node::detail::OnOutcome& ended) {
+        return [=](const node::detail::Outcome& outcome) {
             spdlog::info("RAFT {} {}: {}", verb, id.value,
-                         outcome.kind == node::Outcome::done ? success : error_of(outcome));
+                         outcome.kind == node::detail::Outcome::done ? success : error_of(outcome));
             ended(outcome);
         };
     }

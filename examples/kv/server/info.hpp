@@ -64,7 +64,7 @@ class Info {
             {"snapshot_term", to_text(status.snapshot.term.value)},
             {"first_log_index", to_text(status.first_log_index.value)},
             {"last_log_index", to_text(status.last_log_index.value)},
-            {"cluster_identity", node::to_hex(server_.storage.identity())},
+            {"cluster_identity", node::detail::to_hex(server_.storage.identity())},
             {"cluster_version", to_text(server_.storage.cluster_version())},
             {"script_steps", to_text(server_.machine.batch_work().steps())},
             {"disk", std::string(disks[server_.peer_info.introduction().disk])},
@@ -135,7 +135,7 @@ class Info {
     }
 
     Fields stats_fields() {
-        const node::TransportCounters& peers = server_.peers.counters();
+        const node::detail::TransportCounters& peers = server_.peers.counters();
         return {{"total_connections_received", to_text(server_.figures.clients_seen)},
                 {"writes_done", to_text(server_.figures.writes_ended[0])},
                 {"writes_redirected", to_text(server_.figures.writes_ended[1])},

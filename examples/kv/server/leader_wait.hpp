@@ -32,7 +32,7 @@ class LeaderWait {
     bool is_over() const { return has_timed_out_ || is_out_of_cluster(); }
 
     bool is_out_of_cluster() const {
-        return server_.peer_info.introduction().disk == node::Introduction::lost ||
+        return server_.peer_info.introduction().disk == node::detail::Introduction::lost ||
                server_.is_left_out() || (!server_.view.leader() && server_.view.was_removed());
     }
 

@@ -38,9 +38,9 @@ class RaftCommands {
         if (!server_.is_leader())
             return responder_.answer_now(client, not_leader_reply(server_, 0));
         std::uint64_t slot = client->open_slot();
-        auto ended = [this, client, slot](const node::Outcome& outcome) {
+        auto ended = [this, client, slot](const node::detail::Outcome& outcome) {
             if (!client->is_open) return;
-            const bool is_done = outcome.kind == node::Outcome::done;
+            const bool is_done = outcome.kind == node::detail::Outcome::done;
             client->fill(slot, is_done ? ok_reply : error_reply(Changes::error_of(outcome)));
             connections_.mark_dirty(client);
         };

@@ -149,11 +149,12 @@ class Server {
 
     node::detail::OperatorPortOptions port_options() {
         auto on_admin = [this](const ShellCommands::Asked& command) {
-            auto outcome = std::make_shared<std::promise<node::Outcome>>();
+            auto outcome = std::make_shared<std::promise<node::detail::Outcome>>();
             auto future = outcome->get_future().share();
             asio::post(io_, [this, command, outcome] {
-                shell_.begin(command, driver_.now(),
-                             [outcome](const node::Outcome& how) { outcome->set_value(how); });
+                shell_.begin(command, driver_.now(), [outcome](const node::detail::Outcome& how) {
+                    outcome->set_value(how);
+                });
             });
             return future;
         };
@@ -187,7 +188,7 @@ class Server {
         return kv::open_storage(storage_options_, std::move(wake));
     }
 
-    TransportOptions transport_options(const node::Start& start) {
+    TransportOptions transport_options(const node::detail::Start& start) {
         if (start.address.empty())
             throw DiskError(storage_options_.directory +
                             " belongs to a replica that has never been started: either --bootstrap "
@@ -205,7 +206,7 @@ class Server {
             .takes_read_back = std::bind_front(&Server::takes_read_back, this),
             .takes_abandoned_read_back = std::bind_front(&Server::takes_abandoned_read_back, this),
             .send_queued_messages = [this] { peers_.flush(); }};
-        return {storage, loop, node::random_number(), std::move(callbacks)};
+        return {storage, loop, node::detail::random_number(), std::move(callbacks)};
     }
 
     static std::string command_at(const Transport::Peer& peer) {

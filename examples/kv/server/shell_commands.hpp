@@ -17,20 +17,22 @@ class ShellCommands {
     ShellCommands(const ServerContext& server, Changes& changes)
         : server_(server), changes_(changes) {}
 
-    void begin(const Asked& command, Time now, node::OnOutcome ended) {
+    void begin(const Asked& command, Time now, node::detail::OnOutcome ended) {
         if (command.verb == Asked::verify)
-            return ended({node::Outcome::refused, "kv_server cannot compare the replicas' states"});
-        if (command.verb == Asked::release_version)
-            return ended({node::Outcome::refused, "kv_server has no versions to release"});
-        if (command.verb == Asked::snapshot)
             return ended(
-                {node::Outcome::refused, "kv_server takes snapshots only when they are due"});
+                {node::detail::Outcome::refused, "kv_server cannot compare the replicas' states"});
+        if (command.verb == Asked::release_version)
+            return ended({node::detail::Outcome::refused, "kv_server has no versions to release"});
+        if (command.verb == Asked::snapshot)
+            return ended({node::detail::Outcome::refused,
+                          "kv_server takes snapshots only when they are due"});
         if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
         if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
             return ended({});
-        if (!server_.status.leader) return ended({node::Outcome::try_again, "no leader is known"});
+        if (!server_.status.leader)
+            return ended({node::detail::Outcome::try_again, "no leader is known"});
         if (server_.status.leader != server_.status.id)
-            return ended({node::Outcome::try_again, ask_the_leader()});
+            return ended({node::detail::Outcome::try_again, ask_the_leader()});
         begin_change(command, now, std::move(ended));
     }
 
@@ -41,7 +43,7 @@ class ShellCommands {
             if (is_done) transfer.ended({});
             if (!is_done && now >= transfer.deadline)
                 transfer.ended(
-                    {node::Outcome::unknown, "that replica has not become the leader yet"});
+                    {node::detail::Outcome::unknown, "that replica has not become the leader yet"});
             return is_done || now >= transfer.deadline;
         });
         return backup_ended_ && advance_backup();
@@ -59,7 +61,7 @@ class ShellCommands {
     struct Transfer {
         ReplicaId to;
         Time deadline;
-        node::OnOutcome ended;
+        node::detail::OnOutcome ended;
     };
 
     std::string ask_the_leader() const {
@@ -69,13 +71,13 @@ class ShellCommands {
             leader == server_.view.members().end() ? "" : " at " + leader->second.text());
     }
 
-    void begin_change(const Asked& command, Time now, node::OnOutcome ended) {
+    void begin_change(const Asked& command, Time now, node::detail::OnOutcome ended) {
         const std::string id = std::to_string(command.member.id.value);
         Words words = {"raft", command.verb == Asked::transfer ? "transfer" : "remove", id};
         if (command.verb == Asked::add) words = {"raft", "add", id, command.member.address};
         if (command.member.learner) words.push_back("learner");
-        changes_.begin(words, now, [=, this](const node::Outcome& outcome) {
-            if (command.verb != Asked::transfer || outcome.kind != node::Outcome::done)
+        changes_.begin(words, now, [=, this](const node::detail::Outcome& outcome) {
+            if (command.verb != Asked::transfer || outcome.kind != node::detail::Outcome::done)
                 return ended(outcome);
             const auto timeout =
                 timeouts_per_transfer * server_.options.raft.election_timeout_range.max;
@@ -83,17 +85,17 @@ class ShellCommands {
         });
     }
 
-    void begin_backup(const std::string& file, node::OnOutcome ended) {
+    void begin_backup(const std::string& file, node::detail::OnOutcome ended) {
         if (backup_ended_)
-            return ended({node::Outcome::try_again, "another backup is being written"});
+            return ended({node::detail::Outcome::try_again, "another backup is being written"});
         if (server_.status.last_applied.value == 0)
-            return ended({node::Outcome::try_again, "there is nothing to save yet"});
+            return ended({node::detail::Outcome::try_again, "there is nothing to save yet"});
         if (server_.machine.is_loading())
-            return ended(
-                {node::Outcome::try_again, "this replica is loading its leader's snapshot"});
+            return ended({node::detail::Outcome::try_again,
+                          "this replica is loading its leader's snapshot"});
         const std::string refusal = node::detail::refusal_of_backup<node::detail::PosixDisk>(
             {file}, server_.options.directory);
-        if (!refusal.empty()) return ended({node::Outcome::refused, refusal});
+        if (!refusal.empty()) return ended({node::detail::Outcome::refused, refusal});
         backup_ended_ = std::move(ended);
         const node::detail::SnapshotHead<Membership> head{
             {server_.status.term, server_.status.last_applied}, server_.view.membership()};
@@ -107,7 +109,7 @@ class ShellCommands {
         try {
             if (saver_.take_result()) std::exchange(backup_ended_, nullptr)({});
         } catch (const std::exception& error) {
-            std::exchange(backup_ended_, nullptr)({node::Outcome::refused, error.what()});
+            std::exchange(backup_ended_, nullptr)({node::detail::Outcome::refused, error.what()});
         }
         return saver_.advance();
     }
@@ -115,7 +117,7 @@ class ShellCommands {
     const ServerContext& server_;
     Changes& changes_;
     std::vector<Transfer> transfers_;
-    node::OnOutcome backup_ended_;  // None: no backup is being written.
+    node::detail::OnOutcome backup_ended_;  // None: no backup is being written.
     Saver saver_{"writing a backup"};
 };
 

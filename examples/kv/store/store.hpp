@@ -439,7 +439,7 @@ class Store {
         for (; ids > 0 && !in.failed(); --ids) use_id(in.number());
         const std::uint64_t count = in.number();
         keys == Keys::load ? load_keys(in, count) : skip_keys(in, count);
-        if (in.remaining() > 0) identity_ = in.bytes(node::identity_size);
+        if (in.remaining() > 0) identity_ = in.bytes(node::detail::identity_size);
         if (in.remaining() > 0) {
             scripts_.load(in);
             watched_.load(in);

@@ -171,7 +171,7 @@ class Observer {
 
     static double seconds(Time time) { return Milliseconds(time.time_since_epoch()).count() / 1e3; }
 
-    node::Logger log_{node::print_event};
+    node::detail::Logger log_{node::print_event};
     std::mutex mutex_;
     Seen seen_;
     std::optional<Time> saving_since_;

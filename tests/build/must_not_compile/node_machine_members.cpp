@@ -96,15 +96,15 @@ struct Numbered {
 
 void use_versions(Versioned& versioned, Migrating& migrating, Numbered<0>& zero,
                   Numbered<20240101>& dated) {
-    node::service_of(versioned);
-    node::service_of(migrating);
-    node::service_of(zero);
-    node::service_of(dated);
+    node::detail::service_of(versioned);
+    node::detail::service_of(migrating);
+    node::detail::service_of(zero);
+    node::detail::service_of(dated);
 }
 
 void use(WithCodecs& with_codecs, OnDisk& on_disk, OffLoop& off_loop, Timed& timed) {
-    node::service_of(with_codecs);
-    node::service_of(timed);
-    node::service_of(on_disk);
-    node::service_of(off_loop);
+    node::detail::service_of(with_codecs);
+    node::detail::service_of(timed);
+    node::detail::service_of(on_disk);
+    node::detail::service_of(off_loop);
 }

@@ -24,28 +24,3 @@ TEST_CASE("the files have a format that RocksDB 7.8 reads") {
     CHECK(tables->checksum == rocksdb::kXXH3);
     CHECK(stored.compression == rocksdb::kSnappyCompression);
 }
-
-TEST_CASE("a program may call apply several times for one command, as with version 0.5.0") {
-    const store_tests::Scratch scratch;
-    Store store;
-    store.open(scratch.path);
-    const little_raft::NodeApplyContext context{.number = 1, .cluster = "ab"};
-    store.apply({Store::Command::append, "key", "a"}, context);
-    store.apply({Store::Command::append, "key", "b"}, context);
-    store.apply({Store::Command::append, "key", "c"}, {});
-    CHECK(store.get("key") == "abc");
-    CHECK(store.position() == "ab:1");
-}
-
-namespace {
-// NodeRocksDb has members with these names. The store of version 0.5.0 has none of them.
-constexpr int db = 1, family = 2, scan = 3, commit = 4;
-
-struct DerivedStore : Store {
-    static int sum_of_globals() { return db + family + scan + commit; }
-};
-}  // namespace
-
-TEST_CASE("the adapter does not hide global names in a class that derives from the store") {
-    CHECK(DerivedStore::sum_of_globals() == 10);
-}

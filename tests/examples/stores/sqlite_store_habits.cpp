@@ -37,7 +37,8 @@ struct Scripts : NodeSqlite {
 /// Applies a command as the node does.
 std::string apply_as_node(auto& machine, const std::string& script,
                           const NodeApplyContext& context) {
-    const auto answer = node::service_of(machine).apply_in_context(node::to_bytes(script), context);
+    const auto answer =
+        node::detail::service_of(machine).apply_in_context(node::to_bytes(script), context);
     return node::from_bytes<std::string>(answer.bytes).value();
 }
 
@@ -266,7 +267,7 @@ TEST_CASE("commands, timers and migrations have their own time, and reads have t
     CHECK(store.value("SELECT date('now')") > "2020");
     ++context.number;
     CHECK(apply_as_node(store, "SELECT strftime('%f', 'now')", context) == "40.123");
-    const node::Service service = node::service_of<Stamped>(store);
+    const node::detail::Service service = node::detail::service_of<Stamped>(store);
     ++context.number;
     service.on_timer(context);
     CHECK(store.seen == "2001-09-09 01:46:40");

@@ -137,7 +137,7 @@ TEST_CASE("lists_may_be_the_contents_of_a_file") {
                              "\xEF\xBB\xBF"
                              "1=a:1 2=b:2"}) {
         NodeOptions options;
-        node::take_options(node::CommandLine({"--members", list}), options);
+        node::detail::take_options(node::detail::CommandLine({"--members", list}), options);
         REQUIRE(options.members.size() == 2);
         CHECK(options.members[0].address + options.members[1].address == "a:1b:2");
     }
@@ -146,7 +146,7 @@ TEST_CASE("lists_may_be_the_contents_of_a_file") {
 TEST_CASE("lists_keep_the_brackets_of_addresses") {
     for (const char* list : {"[::1]:1 [::2]:2", "[[::1]:1, [::2]:2]"}) {
         NodeOptions options;
-        node::take_options(node::CommandLine({"--auto-join", list}), options);
+        node::detail::take_options(node::detail::CommandLine({"--auto-join", list}), options);
         CHECK(options.auto_join == Words{"[::1]:1", "[::2]:2"});
     }
 }

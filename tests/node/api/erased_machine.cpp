@@ -43,17 +43,17 @@ std::uint64_t identity_of() {
 
 TEST_CASE("service_runs_the_code_of_a_user_off_the_loop_only_with_consent") {
     Typed<int, int> plain;
-    const node::Service of_plain = node::service_of(plain);
+    const node::detail::Service of_plain = node::detail::service_of(plain);
     CHECK(of_plain.streams_off_loop);
     CHECK(of_plain.digests_off_loop);
 
     SavesBytes own;
-    const node::Service of_own = node::service_of(own);
+    const node::detail::Service of_own = node::detail::service_of(own);
     CHECK(!of_own.streams_off_loop);
     CHECK(!of_own.digest_state);
 
     SavesBytesOffLoop consenting;
-    const node::Service service = node::service_of(consenting);
+    const node::detail::Service service = node::detail::service_of(consenting);
     CHECK(service.streams_off_loop);
     CHECK(service.digests_off_loop);
     CHECK(service.version_min == 2);
@@ -66,8 +66,8 @@ TEST_CASE("service_runs_the_code_of_a_user_off_the_loop_only_with_consent") {
 
 TEST_CASE("service_saves_and_digests_the_state_as_it_was") {
     Typed<int, int> machine{5};
-    const node::Service service = node::service_of(machine);
-    const node::SavedState saved = service.save();
+    const node::detail::Service service = node::detail::service_of(machine);
+    const node::detail::SavedState saved = service.save();
     const std::uint64_t digest = service.digest_state().value;
     machine.state = 6;
     CHECK(service.digest_state().value != digest);
@@ -84,9 +84,9 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
     Typed<int, int> base;
     Typed<int, bool> with_other_state;
     Typed<bool, int> with_other_answer;
-    const node::Service service = node::service_of(base);
-    const node::Service other_state = node::service_of(with_other_state);
-    const node::Service other_answer = node::service_of(with_other_answer);
+    const node::detail::Service service = node::detail::service_of(base);
+    const node::detail::Service other_state = node::detail::service_of(with_other_state);
+    const node::detail::Service other_answer = node::detail::service_of(with_other_answer);
     CHECK(service.answer_type == other_state.answer_type);
     CHECK(service.answer_type != other_answer.answer_type);
     CHECK(service.state_type != other_state.state_type);
@@ -116,7 +116,7 @@ TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
     CHECK_THROWS_AS(on_disk(ordinary), std::range_error);
     CHECK_THROWS_AS(on_disk(foreign), ReplicaFault);
 
-    const node::Answer one = on_disk([] { return 1; }), two = on_disk([] { return 2; });
+    const node::detail::Answer one = on_disk([] { return 1; }), two = on_disk([] { return 2; });
     CHECK(!one.threw);
     CHECK(one.bytes == node::to_bytes(1));
     CHECK(one.digest != two.digest);
@@ -142,7 +142,7 @@ struct StoresPositions {
 
 TEST_CASE("the_position_is_stored_after_each_kind_of_change") {
     StoresPositions machine;
-    const node::Service service = node::service_of(machine);
+    const node::detail::Service service = node::detail::service_of(machine);
     service.apply_in_context(node::to_bytes(0), {.number = 1});
     service.on_timer({.number = 2});
     service.on_upgrade({.number = 3});

@@ -17,7 +17,7 @@ NodeOptions parsed(const std::string& text, NodeOptions options = {}) {
     Words words;
     std::istringstream in(text);
     for (std::string word; in >> word;) words.push_back(word);
-    node::take_options(node::CommandLine(words), options);
+    node::detail::take_options(node::detail::CommandLine(words), options);
     return options;
 }
 
@@ -31,7 +31,7 @@ std::string text_of(const std::vector<Member>& members) {
 /// Empty: there is none.
 std::string mistake_in(const std::function<NodeOptions()>& make) {
     try {
-        node::checked(make());
+        node::detail::checked(make());
         return "";
     } catch (const std::invalid_argument& mistake) {
         return mistake.what();
@@ -190,7 +190,7 @@ TEST_CASE("options_choose_one_recovery_at_most") {
     const std::string common = "--id 1 --dir d --members 1=a:1 ";
     for (const std::string& first : recoveries) {
         CAPTURE(first);
-        CHECK(node::checked(parsed(common + first)).recovers());
+        CHECK(node::detail::checked(parsed(common + first)).recovers());
         for (const std::string& second : recoveries)
             if (second != first)
                 check_mistake(mistake_in([&] { return parsed(common + first + " " + second); }),
@@ -218,25 +218,27 @@ TEST_CASE("options_with_auto_join_name_no_id") {
 
 TEST_CASE("options_get_their_address_and_the_usual_spelling") {
     const std::string common = "--id 2 --dir d --members 1=a:1 2=::1:2 ";
-    CHECK(node::checked(parsed(common)).address == "[::1]:2");
-    CHECK(node::checked(parsed(common + "--address [b]:3")).address == "b:3");
+    CHECK(node::detail::checked(parsed(common)).address == "[::1]:2");
+    CHECK(node::detail::checked(parsed(common + "--address [b]:3")).address == "b:3");
     const std::pair<const char*, const char*> rows[] = {{"80", "127.0.0.1:80"},
                                                         {"localhost:80", "127.0.0.1:80"},
                                                         {"0.0.0.0:80", "0.0.0.0:80"},
                                                         {"[::]:80", "[::]:80"}};
     for (const auto& row : rows)
-        CHECK(node::checked(parsed(common + "--replay --http " + row.first)).http == row.second);
+        CHECK(node::detail::checked(parsed(common + "--replay --http " + row.first)).http ==
+              row.second);
     CHECK_THROWS_AS(node::detail::to_http_address("name:80"), std::invalid_argument);
 }
 
 TEST_CASE("priority_has_a_range") {
     NodeOptions options{.id = {1}, .directory = "data", .priority = 1001};
-    CHECK_THROWS_WITH(node::checked(options), "--priority must be an integer from 0 to 1000");
+    CHECK_THROWS_WITH(node::detail::checked(options),
+                      "--priority must be an integer from 0 to 1000");
     for (const std::string bad : {"-1", "1001", "high", "1.5"})
         CHECK_THROWS_WITH(
-            node::take_options(node::CommandLine({"--priority", bad}), options),
+            node::detail::take_options(node::detail::CommandLine({"--priority", bad}), options),
             ("--priority must be an integer from 0 to 1000, not '" + bad + "'").c_str());
-    node::take_options(node::CommandLine({"--priority=0", "--id=1"}), options);
+    node::detail::take_options(node::detail::CommandLine({"--priority=0", "--id=1"}), options);
     CHECK(options.priority == 0);
 }
 

@@ -27,7 +27,7 @@ TEST_CASE("help_shows_each_default_in_the_line_of_its_option") {
 }
 
 TEST_CASE("help_shows_own_defaults") {
-    CHECK(node::detail::usage_with({}) == node::usage);
+    CHECK(node::detail::usage_with({}) == node::detail::usage);
     const std::string help = node::detail::usage_with(
         {.directory = "/data (new)", .cluster = "tasks", .timeout = 3s, .snapshot_every = 7});
     for (const char* part : {"data directory (/data (new))\n", "the same on all replicas (tasks)\n",

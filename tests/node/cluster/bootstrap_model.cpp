@@ -1,4 +1,4 @@
-// FirstStart in a model of a cluster: messages and disks that take their time, replicas that stop,
+// Bootstrap in a model of a cluster: messages and disks that take their time, replicas that stop,
 // and disks that are lost, in an order that a seed decides. The log is reduced to which history it
 // holds.
 //
@@ -19,7 +19,7 @@
 namespace {
 
 using namespace std::chrono_literals;
-using little_raft::node::Introduction, little_raft::ReplicaId;
+using little_raft::node::detail::Introduction, little_raft::ReplicaId;
 using Mark = little_raft::node::detail::BootstrapMark;
 constexpr std::size_t count = 3;
 
@@ -66,12 +66,12 @@ struct Transport {
             if (heard[i]) found.push_back({ReplicaId{i + 1}, {}, heard[i]});
         return found;
     }
-    little_raft::node::Logger logger() const { return {}; }
+    little_raft::node::detail::Logger logger() const { return {}; }
     little_raft::node::Address address() const { return {}; }
 };
 
 struct Replica {
-    using Start = little_raft::node::FirstStart<Transport, Storage>;
+    using Start = little_raft::node::detail::Bootstrap<Transport, Storage>;
 
     Storage storage = {};
     std::size_t forgotten = 0;  // The history that it had when its disk was lost.

@@ -132,7 +132,7 @@ TEST_CASE("joint_membership_holds_the_cluster_version_back") {
     ScriptedView view;
     view.establish(joint);
     for (std::uint64_t oldest = 1; oldest <= 4; ++oldest) {
-        CHECK(cluster_version_to_propose(1, view, Programs{oldest}).value() == 2);
-        CHECK(!cluster_version_to_propose(2, view, Programs{oldest}));
+        CHECK(cluster_version_to_propose(1, 1, view, Programs{oldest}).value() == 2);
+        CHECK(!cluster_version_to_propose(2, 1, view, Programs{oldest}));
     }
 }

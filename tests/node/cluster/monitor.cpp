@@ -103,7 +103,7 @@ TEST_CASE("monitor_reads_seldom_and_only_until_the_replica_has_caught_up") {
 TEST_CASE("monitor_keeps_events_without_the_text_of_an_exception") {
     Monitored replica;
     std::string passed_on;
-    const node::Logger log{replica.monitor.recording(
+    const node::detail::Logger log{replica.monitor.recording(
         [&](const Event& event) { passed_on = fmt::format("{}/{}", event.cluster, event.text); })};
     const struct {
         Event::Level level;

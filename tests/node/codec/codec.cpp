@@ -19,6 +19,7 @@
 namespace {
 
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 using codec_tests::Everything, codec_tests::Level;
 
 class Word {

@@ -13,13 +13,13 @@
 namespace {
 
 using namespace node_tests;
-using node::Call;
-using node::Engine;
+using node::detail::Call;
+using node::detail::Engine;
 using node::detail::LoopExecutor;
 
-node::Service stateless_service() {
-    return {[](std::string_view) { return node::Answer{}; },
-            [] { return node::to_saved_state(std::string()); }, [](std::string_view) {}};
+node::detail::Service stateless_service() {
+    return {[](std::string_view) { return node::detail::Answer{}; },
+            [] { return node::detail::to_saved_state(std::string()); }, [](std::string_view) {}};
 }
 
 /// Its replica waits for a second member, which never starts.

@@ -139,7 +139,7 @@ TEST_CASE("setup_gives_the_transport_its_options") {
 TEST_CASE("setup_gives_the_replica_its_options") {
     const SimulatedProcess process;
     simulation::Process::current->tuning.chunk_bytes = 1234;
-    const auto of = raft_options<SimulatedEnvironment>;
+    const auto of = raft_options<SimulatedEnvironment, DrivenMachine::Machine>;
     const auto made = of({.heartbeat = 7ms,
                           .election_timeout = 90ms,
                           .snapshot_every = 500,

@@ -15,6 +15,7 @@ namespace fuzz {
 
 using namespace little_raft;
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 namespace internal = little_raft::node::detail;
 
 using Seeds = std::vector<std::string>;

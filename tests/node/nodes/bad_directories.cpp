@@ -5,9 +5,9 @@
 #include "little_raft/node/engine/checks/divergence_file.hpp"
 #include "little_raft/node/engine/state/answer_file.hpp"
 #include "little_raft/node/engine/state/proposal.hpp"
-#include "little_raft/node/storage/snapshot_file.hpp"
 #include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/nodes.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 
 namespace {
 
@@ -15,13 +15,13 @@ using namespace node_tests;
 namespace fs = std::filesystem;
 namespace parts = node::detail;
 using Disk = parts::PosixDisk;
-using ProposalLog = parts::Wal<node::Proposal, Membership>;
+using ProposalLog = parts::Wal<node::detail::Proposal, Membership>;
 
 /// The directory of a sole voter that has applied a command, and stopped.
 struct UsedDirectory {
     UsedDirectory() { Node<Length>(start).submit("x").get(); }
     std::string inspect() const {
-        return parts::Inspection<node::Proposal, Disk>(start.directory).text();
+        return parts::Inspection<node::detail::Proposal, Disk>(start.directory).text();
     }
 
     Scratch scratch;
@@ -30,14 +30,14 @@ struct UsedDirectory {
 
 struct Warnings {
     std::vector<std::string> texts;
-    node::Logger log{[this](const node::Event& event) {
+    node::detail::Logger log{[this](const node::Event& event) {
         if (event.level == node::Event::warning) texts.emplace_back(event.text);
     }};
 };
 
 /// Makes a log whose only batch has the right checksum.
 void write_batch(const std::string& directory, const std::string& bytes) {
-    node::Segments segments(directory, 1 << 20, {}, [](std::uint64_t, std::string_view) {});
+    node::detail::Segments segments(directory, 1 << 20, {}, [](std::uint64_t, std::string_view) {});
     segments.stage([&](std::string& batch) { batch += bytes; });
     segments.write_staged();
 }
@@ -58,8 +58,8 @@ TEST_CASE("directory_without_data_is_not_recovered") {
 TEST_CASE("directory_with_the_log_of_another_replica_is_damaged") {
     const UsedDirectory own, other;
     CHECK(own.inspect().ends_with("damage: none\n"));
-    fs::copy_file(node::Origin::file_in<Disk>(other.start.directory).path,
-                  node::Origin::file_in<Disk>(own.start.directory).path,
+    fs::copy_file(node::detail::Origin::file_in<Disk>(other.start.directory).path,
+                  node::detail::Origin::file_in<Disk>(own.start.directory).path,
                   fs::copy_options::overwrite_existing);
     CHECK(own.inspect().find("belongs to another replica") != std::string::npos);
 }
@@ -67,7 +67,7 @@ TEST_CASE("directory_with_the_log_of_another_replica_is_damaged") {
 TEST_CASE("directory_within_a_change_of_members_shows_both_halves") {
     const UsedDirectory used;
     const Membership joint{{{{1}, "a:1"}, {{2}, "b:1"}}, {{{1}, "a:1"}}};
-    const node::SnapshotFile<> snapshot(used.start.directory + "/snapshot");
+    const node::detail::SnapshotFile<> snapshot(used.start.directory + "/snapshot");
     snapshot.write({{{1000}, {1000}}, node::SharedBytes(std::string("state")), joint});
     CHECK(fs::exists(snapshot.path()));
     CHECK(used.inspect().find("members: 1=a:1 2=b:1, changing from 1=a:1\n") != std::string::npos);
@@ -75,11 +75,11 @@ TEST_CASE("directory_within_a_change_of_members_shows_both_halves") {
 
 TEST_CASE("directory_with_a_snapshot_of_a_later_format_is_not_called_damaged") {
     Scratch scratch;
-    const node::SnapshotFile<> snapshot(scratch.path + "/snapshot");
+    const node::detail::SnapshotFile<> snapshot(scratch.path + "/snapshot");
     const std::string content = "little_raft kv snapshot 9\nstate";
-    std::ofstream(snapshot.path()) << content << node::sha256({content});
+    std::ofstream(snapshot.path()) << content << node::detail::sha256({content});
     CHECK_THROWS_WITH(snapshot.read(), doctest::Contains("is of another version of this program"));
-    std::ofstream(snapshot.path()) << content << node::sha256({"other content"});
+    std::ofstream(snapshot.path()) << content << node::detail::sha256({"other content"});
     CHECK_THROWS_WITH(snapshot.read(), doctest::Contains("is damaged"));
 }
 
@@ -93,8 +93,8 @@ TEST_CASE("directory_with_an_unreadable_batch_is_refused") {
 TEST_CASE("directory_whose_log_has_a_gap_is_refused") {
     Scratch scratch;
     std::string batch;
-    node::Writer out(batch);
-    node::wire::put(out.number(/*term=*/1).number(/*has a vote=*/0), LogPosition{});
+    node::detail::Writer out(batch);
+    node::detail::wire::put(out.number(/*term=*/1).number(/*has a vote=*/0), LogPosition{});
     out.number(/*first index=*/5).number(/*entries=*/0);
     write_batch(scratch.path, batch);
     CHECK_THROWS_WITH(ProposalLog(scratch.path, {}), doctest::Contains("is missing entries"));
@@ -152,6 +152,6 @@ TEST_CASE("directory_gets_later_answers_once_it_can_be_written") {
 
     fs::create_directory(directory);
     add_key(table, "c", {"kept"});
-    CHECK(node::File(directory + "/answers", O_RDONLY).read_all().find("kept") !=
+    CHECK(node::detail::File(directory + "/answers", O_RDONLY).read_all().find("kept") !=
           std::string::npos);
 }

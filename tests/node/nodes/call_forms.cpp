@@ -140,7 +140,7 @@ TEST_CASE("call_ends_keep_the_kind_of_an_error_and_end_once") {
     const node::detail::KeptOptions options{NodeOptions()};
     for (const auto& row : rows) {
         std::vector<NodeError> errors;
-        node::Call calls[2] = {{node::Call::submit}, {node::Call::submit}};
+        node::detail::Call calls[2] = {{node::detail::Call::submit}, {node::detail::Call::submit}};
         Sum future = node::detail::end_in_future<std::size_t>(calls[0], make, {}, options);
         node::detail::end_in_handler<std::size_t>(
             calls[1], make,
@@ -148,7 +148,7 @@ TEST_CASE("call_ends_keep_the_kind_of_an_error_and_end_once") {
             options);
         CHECK(!calls[0].calls_back);
         CHECK(calls[1].calls_back);
-        for (node::Call& call : calls) {
+        for (node::detail::Call& call : calls) {
             node::detail::fail(call.ended, row.first);
             CHECK(call.has_ended());
             call.succeed();

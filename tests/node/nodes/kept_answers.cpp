@@ -121,7 +121,7 @@ TEST_CASE("kept_answers_outlast_a_snapshot_without_them") {
     follower.put("key", "answer");
     const std::string snapshot = node::detail::bytes_of_table(leader.keys.begin_save());
     recorded.clear();
-    node::Reader in(snapshot);
+    node::detail::Reader in(snapshot);
     follower.load(in);
     CHECK(follower.get("key") == "answer");
     CHECK(recorded == "answer");
@@ -134,7 +134,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
     peer.put("key", "first");
     peer.put("other", "other", 1s);
     peer.put("key", "second", 2s);
-    const node::Answer gone = retry_key(asker.table.keys, "key");
+    const node::detail::Answer gone = retry_key(asker.table.keys, "key");
     CHECK(asker.exchange.ask_for(gone));
     CHECK(!asker.advance());
     asker.hear_from(peer);
@@ -145,7 +145,7 @@ TEST_CASE("kept_answers_belong_to_one_use_of_a_key") {
 TEST_CASE("kept_answers_are_awaited_once_from_a_silent_peer") {
     Asker asker;
     asker.table.put("key", "");
-    const node::Answer gone = retry_key(asker.table.keys, "key");
+    const node::detail::Answer gone = retry_key(asker.table.keys, "key");
     asker.exchange.ask_for(gone);
     CHECK(!asker.advance());
     CHECK(!asker.advance(999ms));
@@ -184,7 +184,7 @@ TEST_CASE("kept_answers_files_are_bounded_and_name_their_cluster") {
     const auto last_answers = [&](const char* cluster, bool is_first_time) {
         std::optional<node::detail::AnswerFile<DiskWithFewKeys>> file;
         Table table(3, node::detail::appending_to_file(file));
-        file.emplace(scratch.path, table.keys, node::Logger{}).begin(cluster, true);
+        file.emplace(scratch.path, table.keys, node::detail::Logger{}).begin(cluster, true);
         for (int i = 0; i < 97; ++i)
             table.put(std::to_string(i), is_first_time ? std::to_string(i) : "", i * 1s);
         return table.get("94") + table.get("95") + table.get("96");

@@ -40,7 +40,7 @@ struct Overloaded {
     void save(int) const;
     void load(const auto&);
 };
-static_assert(!node::SavesItself<Balancer> && node::SavesItself<Overloaded>);
+static_assert(!node::detail::SavesItself<Balancer> && node::detail::SavesItself<Overloaded>);
 
 /// Its snapshots take until the test lets them end.
 struct Slow {

@@ -76,7 +76,7 @@ class Programs {
         NodeOptions given = options.at(id);
         if (program.hold > 0) given.hold_version = program.hold;
         const auto [service, machine] = make_machine(program);
-        engines_[id] = std::make_unique<node::Engine>(given, service, nullptr, machine);
+        engines_[id] = std::make_unique<node::detail::Engine>(given, service, nullptr, machine);
         options[id].test_hooks.is_new = false;
     }
     void start_all(Versions program) {
@@ -85,7 +85,7 @@ class Programs {
     void stop(std::uint64_t id) { engines_.erase(id); }
     std::string recover(const NodeOptions& recovery, Versions program) const {
         const auto [service, machine] = make_machine(program);
-        return node::Engine::recover(recovery, service);
+        return node::detail::Engine::recover(recovery, service);
     }
 
     NodeStatus status(std::uint64_t id) const { return engines_.at(id)->status(); }
@@ -109,7 +109,7 @@ class Programs {
     }
 
     /// Returns the answer's bytes, or the error's text.
-    std::string ask(std::uint64_t id, node::Call call, Duration timeout = 60s) {
+    std::string ask(std::uint64_t id, node::detail::Call call, Duration timeout = 60s) {
         const auto promise = std::make_shared<std::promise<std::string>>();
         call.deadline = Clock::now() + timeout;
         call.ended = [promise](const NodeError* error, std::string_view answer) {
@@ -120,18 +120,19 @@ class Programs {
         return answer.get();
     }
     std::string submit(std::uint64_t id, const std::string& word) {
-        const std::string answer = ask(id, {node::Call::submit, node::to_bytes(word)});
+        const std::string answer = ask(id, {node::detail::Call::submit, node::to_bytes(word)});
         return node::from_bytes<std::string>(answer).value_or(answer);
     }
     std::string release(std::uint64_t id, Duration timeout = 60s) {
-        return ask(id, {node::Call::release_version}, timeout);
+        return ask(id, {node::detail::Call::release_version}, timeout);
     }
 
  private:
-    std::pair<node::Service, std::shared_ptr<void>> make_machine(Versions program) const {
+    std::pair<node::detail::Service, std::shared_ptr<void>> make_machine(Versions program) const {
         const auto plain = std::make_shared<Words>();
         const auto on_disk = std::make_shared<WordsOnDisk>();
-        node::Service service = is_on_disk_ ? node::service_of(*on_disk) : node::service_of(*plain);
+        node::detail::Service service =
+            is_on_disk_ ? node::detail::service_of(*on_disk) : node::detail::service_of(*plain);
         service.version_min = program.min;
         service.version_max = program.max;
         if (hook) service.on_upgrade = hook;
@@ -146,7 +147,7 @@ class Programs {
     }
 
     bool is_on_disk_;
-    std::map<std::uint64_t, std::unique_ptr<node::Engine>> engines_;
+    std::map<std::uint64_t, std::unique_ptr<node::detail::Engine>> engines_;
 };
 
 bool for_both_kinds_of_state() {
@@ -203,7 +204,7 @@ TEST_CASE("versions_rise_when_the_last_member_has_them") {
     CHECK(cluster.waits_for(2, {{3, "is not connected"}}));
     CHECK(has(cluster.release(1, 100ms), "not done"));
     CHECK(cluster.submit(2, "c") == "a1b1c1");
-    CHECK(cluster.ask(1, {node::Call::remove, {}, {{3}}}).empty());
+    CHECK(cluster.ask(1, {node::detail::Call::remove, {}, {{3}}}).empty());
     CHECK(cluster.reaches(1, 2));
     CHECK(cluster.submit(1, "d") == "a1b1c1^2d2");
     CHECK(cluster.waits_for(1, {{2, "runs a binary of version 2"}}));
@@ -238,7 +239,7 @@ TEST_CASE("versions_refuse_a_joining_program_at_the_handshake") {
     CHECK(cluster.submit(1, "a") == "^2a2");
     SUBCASE("too old") { cluster.start(2, {1, 1}); }
     SUBCASE("too new") { cluster.start(2, {3, 3}); }
-    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.ask(1, {node::detail::Call::add, {}, {{2}, own_address(2), true}}).empty());
     CHECK(eventually([&] { return is_refused.load(); }));
     CHECK(cluster.status(2).raft.last_log_index == Index{});
     cluster.start(2, {1, 2});
@@ -250,7 +251,7 @@ static void recover_after_an_upgrade(bool is_on_disk) {
     const std::string backup = cluster.scratch.path + "/backup";
     cluster.start(1, {1, 2});
     CHECK(cluster.submit(1, "a") == "^2a2");
-    const std::string answer = cluster.ask(1, {node::Call::backup, backup});
+    const std::string answer = cluster.ask(1, {node::detail::Call::backup, backup});
     CHECK(answer == node::detail::read_backup_checksum(backup));
     cluster.stop(1);
     NodeOptions recovery = cluster.options[1];
@@ -311,8 +312,8 @@ TEST_CASE("versions_old_program_stops_at_the_entry") {
     cluster.stop(1);
     // Now it is a replica that has stored the entry, and was replaced before it applied the entry.
     NodeOptions replay = cluster.options[1];
-    node::Origin origin =
-        node::Origin::read_from<node::detail::PosixDisk>(replay.directory).value();
+    node::detail::Origin origin =
+        node::detail::Origin::read_from<node::detail::PosixDisk>(replay.directory).value();
     origin.node_version = 1;
     origin.write_to<node::detail::PosixDisk>(replay.directory);
     replay.replay = true;
@@ -389,7 +390,7 @@ TEST_CASE("versions_replica_without_the_old_rules_joins_a_short_log") {
     cluster.start(1, {2, 2});
     cluster.options[2] = joining(cluster.scratch, 2);
     cluster.start(2, {2, 2});
-    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.ask(1, {node::detail::Call::add, {}, {{2}, own_address(2), true}}).empty());
     CHECK(cluster.submit(2, "b") == "a1^2b2");
     cluster.start(1, {2, 2});
     CHECK(cluster.submit(1, "c") == "a1^2b2c2");
@@ -413,7 +414,7 @@ TEST_CASE("versions_empty_database_of_another_minimum_is_made_anew") {
     CHECK(keeps_schema({1, 1}, {1, 1}));
 
     cluster.start(1, {1, 1});
-    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.ask(1, {node::detail::Call::add, {}, {{2}, own_address(2), true}}).empty());
     CHECK(cluster.submit(2, "a") == "a1");
     cluster.start(2, {1, 1});
     CHECK(cluster.submit(2, "b") == "a1b1");
@@ -487,7 +488,7 @@ TEST_CASE("versions_snapshot_without_a_position_replaces_a_partly_migrated_datab
     const fs::path partly_migrated = cluster.scratch.path + "/partly_migrated";
     cluster.start(1, {3, 3});
     REQUIRE(eventually([&] {
-        return !node::Origin::read_from<node::detail::PosixDisk>(directory)
+        return !node::detail::Origin::read_from<node::detail::PosixDisk>(directory)
                     .value()
                     .identity.empty();
     }));
@@ -514,7 +515,7 @@ TEST_CASE("versions_migration_waits_for_the_directory") {
     Programs cluster(1);
     const std::string directory = cluster.options[1].directory;
     cluster.hook = [&](const NodeApplyContext& context) {
-        const auto origin = node::Origin::read_from<node::detail::PosixDisk>(directory);
+        const auto origin = node::detail::Origin::read_from<node::detail::PosixDisk>(directory);
         ++(origin.value().node_version >= context.version ? migrations : early_migrations);
     };
     cluster.start(1, {1, 9});
@@ -536,7 +537,7 @@ TEST_CASE("versions_snapshot_replaces_no_database_before_the_directory_has_its_v
     std::ofstream(schema) << 1;
     // From now on, the file `replica` cannot be replaced.
     fs::create_directories(fs::path(cluster.options[2].directory) / "replica.new" / "obstacle");
-    CHECK(cluster.ask(1, {node::Call::add, {}, {{2}, own_address(2), true}}).empty());
+    CHECK(cluster.ask(1, {node::detail::Call::add, {}, {{2}, own_address(2), true}}).empty());
     REQUIRE(cluster.stops(2));
     CHECK(has(cluster.status(2).fault, "replica.new"));
     cluster.stop(2);
@@ -587,10 +588,10 @@ TEST_CASE("versions_are_shown_by_status_and_metrics") {
 TEST_CASE("versions_backup_names_the_lowest_cluster_version") {
     using namespace node::detail;
     Words machine;
-    ReplicatedState state(node::service_of(machine), {});
-    const auto cluster_version_after = [&](const node::Proposal& entry) {
+    ReplicatedState state(node::detail::service_of(machine), {});
+    const auto cluster_version_after = [&](const node::detail::Proposal& entry) {
         state.apply(entry, [] { return false; });
-        ReplicatedState restored(node::service_of(machine), {});
+        ReplicatedState restored(node::detail::service_of(machine), {});
         restored.load_own(state.begin_save_for_backup()());
         return restored.cluster.version;
     };
@@ -601,7 +602,7 @@ TEST_CASE("versions_backup_names_the_lowest_cluster_version") {
 TEST_CASE("versions_entries_in_any_order") {
     using namespace node::detail;
     Words machine;
-    node::Service service = node::service_of(machine);
+    node::detail::Service service = node::detail::service_of(machine);
     service.version_max = 2;
     ReplicatedState state(service, {});
     const auto raise = [&](std::uint64_t to) {
@@ -616,7 +617,7 @@ TEST_CASE("versions_entries_in_any_order") {
 TEST_CASE("versions_entries_keep_the_time_by_which_a_recovery_skips_indexes") {
     using namespace node::detail;
     Words machine;
-    ReplicatedState state(node::service_of(machine), {});
+    ReplicatedState state(node::detail::service_of(machine), {});
     state.apply({.command = RaiseNodeVersion{2, 5s}}, [] { return false; });
     state.apply({.command = RecordPrograms{}}, [] { return false; });
     CHECK(state.runner().time() == WallTime(5s));

@@ -166,7 +166,7 @@ TEST_CASE("on_disk_backup_outlasts_the_arrival_of_a_snapshot") {
     const Written written;
     Journal machine;
     std::function<void()> during_copy;
-    node::Service service = node::service_of(machine);
+    node::detail::Service service = node::detail::service_of(machine);
     service.database->begin_checkpoint = [&](const std::string& path) {
         machine.checkpoint(path);
         return [&](const NodeOnProgress& on_progress) {
@@ -200,12 +200,12 @@ TEST_CASE("on_disk_received_files_are_checked_before_they_replace_anything") {
     const std::string backup = written.scratch.path + "/backup";
     Node<Journal>(written.first).backup(backup).get();
     // A leader sends the same data.
-    const auto snapshot = node::SnapshotFile<>(backup).read().value();
+    const auto snapshot = node::detail::SnapshotFile<>(backup).read().value();
     std::string data{std::string_view(snapshot.data)};
     using Files = node::detail::StateFiles<node::detail::PosixDisk>;
     Files::Storage storage(
         {.directory = written.scratch.path + "/follower", .id = {2}, .on_event = {}}, [] {});
-    node::Service service;
+    node::detail::Service service;
     service.database.emplace();
     const auto receive = [&] {
         try {
@@ -239,7 +239,7 @@ TEST_CASE("on_disk_skip_of_a_command_that_the_database_has") {
 // A checkpoint that is made while the log is replayed has commands after its snapshot's entry.
 TEST_CASE("on_disk_skip_of_a_command_that_the_checkpoint_has") {
     Journal journal;
-    const node::Service service = node::service_of(journal);
+    const node::detail::Service service = node::detail::service_of(journal);
     node::detail::CommandRunner runner(service, {}, {}, [](const auto&) { return false; });
     runner.set_cluster("ab");
     runner.skip_up_to({"ab", 7 * node::detail::numbers_per_entry + 1});

@@ -289,7 +289,7 @@ TEST_CASE("services_leave_earlier_members_alone") {
     };
     static_assert(!node::detail::HasTimers<Earlier> && !node::detail::TakesContext<Earlier>);
     Earlier machine;
-    CHECK(!node::service_of(machine).needs_time());
+    CHECK(!node::detail::service_of(machine).needs_time());
 }
 
 TEST_CASE("services_take_empty_braces_for_the_defaults") {

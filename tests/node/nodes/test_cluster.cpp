@@ -42,7 +42,7 @@ bool is_port_taken(const std::string& address) {
     sockaddr_in endpoint = {};
     endpoint.sin_family = AF_INET;
     endpoint.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    endpoint.sin_port = htons(node::to_address(address).peer_port);
+    endpoint.sin_port = htons(node::detail::to_address(address).peer_port);
     const int probe = socket(AF_INET, SOCK_STREAM, 0);
     const bool is_taken =
         bind(probe, reinterpret_cast<sockaddr*>(&endpoint), sizeof(endpoint)) < 0 &&

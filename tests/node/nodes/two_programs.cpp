@@ -223,7 +223,7 @@ struct Switch {
 template <class Own, class... Writers>
 std::string stop_at(const auto& command) {
     Switch<Own> machine;
-    node::Service service = node::service_of(machine);
+    node::detail::Service service = node::detail::service_of(machine);
     service.type_history.commands = {{ShapeBuilder::type_of<Writers>(), 1}...};
     node::detail::TypeGuard guard(service);
     guard.begin_entry({1});
@@ -296,7 +296,8 @@ struct Silent : Old {};
 }  // namespace two_programs
 
 template <>
-little_raft::node::Service little_raft::node::service_of(two_programs::Silent& machine) {
+little_raft::node::detail::Service little_raft::node::detail::service_of(
+    two_programs::Silent& machine) {
     Service service = service_of<two_programs::Old>(machine);
     service.shape.clear();
     return service;

@@ -207,7 +207,7 @@ TEST_CASE("types_are_checked_at_start") {
 
 TEST_CASE("types_new_member_keeps_its_initial_value") {
     Cell<int, int> grown{7};
-    node::service_of(grown).load(node::to_bytes(Empty{}));
+    node::detail::service_of(grown).load(node::to_bytes(Empty{}));
     CHECK(grown.value == 7);
 }
 

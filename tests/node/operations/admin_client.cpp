@@ -75,7 +75,7 @@ struct PlayedReplica {
             const Redirection of_out(STDOUT_FILENO, out), of_errors(STDERR_FILENO, errors);
             status = run();
         }
-        return {status, node::read_all(out), node::read_all(errors)};
+        return {status, node::detail::read_all(out), node::detail::read_all(errors)};
     }
 
     int run_client(const Words& words, bool as_json) const {
@@ -224,7 +224,7 @@ TEST_CASE("admin_client_succeeds_in_silence_only_if_it_sees_the_new_backup") {
         CHECK(std::filesystem::exists(file));
         return ran.status != 0 || !ran.errors.empty();
     };
-    const std::string named = "b" + node::to_hex(today) + "\n", of_earlier_version;
+    const std::string named = "b" + node::detail::to_hex(today) + "\n", of_earlier_version;
     for (const std::string& line : {named, of_earlier_version}) {
         CHECK(!complains(line, today));
         CHECK(complains(line, ""));
@@ -386,7 +386,7 @@ TEST_CASE("admin_help_and_version_end_the_program_unless_they_are_its_own") {
     for (const char* word : {"--help", "-h"}) {
         const Ran help = run({word});
         CHECK(help.status == 0);
-        CHECK(help.out == "Usage: program OPTION...\n"s + node::usage);
+        CHECK(help.out == "Usage: program OPTION...\n"s + node::detail::usage);
     }
     std::string text;
     for (const char* name : {"--admin", "--help", "--version"}) {

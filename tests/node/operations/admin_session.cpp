@@ -12,8 +12,8 @@ namespace {
 
 using namespace thread_tests;
 using namespace std::string_literals;
-using node::Call;
 using node::detail::AdminCommand;
+using node::detail::Call;
 using node::detail::SnapshotActivity;
 using Words = std::vector<std::string>;
 
@@ -180,8 +180,8 @@ TEST_CASE("admin_session_ends_with_the_status_of_each_error") {
 
 TEST_CASE("admin_session_names_the_obstacle_and_lets_no_text_begin_a_line") {
     const auto response_to = [](const std::string& request) {
-        std::promise<node::Outcome> outcome;
-        outcome.set_value({node::Outcome::unknown, "why\nx0\n", std::string(300, 'o')});
+        std::promise<node::detail::Outcome> outcome;
+        outcome.set_value({node::detail::Outcome::unknown, "why\nx0\n", std::string(300, 'o')});
         node::detail::AdminSession session(
             request, [&](const AdminCommand&) { return outcome.get_future().share(); }, {});
         std::string response;

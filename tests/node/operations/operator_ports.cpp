@@ -221,7 +221,7 @@ TEST_CASE("operator_ports_answer_at_their_end_what_has_ended_and_nothing_else") 
     const Scratch scratch;
     node::detail::Monitor monitor("cluster");
     monitor.start({}, {[](node::detail::Report&) {}, [] {}}, [&] { monitor.publish({}); });
-    std::promise<node::Outcome> outcomes[2];
+    std::promise<node::detail::Outcome> outcomes[2];
     std::atomic<int> begun = 0;
     const auto begin = [&](const node::detail::AdminCommand& command) {
         auto outcome = outcomes[command.member.id.value - 1].get_future().share();
@@ -230,13 +230,13 @@ TEST_CASE("operator_ports_answer_at_their_end_what_has_ended_and_nothing_else") 
     };
     std::optional<node::detail::OperatorPorts> ports;
     ports.emplace(monitor, node::detail::OperatorPortOptions{scratch.path, begin, {}, {}},
-                  node::Logger{});
+                  node::detail::Logger{});
     Client ended(scratch);
     ended.send("text\0remove\0"s + "1\0\0"s);
     Client open(scratch);
     open.send("text\0remove\0"s + "2\0\0"s);
     REQUIRE(eventually([&] { return begun == 2; }));
-    outcomes[0].set_value({node::Outcome::try_again, "it stops"});
+    outcomes[0].set_value({node::detail::Outcome::try_again, "it stops"});
     ports.reset();
     CHECK(!ended.is_connected());
     CHECK(ended.received.ends_with("pit stops\nx3\n"));
@@ -267,7 +267,7 @@ TEST_CASE("operator_ports_need_their_thread_only_for_http") {
     const Scratch scratch;
     node::detail::Monitor monitor("cluster");
     std::string logged;
-    const node::Logger log{[&](const node::Event& event) { logged += event.text; }};
+    const node::detail::Logger log{[&](const node::Event& event) { logged += event.text; }};
     const NoThreads shortage;
     const OperatorPorts without_http(monitor, {scratch.path, {}, {}, {}}, log);
     CHECK(logged.starts_with("--admin will not work, because its thread"));

@@ -149,7 +149,7 @@ TEST_CASE("report_is_not_ready_before_a_read") {
 TEST_CASE("report_events") {
     node::detail::Monitor monitor("name");
     monitor.start({}, {[](auto&) {}, [] {}}, [&] { monitor.publish({}); });
-    const node::Logger log{monitor.recording({})};
+    const node::detail::Logger log{monitor.recording({})};
     for (int i = 0; i < 100; ++i) log.info("filler");
     log.tell_with_private_detail(node::Event::warning,
                                  "a snapshot failed, so the log grows: private");

@@ -135,7 +135,7 @@ std::uint64_t read_file_storage(const Site& site) {
 
 /// The file is durable, and its name is not.
 void put(const fs::path& path, const std::string& text) {
-    node::File file(path, O_WRONLY | O_CREAT);
+    node::detail::File file(path, O_WRONLY | O_CREAT);
     file.write(text);
     file.sync();
 }
@@ -145,7 +145,7 @@ std::map<std::string, std::string> contents_of(const fs::path& directory) {
     std::map<std::string, std::string> contents;
     for (const auto& entry : fs::recursive_directory_iterator(directory))
         contents[entry.path().lexically_relative(directory)] =
-            entry.is_directory() ? "/" : node::File(entry.path(), O_RDONLY).read_all();
+            entry.is_directory() ? "/" : node::detail::File(entry.path(), O_RDONLY).read_all();
     return contents;
 }
 
@@ -182,7 +182,7 @@ TEST_CASE("broken_disk_undoes_names_until_their_directory_is_synced") {
 
     CHECK(site.run_until_power_fails(0, [&] {
         change_names(site.data);
-        node::sync_directory(site.data);
+        node::detail::sync_directory(site.data);
     }));
     const decltype(before) after{{"created", "c"}, {"replaced", "new"}, {"linked", "new"},
                                  {"made", "/"},    {"renamed", "/"},    {"renamed/kept", "old"}};
@@ -193,8 +193,8 @@ TEST_CASE("broken_disk_undoes_a_new_directory_until_its_parent_is_synced") {
     Site site;
     CHECK(site.run_until_power_fails(0, [&] {
         fs::create_directories(site.data);
-        node::sync_directory(site.data);
-        node::sync_directory(site.data.parent_path());
+        node::detail::sync_directory(site.data);
+        node::detail::sync_directory(site.data.parent_path());
     }));
     CHECK(!exists(site.data.parent_path()));
 }

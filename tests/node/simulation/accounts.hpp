@@ -193,7 +193,8 @@ class OnDisk {
 template <class M>
 Release::Instance make_instance(auto... arguments) {
     const auto machine = std::make_shared<M>(arguments...);
-    return {machine, node::service_of(*machine), [machine] { return machine->account.view(); }};
+    return {machine, node::detail::service_of(*machine),
+            [machine] { return machine->account.view(); }};
 }
 
 template <class Types, std::uint64_t version_min, std::uint64_t version>

@@ -85,7 +85,8 @@ bool take(std::string_view argument, const std::vector<Setting>& settings) {
         const std::string prefix = std::string(setting.name) + '=';
         if (!argument.starts_with(prefix)) continue;
         const std::string text(argument.substr(prefix.size()));
-        const auto number = text == "0" ? std::optional<std::uint64_t>(0) : node::to_positive(text);
+        const auto number =
+            text == "0" ? std::optional<std::uint64_t>(0) : node::detail::to_positive(text);
         if (number) setting.set(*number);
         return number.has_value();
     }

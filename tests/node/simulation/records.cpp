@@ -191,7 +191,7 @@ TEST_CASE("compression_of_records") {
     }
     for (const auto& [distance, length] : {std::pair(0U, 1U), {3U, 1U}, {1U, 1U << 30}}) {
         std::string bytes;
-        node::Writer(bytes).bytes("ab").number(distance).number(length);
+        node::detail::Writer(bytes).bytes("ab").number(distance).number(length);
         CHECK_FALSE(internal::expand_repetitions(bytes).has_value());
     }
 }

@@ -74,7 +74,7 @@ int main(int argc, char** argv) {
     const bool wants_all_pairs = argc > 1 && argv[1] == std::string_view("--all-pairs");
     const Draw draw = take_kind(argc, argv);
     auto argument = [&](int place) {
-        return place < argc ? node::to_positive(argv[place]) : std::nullopt;
+        return place < argc ? node::detail::to_positive(argv[place]) : std::nullopt;
     };
     if (!argument(1) || !argument(2) || (argc > 3 && !argument(3)) || argc > 4) {
         std::cerr << "Usage: node_soak [--combined | --all-pairs | --options | --load | "

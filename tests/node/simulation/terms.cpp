@@ -9,7 +9,7 @@ namespace {
 
 using namespace little_raft;
 using namespace node::detail::simulation;
-using node::Call;
+using node::detail::Call;
 
 constexpr ReplicaId veteran{1}, second{2}, third{3};
 constexpr std::size_t old_release = Rollout::old_release, new_release = Rollout::new_release;

@@ -280,7 +280,7 @@ TEST_CASE("a_full_log_refuses_only_ordinary_commands") {
     cluster.check_refuses({});
     cluster.check_serves({.command_bytes = 1'000, .frees_room = true}, 600);
     const ReplicaId leader = cluster.leader();
-    cluster.administer(leader, node::Call::remove, cluster.follower(), 5s);
+    cluster.administer(leader, node::detail::Call::remove, cluster.follower(), 5s);
     cluster.run_for(5s);
     CHECK(cluster.status(leader).membership.members.size() == 2);
     CHECK(cluster.status(leader).raft.term == term);
@@ -393,7 +393,7 @@ TEST_CASE("the_clock_of_a_removed_replica_counts_no_more") {
     cluster.step_wall_clock(removed, 1h);
     cluster.run_for(1s);
     REQUIRE(cluster.status(leader).clock_difference > 1s);
-    cluster.administer(leader, node::Call::remove, removed, 1s);
+    cluster.administer(leader, node::detail::Call::remove, removed, 1s);
     cluster.run_for(1s);  // It is still connected.
     CHECK(cluster.status(leader).clock_difference < 1s);
 }

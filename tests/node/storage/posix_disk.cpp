@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 namespace parts = little_raft::node::detail;
-using little_raft::node::DiskError, little_raft::node::File;
+using little_raft::node::DiskError, little_raft::node::detail::File;
 using parts::PosixDisk;
 using Names = std::vector<std::string>;
 
@@ -143,7 +143,7 @@ TEST_CASE("storage_lock_error") {
 }
 
 TEST_CASE("real_directory_stays_locked_without_its_lock_file") {
-    using little_raft::node::DirectoryLock;
+    using little_raft::node::detail::DirectoryLock;
     Scratch scratch;
     std::optional<DirectoryLock> held(scratch.path);
     CHECK(!File(scratch.path + "/lock", O_RDWR).lock(LOCK_SH));

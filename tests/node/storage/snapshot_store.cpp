@@ -1,6 +1,7 @@
 // The files of snapshots and checkpoints: which of them stay and which go, how they are read in
 // pieces, and that no wrong byte passes as right.
 #include "little_raft/node/storage/checkpoint_files.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {

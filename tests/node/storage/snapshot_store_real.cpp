@@ -7,9 +7,9 @@
 #include <set>
 
 #include "little_raft/node/storage/checkpoint_files.hpp"
-#include "little_raft/node/storage/snapshot_file.hpp"
 #include "little_raft/node/storage/snapshot_store.hpp"
 #include "tests/node/fixtures/scratch.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 
 namespace {
 
@@ -38,8 +38,8 @@ struct CachingDisk : PosixDisk {
         return (pages.size() - before) * page_bytes;
     }
 
-    struct File : node::File {
-        using Base = node::File;
+    struct File : node::detail::File {
+        using Base = node::detail::File;
         using Base::Base;
 
         std::size_t read(std::uint64_t offset, std::span<char> into) const {
@@ -86,7 +86,7 @@ struct DraftFile {
     }
     /// Behind the draft's back, so many bytes before the end of its file.
     void damage(std::uint64_t before_end, std::string_view bytes) const {
-        node::File file(path + ".new", O_WRONLY);
+        node::detail::File file(path + ".new", O_WRONLY);
         file.seek(file.size() - before_end);
         file.write(bytes);
     }
@@ -99,11 +99,11 @@ struct DraftFile {
 struct FailingDisk : PosixDisk {
     static inline bool fails_after_rename = false, has_renamed = false;
 
-    struct File : node::File {
-        using node::File::File;
+    struct File : node::detail::File {
+        using node::detail::File::File;
         void sync() {
             if (fails_after_rename && has_renamed) throw DiskError::of_code("cannot sync", ENOSPC);
-            node::File::sync();
+            node::detail::File::sync();
         }
     };
     static void rename(const std::string& from, const std::string& to) {

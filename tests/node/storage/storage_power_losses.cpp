@@ -1,6 +1,7 @@
 // Each sync of the storage, and each order of write, sync and rename: whatever a loss of power
 // leaves at any operation of the disk can be opened, and holds all that was promised by then.
 #include "little_raft/node/storage/checkpoint_files.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {

@@ -21,6 +21,7 @@ namespace {
 
 using namespace little_raft;
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 namespace fs = std::filesystem;
 using PutStorage = DiskStorage<Put>;
 using Files = std::map<std::string, std::string>;

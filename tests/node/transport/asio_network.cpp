@@ -14,6 +14,7 @@
 namespace {
 
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 using namespace std::chrono_literals;
 using detail::AsioStream;
 using Ended = std::optional<std::error_code>;

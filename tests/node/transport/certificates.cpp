@@ -13,6 +13,7 @@
 namespace {
 
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 using detail::CertificateFacts, detail::CertificateFiles, detail::CertificateWatcher;
 using namespace certificate_tests;
 

@@ -13,7 +13,8 @@ const Time noon = Time{} + 12h;
 /// The levels of the lines for an event that comes `count` times, `gap` apart.
 std::vector<node::Event::Level> levels_of(const RaftEvent& event, int count, Duration gap) {
     std::vector<node::Event::Level> levels;
-    node::RaftEventLog log({[&](const node::Event& line) { levels.push_back(line.level); }});
+    node::detail::RaftEventLog log(
+        {[&](const node::Event& line) { levels.push_back(line.level); }});
     for (int i = 0; i < count; ++i) log.add(event, Time{} + i * gap);
     return levels;
 }
@@ -93,7 +94,7 @@ TEST_CASE("routine_drops_are_shown_only_if_they_persist") {
 TEST_CASE("refused_votes_persist_also_with_long_election_timeouts") {
     const auto last_level = [](Duration gap) {
         node::Event::Level level = node::Event::critical;
-        node::RaftEventLog log({[&](const node::Event& line) { level = line.level; }});
+        node::detail::RaftEventLog log({[&](const node::Event& line) { level = line.level; }});
         log.set_election_timeout(60s);
         for (int i = 0; i < 5; ++i)
             log.add({"vote_refused", "leader is alive", {}, {}}, Time{} + i * gap);

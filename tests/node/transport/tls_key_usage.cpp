@@ -11,7 +11,7 @@
 namespace {
 
 using asio::ip::tcp;
-using little_raft::node::SharedKey;
+using little_raft::node::detail::SharedKey;
 using little_raft::node::detail::TlsSession;
 
 constexpr std::uint64_t small_limit = 64 << 10;

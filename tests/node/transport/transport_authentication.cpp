@@ -67,7 +67,7 @@ void run_until(asio::io_context& io, const std::function<bool()>& holds) {
 /// The transport of a node with these credentials.
 struct Side {
     bool has_complained = false;
-    node::NodeTransport transport;
+    node::Transport<node::detail::Proposal, node::detail::StreamedSnapshot> transport;
 
     Side(asio::io_context& io, std::uint64_t id, const Credentials& has)
         : transport(io, options_of(id, has)) {}
@@ -83,7 +83,8 @@ struct Side {
             has_complained |=
                 event.level == node::Event::warning && event.text.starts_with("replica 2 at");
         };
-        node::TransportOptions<> options = node::transport_options(of_node, {own_address(id)});
+        node::TransportOptions<> options =
+            node::detail::transport_options(of_node, {own_address(id)});
         options.unencrypted = options.starts_tls = has.begins_unencrypted;
         options.handshake_timeout = 1h;  // So a slow machine causes no refusal.
         return options;
@@ -108,7 +109,7 @@ void check_dial(const Credentials& of_dialer, const Credentials& of_acceptor) {
     REQUIRE(dialer.dial(io) == belongs);
     dialer.transport.send_note({2}, "a note");
     dialer.transport.flush();
-    const node::TransportCounters& counted = acceptor.transport.counters();
+    const node::detail::TransportCounters& counted = acceptor.transport.counters();
     auto refusals = [&] {
         return counted.refused_tls + counted.refused_secret + counted.refused_garbage;
     };
@@ -136,32 +137,32 @@ class Credulous {
         if (channel_) channel_->close();
     }
 
-    void dial(node::tcp::socket socket) {
-        said_.dialer_nonce = node::Introduction{}.nonce();
-        start(std::move(socket), true, [this](node::Reader& in) {
+    void dial(asio::ip::tcp::socket socket) {
+        said_.dialer_nonce = node::detail::Introduction{}.nonce();
+        start(std::move(socket), true, [this](node::detail::Reader& in) {
             if (!said_.acceptor_nonce.empty()) return void(is_welcomed |= !in.bytes().empty());
             in.bytes();
             said_.acceptor_nonce = in.bytes();
             channel_->send([&](std::string& out) {
-                node::Writer(out).bytes(said_.cluster).number(said_.from).number(said_.to);
-                node::Writer(out).bytes(said_.address).bytes(said_.dialer_nonce);
-                node::Writer(out).bytes(prove("dialer", "acceptor"));
+                node::detail::Writer(out).bytes(said_.cluster).number(said_.from).number(said_.to);
+                node::detail::Writer(out).bytes(said_.address).bytes(said_.dialer_nonce);
+                node::detail::Writer(out).bytes(prove("dialer", "acceptor"));
             });
         });
     }
 
-    void accept(node::tcp::socket socket) {
-        said_.acceptor_nonce = node::Introduction{}.nonce();
-        start(std::move(socket), false, [this](node::Reader& in) {
+    void accept(asio::ip::tcp::socket socket) {
+        said_.acceptor_nonce = node::detail::Introduction{}.nonce();
+        start(std::move(socket), false, [this](node::detail::Reader& in) {
             if (!said_.dialer_nonce.empty()) return;
             said_ = {std::string(in.bytes()), in.number(),          in.number(),
                      std::string(in.bytes()), said_.acceptor_nonce, std::string(in.bytes())};
             channel_->send([&](std::string& out) {
-                node::Writer(out).bytes(prove("acceptor", "dialer")).bytes({});
+                node::detail::Writer(out).bytes(prove("acceptor", "dialer")).bytes({});
             });
         });
         channel_->send([&](std::string& out) {
-            node::Writer(out)
+            node::detail::Writer(out)
                 .bytes(node::TransportOptions<>{}.protocol)
                 .bytes(said_.acceptor_nonce);
         });
@@ -170,23 +171,24 @@ class Credulous {
 
  private:
     static asio::ssl::context make_context(const Credentials& has) {
-        if (!has.issuer) return node::SharedKey::make_context(has.secret);
+        if (!has.issuer) return node::detail::SharedKey::make_context(has.secret);
         asio::ssl::context context(asio::ssl::context::tls);
         node::detail::CertificateFiles{{}, has.issuer->certificate(), has.issuer->key()}.load_into(
             context);
         return context;
     }
 
-    void start(node::tcp::socket socket, bool dials, std::function<void(node::Reader&)> on_frame) {
-        channel_ =
-            std::make_shared<node::Channel>(std::move(socket), context_, !has_.begins_unencrypted);
+    void start(asio::ip::tcp::socket socket, bool dials,
+               std::function<void(node::detail::Reader&)> on_frame) {
+        channel_ = std::make_shared<node::detail::Channel>(std::move(socket), context_,
+                                                           !has_.begins_unencrypted);
         auto take = [this, on_frame](std::string_view frame) {
-            node::Reader in(frame);
+            node::detail::Reader in(frame);
             on_frame(in);
             channel_->flush();
             return true;
         };
-        channel_->start(dials, node::handshake_frame_max, take,
+        channel_->start(dials, node::detail::handshake_frame_max, take,
                         [this](std::string_view) { has_ended = true; });
     }
 
@@ -203,11 +205,11 @@ class Credulous {
     Credentials has_;
     Proof proof_;
     asio::ssl::context context_;
-    node::Handshake said_{"node", 1, 2, own_address(1), {}, {}};
-    std::shared_ptr<node::Channel> channel_;
+    node::detail::Handshake said_{"node", 1, 2, own_address(1), {}, {}};
+    std::shared_ptr<node::detail::Channel> channel_;
 };
 
-node::tcp::endpoint endpoint_of_second() {
+asio::ip::tcp::endpoint endpoint_of_second() {
     return {asio::ip::make_address(own_host()), node::Address::parse(own_address(2))->peer_port};
 }
 
@@ -223,7 +225,7 @@ void check_node_against(const Credentials& of_node, const Credentials& of_other,
         Side acceptor(io, 2, of_node);
         acceptor.transport.listen();
         Credulous dialer(of_other, authority, proof);
-        node::tcp::socket socket(io);
+        asio::ip::tcp::socket socket(io);
         socket.connect(endpoint_of_second());
         dialer.dial(std::move(socket));
         run_until(io, [&] { return dialer.is_welcomed || dialer.has_ended; });
@@ -232,9 +234,9 @@ void check_node_against(const Credentials& of_node, const Credentials& of_other,
     }
     INFO("the node dials");
     asio::io_context io;
-    node::tcp::acceptor port(io, endpoint_of_second());
+    asio::ip::tcp::acceptor port(io, endpoint_of_second());
     Credulous acceptor(of_other, authority, proof);
-    port.async_accept([&](std::error_code error, node::tcp::socket socket) {
+    port.async_accept([&](std::error_code error, asio::ip::tcp::socket socket) {
         if (!error) acceptor.accept(std::move(socket));
     });
     const bool is_connected = Side(io, 1, of_node).dial(io);

@@ -1,10 +1,8 @@
-// Transports on real sockets: the kit's contracts, large messages, the way of acknowledgements, the
-// start of TLS, and a transport that is put together with the node's other parts.
+// Transports on real sockets: the kit's contracts, large messages, the way of acknowledgements, and
+// the start of TLS.
 //
 // Group: node
 // Labels: slow
-#include "little_raft/node/engine/admin_requests.hpp"
-#include "little_raft/node/engine/backups.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"
 #include "little_raft/node/util/deadline.hpp"
@@ -62,13 +60,13 @@ struct Pair {
 /// Replica 2 is a transport. Replica 1 has only a listener and a dialer, so that the test sees and
 /// chooses the connection of each frame.
 struct OpenPair {
-    using Listener = node::Listener<node::Address>;
+    using Listener = node::detail::Listener<node::Address>;
     using Dialer = node::detail::Dialer<node::Address>;
 
     asio::io_context io;
     TextTransport two{io, usual_options(2)};
-    node::Endpoint<node::Address> one{io, usual_options(1)};
-    node::Roster<node::Address> roster;
+    node::detail::Endpoint<node::Address> one{io, usual_options(1)};
+    node::detail::Roster<node::Address> roster;
     std::vector<Index> on_accepted, on_dialled;  // The responses that replica 1 has received.
     Listener listener{
         one,
@@ -77,8 +75,9 @@ struct OpenPair {
          [](ReplicaId) {}}};
     std::shared_ptr<Dialer> dialer;
 
-    explicit OpenPair(const std::function<void(node::Introduction&)>& change_hello = [](auto&) {}) {
-        node::Introduction hello = one.introduction;
+    explicit OpenPair(const std::function<void(node::detail::Introduction&)>& change_hello =
+                          [](auto&) {}) {
+        node::detail::Introduction hello = one.introduction;
         hello.takes_acknowledgements = true;
         change_hello(hello);
         listener.listen();
@@ -114,7 +113,7 @@ struct OpenPair {
     }
     /// Replica 1 sends it on the connection that replica 2 has dialled.
     void send_back(const TextTransport::Message& message) {
-        node::Channel& channel = *listener.find({2})->channel;
+        node::detail::Channel& channel = *listener.find({2})->channel;
         channel.send([&](std::string& out) { out += Test::encode(message); });
         channel.flush();
     }
@@ -130,7 +129,7 @@ TEST_CASE("wire_contract") {
         CHECK_MESSAGE(check.passed, check.text);
     const std::string now = Test::encode({{1}, {2}, {3}, TimeoutNow{}});
     std::string later = now;
-    node::Writer(later).number(9).bytes("a field of the next version");
+    node::detail::Writer(later).number(9).bytes("a field of the next version");
     CHECK(Test::encode(Test::decode(later).value()) == now);
     later.pop_back();
     CHECK(!Test::decode(later));
@@ -189,7 +188,7 @@ TEST_CASE("acknowledgements_return_on_the_connection_of_the_entries") {
 }
 
 TEST_CASE("acknowledgements_reach_earlier_versions_in_the_usual_way") {
-    OpenPair pair([](node::Introduction& hello) {
+    OpenPair pair([](node::detail::Introduction& hello) {
         hello.takes_acknowledgements = false;
         hello.abilities = UINT64_MAX;  // All of these bits belong to the program.
     });
@@ -205,7 +204,7 @@ TEST_CASE("a_dialer_takes_only_acknowledgements_of_a_process_that_was_let_in") {
                                             {{1}, {3}, {1}, acknowledgement(1)}};
     for (const bool is_twin : {false, true})
         for (const auto& message : wrong) {
-            OpenPair pair([&](node::Introduction& hello) { hello.process += is_twin; });
+            OpenPair pair([&](node::detail::Introduction& hello) { hello.process += is_twin; });
             pair.send_back({{1}, {2}, {1}, acknowledgement(1)});
             pair.send_back(message);
             pair.run_until([&] { return pair.two.counters().malformed == 1; });
@@ -262,11 +261,12 @@ TEST_CASE("channel_takes_no_plain_text_after_the_handshake") {
     for (const std::string& behind : {"\0\0\0\1x"s, "\0\0\0\2x"s, "\0\0\0\12kv part \0x"s}) {
         asio::io_context io;
         asio::ssl::context unused(asio::ssl::context::tls);
-        node::tcp::acceptor acceptor(io, {asio::ip::make_address(own_host()), 0});
-        node::tcp::socket dialer(io);
+        asio::ip::tcp::acceptor acceptor(io, {asio::ip::make_address(own_host()), 0});
+        asio::ip::tcp::socket dialer(io);
         dialer.connect(acceptor.local_endpoint());
         dialer.send(asio::buffer("\0\0\0\5hello"s + behind));
-        const auto channel = std::make_shared<node::Channel>(acceptor.accept(), unused, false);
+        const auto channel =
+            std::make_shared<node::detail::Channel>(acceptor.accept(), unused, false);
         std::string frames;
         channel->start(
             false, 100,
@@ -284,77 +284,10 @@ TEST_CASE("channel_takes_no_plain_text_after_the_handshake") {
 
 TEST_CASE("secret_beyond_loopback") {
     // This only derives options, and opens no socket.
-    const node::Start named{"replica.invalid:1"};
-    CHECK_THROWS_AS(node::transport_options({}, named), std::invalid_argument);
-    CHECK_THROWS_AS(node::transport_options({.bind = "::"}, {"[::1]:1"}), std::invalid_argument);
-    CHECK(node::transport_options({.secret = "sixteen bytes or more"}, named).tls());
-    CHECK(node::transport_options({}, {"[::1]:1"}).bind == "::1");
-}
-
-TEST_CASE("parts_work_under_their_earlier_names") {
-    Scratch scratch;
-    asio::io_context io;
-    const Member self{{1}, own_address(1)};
-    const NodeOptions options{self.id, scratch.path, {self}, false, self.address};
-    node::Machine::Storage storage(node::storage_options(options), [] {});
-    node::NodeTransport transport(io, node::transport_options(options, storage.start()));
-    node::Commands commands(1000, 1s);
-    node::Machine machine({}, storage, commands);
-    Replica replica(self.id, options.members, transport, machine, storage,
-                    node::raft_options(options));
-
-    node::Wishes wishes(transport, machine, replica.status(), 1s);
-    wishes.add({node::Call::transfer, {}, self, never});
-    CHECK(!wishes.advance({}));
-    CHECK(!wishes.is_idle());
-    CHECK(!wishes.best_heir({}));
-    node::Handover handover(self.id, transport, replica.status(), 1s);
-    CHECK(!handover.best_heir({}));
-    node::MemberChanges changes(self.id, transport, machine, replica.status(), 1s);
-    CHECK(!changes.advance({}));
-    CHECK(node::Backups(machine, replica.status(), scratch.path).is_idle());
-
-    bool is_read = false;
-    machine.add_read(
-        {node::Call::read, {}, {}, never, [&](auto* error, auto) { is_read = !error; }});
-    CHECK(machine.has_reads());
-    CHECK(machine.ask_for_reads());
-    CHECK(machine.get_pending_reads().size() == 1);
-    machine.apply_read({});
-    CHECK(is_read);
-    CHECK(machine.is_at_rest());
-    CHECK(machine.refused_watches() == 0);
-    CHECK((machine.save_phase() == node::detail::SavePhase::none));
-}
-
-TEST_CASE("wishes_reach_the_leader_through_the_transport") {
-    Scratch scratch;
-    asio::io_context io;
-    node::NodeTransport own(io, usual_options(1)), leaders(io, usual_options(2));
-    std::optional<node::Note> arrived;
-    leaders.on_note = [&](ReplicaId, std::string_view note) {
-        arrived = node::from_bytes<node::Note>(note);
-    };
-    for (node::NodeTransport* transport : {&own, &leaders}) {
-        transport->listen();
-        transport->set_members({{{1}, own_address(1)}, {{2}, own_address(2)}});
-    }
-    const Member self{{1}, own_address(1)};
-    const NodeOptions options{self.id, scratch.path, {self}, false, self.address};
-    node::Machine::Storage storage(node::storage_options(options), [] {});
-    node::Commands commands(1000, 1s);
-    node::Machine machine({}, storage, commands);
-    Status status;
-    status.id = self.id;
-    status.leader = ReplicaId{2};
-
-    node::Wishes wishes(own, machine, status, 1s);
-    wishes.add({node::Call::transfer, {}, self, never});
-    for (const Time end = Clock::now() + 60s; !arrived; io.run_for(2ms)) {
-        REQUIRE((Clock::now() < end));
-        wishes.advance(Clock::now());
-        own.flush();
-        leaders.flush();
-    }
-    CHECK(std::get<node::Wish>(*arrived).member.id == self.id);
+    const node::detail::Start named{"replica.invalid:1"};
+    CHECK_THROWS_AS(node::detail::transport_options({}, named), std::invalid_argument);
+    CHECK_THROWS_AS(node::detail::transport_options({.bind = "::"}, {"[::1]:1"}),
+                    std::invalid_argument);
+    CHECK(node::detail::transport_options({.secret = "sixteen bytes or more"}, named).tls());
+    CHECK(node::detail::transport_options({}, {"[::1]:1"}).bind == "::1");
 }

@@ -41,23 +41,23 @@ std::string failure_without_algorithms(const std::function<void()>& work) {
 
 TEST_CASE("crypto_agrees_with_the_published_examples") {
     // RFC 4231, case 2. An empty key must not stand for the one before it.
-    CHECK(node::to_hex(node::hmac("Jefe", "what do ya want for nothing?")) ==
+    CHECK(node::detail::to_hex(node::detail::hmac("Jefe", "what do ya want for nothing?")) ==
           "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
-    CHECK(node::to_hex(node::hmac("", "")) ==
+    CHECK(node::detail::to_hex(node::detail::hmac("", "")) ==
           "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad");
-    CHECK(node::to_hex(node::sha256({"a", "", "bc"})) ==
+    CHECK(node::detail::to_hex(node::detail::sha256({"a", "", "bc"})) ==
           "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-    CHECK(node::equals_secret("abc", "abc"));
+    CHECK(node::detail::equals_secret("abc", "abc"));
     for (const char* other : {"", "ab", "abcd", "xbc", "abx"}) {
-        CHECK(!node::equals_secret("abc", other));
-        CHECK(!node::equals_secret(other, "abc"));
+        CHECK(!node::detail::equals_secret("abc", other));
+        CHECK(!node::detail::equals_secret(other, "abc"));
     }
 }
 
 TEST_CASE("random_numbers_use_all_their_bits") {
     std::uint64_t ever_set = 0, always_set = UINT64_MAX;
     for (int i = 0; i < 200; ++i) {
-        const std::uint64_t number = node::random_number();
+        const std::uint64_t number = node::detail::random_number();
         ever_set |= number;
         always_set &= number;
     }
@@ -66,8 +66,8 @@ TEST_CASE("random_numbers_use_all_their_bits") {
 }
 
 TEST_CASE("openssl_without_algorithms_gives_no_nonce_and_no_proof") {
-    CHECK(failure_without_algorithms([] { node::random_bytes(16); }) ==
+    CHECK(failure_without_algorithms([] { node::detail::random_bytes(16); }) ==
           "OpenSSL cannot generate random numbers");
-    CHECK(failure_without_algorithms([] { node::hmac("key", "bytes"); }) ==
+    CHECK(failure_without_algorithms([] { node::detail::hmac("key", "bytes"); }) ==
           "OpenSSL does not provide HMAC with SHA-256");
 }

@@ -41,7 +41,7 @@ TEST_CASE("signal_action_comes_back_after_the_last_wait_unless_it_was_replaced")
 TEST_CASE("signals_of_failed_writes_are_ignored") {
     const SignalHandler of_pipes = std::signal(SIGPIPE, SIG_DFL);
     const SignalHandler of_files = std::signal(SIGXFSZ, SIG_DFL);
-    node::ignore_write_signals();
+    node::detail::ignore_write_signals();
     CHECK((std::signal(SIGPIPE, of_pipes) == SIG_IGN));
     CHECK((std::signal(SIGXFSZ, of_files) == SIG_IGN));
 }
@@ -49,7 +49,7 @@ TEST_CASE("signals_of_failed_writes_are_ignored") {
 TEST_CASE("standard_stream_that_is_closed_is_opened") {
     const int before = ::dup(STDIN_FILENO);
     ::close(STDIN_FILENO);
-    node::open_standard_streams();
+    node::detail::open_standard_streams();
     CHECK(::fcntl(STDIN_FILENO, F_GETFD) >= 0);
     if (before < 0) return;
     ::dup2(before, STDIN_FILENO);

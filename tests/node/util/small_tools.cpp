@@ -26,17 +26,17 @@ TEST_CASE("address_is_a_harmless_host_and_a_port") {
                "[ab:1", "ab]:1", "a:b:1", "a b:1",   "a\n:1",
                "a/:1",  "a@:1",  "a`:1",  "a{:1",    std::string(256, 'h') + ":1"})
         CHECK_MESSAGE(!node::Address::parse(text), text);
-    CHECK(node::to_positive("9223372036854775807").has_value());
-    CHECK(!node::to_positive("9223372036854775808"));
-    CHECK(!node::to_positive("18446744073709551617"));
+    CHECK(node::detail::to_positive("9223372036854775807").has_value());
+    CHECK(!node::detail::to_positive("9223372036854775808"));
+    CHECK(!node::detail::to_positive("18446744073709551617"));
 }
 
 TEST_CASE("printable_text_is_short_and_has_no_control_characters") {
-    CHECK(node::printable("\x1f ~\x7f\\\xff") == R"(\x1f ~\x7f\x5c\xff)");
-    CHECK(node::printable("a\nbc", 3) == R"(a\x0ab)");
+    CHECK(node::detail::printable("\x1f ~\x7f\\\xff") == R"(\x1f ~\x7f\x5c\xff)");
+    CHECK(node::detail::printable("a\nbc", 3) == R"(a\x0ab)");
     const std::string longest_cluster_name(255, 'a');
-    CHECK(node::printable(longest_cluster_name) == longest_cluster_name);
-    CHECK(node::printable(std::string(100'000, 'a')).size() < 1000);
+    CHECK(node::detail::printable(longest_cluster_name) == longest_cluster_name);
+    CHECK(node::detail::printable(std::string(100'000, 'a')).size() < 1000);
 }
 
 TEST_CASE("unique_function_owns_its_captures_once") {
@@ -89,7 +89,8 @@ TEST_CASE("progress_counts_once_and_ends_a_cancelled_job") {
 
 TEST_CASE("progress_is_logged_every_five_seconds") {
     std::vector<std::string> lines;
-    const node::Logger log{[&](const node::Event& event) { lines.emplace_back(event.text); }};
+    const node::detail::Logger log{
+        [&](const node::Event& event) { lines.emplace_back(event.text); }};
     const Time began(1h);
     node::detail::ProgressLog known("loads", 90'000'000, began), unknown("saves", 0, began);
     std::uint64_t bytes = 0;

@@ -3,6 +3,7 @@
 #include "little_raft/node/util/text_file.hpp"
 
 #include <doctest/doctest.h>
+#include <iconv.h>
 
 #include <fstream>
 
@@ -12,6 +13,20 @@
 namespace {
 
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
+
+/// Returns nothing if the bytes are not in the encoding `from`.
+std::optional<std::string> recode(std::string bytes, const char* from, const char* to) {
+    std::string result(2 * bytes.size(), '\0');
+    iconv_t converter = iconv_open(to, from);
+    REQUIRE(reinterpret_cast<std::intptr_t>(converter) != -1);
+    char *in = bytes.data(), *out = result.data();
+    std::size_t left = bytes.size(), room = result.size();
+    iconv(converter, &in, &left, &out, &room);
+    iconv_close(converter);
+    if (left > 0) return std::nullopt;
+    return result.substr(0, result.size() - room);
+}
 
 /// All sequences of up to four of these bytes.
 std::vector<std::string> sequences_of(const std::vector<int>& bytes) {
@@ -44,10 +59,6 @@ TEST_CASE("secret_is_the_same_from_any_editor") {
                                     "\xfe\xff\0a\0b\0\n"s, "a\0b\0\n\0"s, "\0a\0b\0\n"s})
         CHECK(to_secret(file) == "ab");
     CHECK(to_secret("\x01\xff \r\n") == "\x01\xff ");
-}
-
-TEST_CASE("recode_refuses_an_unknown_encoding") {
-    CHECK_THROWS_AS(recode("a", "no such encoding", "UTF-8"), std::system_error);
 }
 
 TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {

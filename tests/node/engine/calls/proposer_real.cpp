@@ -10,6 +10,7 @@ namespace {
 
 using namespace little_raft;
 using namespace little_raft::node;
+using namespace little_raft::node::detail;
 using namespace std::chrono_literals;
 
 constexpr std::size_t kept_answer_bytes_max = node::detail::Tuning().kept_answer_bytes_max;

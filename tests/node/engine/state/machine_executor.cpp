@@ -119,8 +119,10 @@ TEST_CASE("executor_calls_back_at_its_end_and_begins_no_more_work") {
 
 TEST_CASE("executor_goes_on_after_a_save_that_has_failed") {
     Queue queue;
-    node::Service service;
-    service.save = [&]() -> node::SavedState { throw std::runtime_error("after " + queue.worked); };
+    node::detail::Service service;
+    service.save = [&]() -> node::detail::SavedState {
+        throw std::runtime_error("after " + queue.worked);
+    };
     queue.change('a');
     CHECK_THROWS_WITH(queue.executor.bind(service).save(), "after a");
     queue.change('b');

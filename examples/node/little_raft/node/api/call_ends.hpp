@@ -36,7 +36,7 @@ enum class EmptyBraces {};
 template <class T>
 struct DecodeAnswer {
     auto operator()([[maybe_unused]] std::string_view bytes) const {
-        if constexpr (!std::is_void_v<T>) return node::decoded<T>(bytes, "the answer");
+        if constexpr (!std::is_void_v<T>) return node::detail::decoded<T>(bytes, "the answer");
     }
 };
 

@@ -18,9 +18,7 @@
 
 namespace little_raft {
 
-namespace node {
-
-namespace detail {
+namespace node::detail {
 
 inline bool has_flag(const NodeProgramOptions& own, std::string_view name) {
     return std::any_of(own.flags.begin(), own.flags.end(),
@@ -32,8 +30,6 @@ LITTLE_RAFT_NODE_INLINE NodeOptions read_command_line(int argc, const char* cons
                                                       NodeOptions options,
                                                       const NodeProgramOptions& own,
                                                       OptionsLinkCheck);
-
-}  // namespace detail
 
 /// An option has the words up to the next one. Each member throws std::invalid_argument.
 class CommandLine {
@@ -266,7 +262,7 @@ inline void take_options(CommandLine line, NodeOptions& options) {
     std::exit(2);
 }
 
-}  // namespace node
+}  // namespace node::detail
 
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
 /// own. Exits after --help and --version, with status 2 after a mistake, and with status 1 if a

@@ -66,15 +66,15 @@ LITTLE_RAFT_NODE_INLINE NodeOptions node::detail::read_command_line(int argc,
         std::exit(0);
     }
     try {
-        node::CommandLine line(words, own);
+        node::detail::CommandLine line(words, own);
         if (!node::detail::has_flag(own, "--admin"))
             node::detail::maybe_run_admin(line, own, options);
         line.use_environment(own.environment_prefix);
         node::detail::take_own_flags(line, own);
-        node::take_options(std::move(line), options);
+        node::detail::take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
         if (!node::detail::is_about_unavailable_file(mistake))
-            node::exit_for_mistake(options.program, mistake.what());
+            node::detail::exit_for_mistake(options.program, mistake.what());
         fmt::print(stderr, "{}: {}\n", options.program, mistake.what());
         std::exit(1);
     }

@@ -10,9 +10,7 @@
 #include "machine_concepts.hpp"
 #include "request.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 /// The bytes are probably sound, and another version of the user's program can read them.
 struct Unreadable : std::runtime_error {
@@ -29,8 +27,6 @@ void decode_or_throw(T& value, std::string_view bytes, const char* what) {
     if (!detail::decode_into(value, bytes)) throw_unreadable(what);
 }
 
-}  // namespace detail
-
 template <class T>
 T decoded(std::string_view bytes, const char* what) {
     return detail::with_blank<T>([&](T& value) {
@@ -38,8 +34,6 @@ T decoded(std::string_view bytes, const char* what) {
         return std::move(value);
     });
 }
-
-namespace detail {
 
 /// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
 /// the log would stop them again at each start. A lack of memory is this replica's alone, and so is
@@ -69,8 +63,6 @@ Answer answer_of(const auto& change) {
     }
 }
 
-}  // namespace detail
-
 template <class M>
 Answer apply_to(M& machine, const typename M::Command& command,
                 const NodeApplyContext& context = {}) {
@@ -87,8 +79,6 @@ SavedState to_saved_state(Saved saved) {
         return [bytes = std::string(std::move(saved))]() mutable { return std::move(bytes); };
 }
 
-namespace detail {
-
 template <class M>
 void add_apply(Service& service, M& machine) {
     if constexpr (IsOnDisk<M>)
@@ -99,7 +89,7 @@ void add_apply(Service& service, M& machine) {
         return detail::with_blank<typename M::Command>([&](auto& command) {
             detail::decode_or_throw(command, bytes, "a command");
             if constexpr (IsOnDisk<M>) usage->add(command, bytes);
-            return node::apply_to(machine, command, context);
+            return node::detail::apply_to(machine, command, context);
         });
     };
     service.apply = apply;
@@ -178,7 +168,9 @@ void add_own_bytes(Service& service, M& machine) {
     static_assert(SavesAndLoads<M>,
                   "little_raft: a state machine must have both save() const and void "
                   "load(std::string_view), or neither");
-    service.save = [&machine] { return node::to_saved_state(std::as_const(machine).save()); };
+    service.save = [&machine] {
+        return node::detail::to_saved_state(std::as_const(machine).save());
+    };
     service.load = [&machine](std::string_view bytes) { machine.load(bytes); };
     if constexpr (IsOffLoop<M>) {
         service.read_state = [&machine](StreamReader& in) { machine.load(in.raw(in.remaining())); };
@@ -318,7 +310,7 @@ inline void add_bytes_from_streams(Service& service) {
             [&](std::uint64_t at, std::string_view part) { bytes.replace(at, part.size(), part); });
         write(out);
         out.flush();
-        return node::to_saved_state(std::move(bytes));
+        return node::detail::to_saved_state(std::move(bytes));
     };
     service.load = [read = service.read_state](std::string_view bytes) {
         StreamReader in(bytes);
@@ -332,36 +324,34 @@ inline bool calls_no_user_code(const Shape& state) {
     });
 }
 
-}  // namespace detail
-
 /// The machine outlives the result.
 template <class M>
 Service service_of(M& machine) {
     Service service;
     detail::add_apply(service, machine);
-    detail::DescribedType state{{{detail::ShapePart::saved_by_user}}, {{}}};
-    if constexpr (detail::IsOnDisk<M>) {
+    DescribedType state{{{ShapePart::saved_by_user}}, {{}}};
+    if constexpr (IsOnDisk<M>) {
         detail::add_database(service, machine);
-    } else if constexpr (detail::SavesToStream<M>) {
+    } else if constexpr (SavesToStream<M>) {
         detail::add_own_streams(service, machine);
     } else if constexpr (SavesItself<M>) {
         detail::add_own_bytes(service, machine);
     } else {
         detail::add_members(service, machine);
-        state = detail::ShapeBuilder::type_of<M>(&machine);
+        state = ShapeBuilder::type_of<M>(&machine);
     }
     if (service.write_state && !service.save) detail::add_bytes_from_streams(service);
     service.saves_without_user_code = detail::calls_no_user_code(state.shape);
-    service.streams_off_loop = detail::IsOffLoop<M> || service.saves_without_user_code;
+    service.streams_off_loop = IsOffLoop<M> || service.saves_without_user_code;
     service.answers_grow_at_end = detail::answers_grow_at_end<M>();
     service.has_thread = detail::has_thread<M>();
-    if constexpr (detail::HasTimers<M>) detail::add_timers(service, machine);
-    if constexpr (detail::DeclaresVersion<M>) detail::add_versions(service, machine);
+    if constexpr (HasTimers<M>) detail::add_timers(service, machine);
+    if constexpr (DeclaresVersion<M>) detail::add_versions(service, machine);
     detail::add_state_digest(service, std::as_const(machine));
     detail::add_types<M>(service, state);
     return service;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_ERASED_MACHINE_HPP

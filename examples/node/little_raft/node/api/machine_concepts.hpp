@@ -9,9 +9,7 @@
 
 #include "machine_types.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 /// The braces and NoContext rule out an `apply` whose second parameter accepts any type.
 struct NoContext {};
@@ -188,8 +186,6 @@ constexpr void check_database_members() {
         "little_raft: an on-disk state machine needs void close()");
 }
 
-}  // namespace detail
-
 template <class M>
 using AnswerOf = std::remove_cvref_t<decltype(detail::call_apply(
     std::declval<M&>(), std::declval<const typename M::Command&>(), NodeApplyContext()))>;
@@ -204,6 +200,6 @@ concept SavesAndLoads = requires(M& m) {
     { m.load(std::string_view()) } -> std::same_as<void>;
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_MACHINE_CONCEPTS_HPP

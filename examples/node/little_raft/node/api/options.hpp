@@ -123,7 +123,7 @@ struct NodeOptions {
     }
 };
 
-namespace node {
+namespace node::detail {
 
 inline void require(bool holds, const std::string& mistake) {
     if (!holds) throw std::invalid_argument(mistake);
@@ -148,8 +148,6 @@ inline void check_members(std::vector<Member>& members) {
                 "two members have the address " + member.address);
     }
 }
-
-namespace detail {
 
 /// Command numbers stay far below 2^64, even after several recoveries.
 inline constexpr std::uint64_t index_gap_max = 1'000'000'000'000;
@@ -193,8 +191,6 @@ inline void check_recovery(const NodeOptions& o) {
                 "or upgrade.2, not '" +
                     name + "'");
 }
-
-}  // namespace detail
 
 /// The options with what follows from them. Throws std::invalid_argument.
 inline NodeOptions checked(NodeOptions o) {
@@ -241,7 +237,7 @@ inline NodeOptions checked(NodeOptions o) {
     return o;
 }
 
-}  // namespace node
+}  // namespace node::detail
 
 }  // namespace little_raft
 

@@ -93,9 +93,7 @@ struct NodeStatus {
     std::uint64_t kept_log_bytes = 0;
 };
 
-namespace node {
-
-namespace detail {
+namespace node::detail {
 
 /// Called once, and does not throw. For a read, no error means that the state may be read now.
 using CallEnd = UniqueFunction<void(const NodeError*, std::string_view answer)>;
@@ -110,8 +108,6 @@ inline void fail(CallEnd& ended, const NodeError& error) {
 inline void fail(CallEnd& ended, NodeError::Kind how, const Why& why) {
     if (ended) fail(ended, NodeError(how, why.text, why.reason));
 }
-
-}  // namespace detail
 
 struct Call {
     enum Kind : unsigned char {
@@ -132,10 +128,10 @@ struct Call {
     std::string bytes = {};  ///< A command, the path of a backup, or a line for the log.
     Member member = {};
     Time deadline = {};
-    detail::CallEnd ended = [](auto, auto) {};
+    CallEnd ended = [](auto, auto) {};
     bool calls_back = false;      ///< `ended` runs the user's callback, which belongs on the loop.
     bool is_shed = false;         ///< The mailbox was full, so the loop only ends it.
-    bool has_conditions = false;  ///< The bytes of its command begin with detail::Conditions.
+    bool has_conditions = false;  ///< The bytes of its command begin with Conditions.
     /// Of a read that waits for it. It does not throw.
     std::unique_ptr<std::function<bool()>> condition = {};
     /// Of a read: `ended` does not look at the machine, and belongs on the loop.
@@ -145,7 +141,7 @@ struct Call {
     std::uint32_t ticket = 0;   ///< Identifies the call of an --admin. 0 for all other calls.
 
     void succeed(std::string_view answer = {}) { detail::succeed(ended, answer); }
-    void fail(NodeError::Kind how, const detail::Why& why) { detail::fail(ended, how, why); }
+    void fail(NodeError::Kind how, const Why& why) { detail::fail(ended, how, why); }
     void take_renewal(const Call& renewal) {
         if (ticket != 0 && ticket == renewal.ticket)
             deadline = std::max(deadline, renewal.deadline);
@@ -159,12 +155,12 @@ struct Call {
 };
 
 /// Ends the calls whose time is over.
-void fail_overdue(auto& calls, Time now, NodeError::Kind how, const detail::Why& why) {
+void fail_overdue(auto& calls, Time now, NodeError::Kind how, const Why& why) {
     for (Call& call : calls)
         if (call.deadline <= now) call.fail(how, why);
 }
 
-}  // namespace node
+}  // namespace node::detail
 
 }  // namespace little_raft
 

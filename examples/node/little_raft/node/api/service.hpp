@@ -12,14 +12,14 @@
 #include "machine_types.hpp"
 #include "service_types.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// The outcome of a command: the bytes of its answer, or the text of an exception.
 struct Answer {
     std::string bytes;
     bool threw = false;
     /// The command was applied, but before a database's restart, or its answer was not kept. If the
-    /// command has a key, the bytes are a detail::KeyUse, by which the answer can be looked up.
+    /// command has a key, the bytes are a KeyUse, by which the answer can be looked up.
     bool is_gone = false;
     enum Refusal : unsigned char {
         none,
@@ -30,15 +30,13 @@ struct Answer {
         forgotten_client
     } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.
-    /// Set if another program may come to read the answer; see detail::AnswerSignature. It is 0 in
+    /// Set if another program may come to read the answer; see AnswerSignature. It is 0 in
     /// an unsigned answer, such as any answer of version 0.3.0.
     std::uint32_t signature = 0;
 };
 
 /// Returns the bytes of a state as it was when this was made. Called once, in any thread.
 using SavedState = std::function<std::string()>;
-
-namespace detail {
 
 using WallTime = std::chrono::system_clock::time_point;
 
@@ -60,8 +58,6 @@ struct DatabaseCalls {
     std::function<bool(std::string_view name)> never_changes = {};
 };
 
-}  // namespace detail
-
 /// The user's machine as functions on bytes, so that the engine is compiled only once. One thread
 /// at a time has the machine: the loop, the machine's thread or a snapshot job. If applying or
 /// loading throws, the replica stops. A failed save is tried again.
@@ -69,19 +65,19 @@ struct Service {
     std::function<Answer(std::string_view command)> apply;
     std::function<SavedState()> save;
     std::function<void(std::string_view state)> load;
-    std::string shape = {};  ///< An encoded detail::MachineShape. Without it, no type is checked.
+    std::string shape = {};  ///< An encoded MachineShape. Without it, no type is checked.
 
     // If the following members are set, they take the place of apply, save and load.
     std::function<Answer(std::string_view command, const NodeApplyContext&)> apply_in_context = {};
-    std::function<void(detail::StreamWriter&)> write_state = {};
-    std::function<void(detail::StreamReader&)> read_state = {};
+    std::function<void(StreamWriter&)> write_state = {};
+    std::function<void(StreamReader&)> read_state = {};
     bool streams_off_loop = false;  ///< A snapshot job may call write_state and read_state.
-    std::optional<detail::DatabaseCalls> database = {};
+    std::optional<DatabaseCalls> database = {};
 
     // The rest is optional.
-    std::function<std::optional<detail::WallTime>()> next_timer = {};
+    std::function<std::optional<WallTime>()> next_timer = {};
     std::function<Answer(const NodeApplyContext&)> on_timer = {};
-    std::function<detail::StateDigest()> digest_state = {};
+    std::function<StateDigest()> digest_state = {};
     bool digests_off_loop = false;
     /// Stands for the machine's types. See are_comparable().
     std::uint64_t program = 0;
@@ -96,21 +92,21 @@ struct Service {
     /// Returns whether an on-disk machine can read a command.
     std::function<bool(std::string_view command)> decodes = {};
     /// Only an on-disk machine has this record. `apply` adds each command to it.
-    std::shared_ptr<detail::TypeUsage> command_usage = {};
-    detail::TypeHistory type_history = {};  ///< The engine sets it.
+    std::shared_ptr<TypeUsage> command_usage = {};
+    TypeHistory type_history = {};     ///< The engine sets it.
     bool digests_fields = false;       ///< digest_state is the node's own, and not node_digest().
     bool has_thread = false;           ///< M::node_has_thread.
     bool answers_grow_at_end = false;  ///< M::node_answers_grow_at_end.
     /// Set if node_digest() returns a function. `digest_state` then does both steps at once.
     std::function<NodeDigestWork()> begin_digest = {};
     /// With `digests_fields`: the same as `digest_state`, but it reports its progress.
-    std::function<detail::StateDigest(const NodeOnProgress&)> digest_in_steps = {};
+    std::function<StateDigest(const NodeOnProgress&)> digest_in_steps = {};
     bool saves_without_user_code = false;  ///< So a forked process may call write_state.
     bool forks = false;                    ///< The engine sets it; see StateForks.
     /// With `saves_without_user_code`: write_state without its checks, which read the whole state.
-    std::function<void(detail::StreamWriter&)> write_unchecked = {};
+    std::function<void(StreamWriter&)> write_unchecked = {};
 
-    detail::ProgramVersions versions(std::uint64_t hold = 0) const {
+    ProgramVersions versions(std::uint64_t hold = 0) const {
         return {.min = version_min, .max = version_max, .hold = hold};
     }
 
@@ -118,6 +114,6 @@ struct Service {
     bool needs_time() const { return apply_in_context || on_timer; }
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_SERVICE_HPP

@@ -4,7 +4,7 @@
 
 #include "options.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Parentheses in the first line of an option hold its default.
 inline constexpr const char* usage = R"(
@@ -66,8 +66,6 @@ These commands work on the data directory of a stopped replica, then exit:
   --move ID=HOST:PORT...      give members new addresses
 )";
 
-namespace detail {
-
 /// Puts `value` into the usage as the option's default. An empty value changes nothing.
 inline void show_default(std::string& text, const std::string& option, const std::string& value) {
     if (value.empty()) return;
@@ -109,8 +107,6 @@ inline std::string usage_with(const NodeOptions& defaults) {
     return text;
 }
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_USAGE_HPP

@@ -5,7 +5,7 @@
 #include "../transport/handshake.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// The first leader proposes it through the log, in a new cluster before any client's write. It is
 /// that of the bootstrap marks, or random if those have none. Logs of kv_server 0.1.0a have no
@@ -16,7 +16,7 @@ namespace little_raft::node {
 /// it leads later, it proposes what the others say, so that there is never a second one.
 ///
 /// Ask whenever the leader changes, and in each turn of the loop. Nothing: none is due.
-template <class Host = detail::SystemHost>
+template <class Host = SystemHost>
 std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transport,
                                                const auto& storage) {
     if (!storage.identity().empty() || transport.leader() != id) return std::nullopt;
@@ -29,6 +29,6 @@ std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transpo
     return Host::random_bytes(identity_size);
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_CLUSTER_ID_HPP

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 struct Outcome {
     enum Kind : unsigned char {
@@ -21,6 +21,6 @@ struct Outcome {
 /// Called once, and maybe at once.
 using OnOutcome = std::function<void(const Outcome&)>;
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_OUTCOME_HPP

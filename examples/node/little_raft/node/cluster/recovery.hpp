@@ -8,9 +8,7 @@
 #include "../storage/storage.hpp"
 #include "../util/limits.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 /// A backup does not tell which members the old cluster has today.
 inline constexpr const char* warning_after_restore =
@@ -92,10 +90,8 @@ auto copy_snapshot(DiskStorage<T, Membership, Disk>& storage, const Membership& 
     return draft;
 }
 
-}  // namespace detail
-
 /// Reads a backup that is to be restored to this directory, and that fits in memory.
-template <class Disk = detail::PosixDisk>
+template <class Disk = PosixDisk>
 Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
                                               const std::string& directory) {
     return detail::read_whole(detail::open_backup<Disk>(file, directory));
@@ -186,6 +182,6 @@ bool move_members(DiskStorage<T, Membership, Disk>& storage, const std::vector<M
     return changed;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_RECOVERY_HPP

@@ -51,7 +51,7 @@ constexpr bool has_bounded_container() {
     else if constexpr (codec::Tuple<T>)
         return decltype(std::apply(Search(), std::declval<const T&>()))::value;
     else if constexpr (std::is_aggregate_v<T>)
-        return decltype(node::with_fields(std::declval<const T&>(), Search()))::value;
+        return decltype(detail::with_fields(std::declval<const T&>(), Search()))::value;
     else
         return false;
 }
@@ -111,7 +111,7 @@ class Capacities {
         } else if constexpr (codec::Tuple<T>) {
             std::apply(add_fields, value);
         } else {
-            node::with_fields(value, add_fields);
+            detail::with_fields(value, add_fields);
         }
     }
 

@@ -41,8 +41,6 @@ decltype(auto) with_blank(auto use) {
     }
 }
 
-}  // namespace detail
-
 namespace codec {
 
 /// Of structs within structs. Safety: no input can exhaust the stack with a recursive type.
@@ -96,8 +94,6 @@ T from_number(std::uint64_t number) {
 
 }  // namespace codec
 
-namespace detail {
-
 template <class T>
 concept WrittenAsIs = std::is_same_v<T, std::string> || std::is_same_v<T, SharedBytes>;
 
@@ -107,7 +103,7 @@ std::size_t least_size(const T& value);
 template <bool InContainer = false, class T>
 std::size_t least_size_of_fields(const T& value) {
     if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>)
-        return node::with_fields(
+        return detail::with_fields(
             value, [](auto&... field) { return (detail::least_size<InContainer>(field) + ...); });
     else
         return 0;
@@ -149,14 +145,12 @@ std::size_t least_size(const T& value) {
     }
 }
 
-}  // namespace detail
-
 namespace codec {
 
 /// Each value takes at least one byte. Out is a Writer or a StreamWriter.
 template <class T, class Out>
 void put(Out& out, const T& value, [[maybe_unused]] int depth) {
-    if constexpr (detail::WrittenAsIs<T>) {
+    if constexpr (WrittenAsIs<T>) {
         out.bytes(value);
     } else if constexpr (EncodesItself<T>) {
         out.bytes(detail::encode_by_user(value));
@@ -189,8 +183,8 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
                       "decode, as members or in a NodeCodec");
         if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
         const auto put_fields = [&] {
-            node::with_fields(value,
-                              [&](auto&... field) { (codec::put(out, field, depth + 1), ...); });
+            detail::with_fields(value,
+                                [&](auto&... field) { (codec::put(out, field, depth + 1), ...); });
         };
         if constexpr (std::is_same_v<Out, Writer>)
             out.nested(detail::least_size_of_fields(value), put_fields);
@@ -244,7 +238,7 @@ void take_struct(In& in, T& value, int depth) {
         auto take_if_there = [&](auto& field) {
             if (inner.has_more()) codec::take(inner, field, depth + 1);
         };
-        node::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
+        detail::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
     });
 }
 
@@ -291,36 +285,11 @@ void take(In& in, T& value, [[maybe_unused]] int depth) {
 
 }  // namespace codec
 
-/// Appends to_bytes(value) to `bytes`, which is no part of the value. If it throws, `bytes` is as
-/// before.
-template <class T>
-void append_bytes(std::string& bytes, const T& value) {
-    const std::size_t size_before = bytes.size();
-    try {
-        Writer out(bytes);
-        codec::put(out, value, 0);
-    } catch (...) {
-        bytes.resize(size_before);
-        throw;
-    }
-}
-
 /// As `out.bytes(to_bytes(value))`, without the string in between.
 template <class T>
 void put_as_bytes(Writer& out, const T& value) {
     out.nested(detail::least_size(value), [&] { codec::put(out, value, 0); });
 }
-
-/// Never empty. Throws std::length_error for a value that could not be read again.
-template <class T>
-std::string to_bytes(const T& value) {
-    std::string bytes;
-    Writer out(bytes);
-    codec::put(out, value, 0);
-    return bytes;
-}
-
-namespace detail {
 
 /// Members that the bytes lack keep their values. False: these bytes are no T.
 template <class T>
@@ -349,7 +318,7 @@ constexpr bool always_decodes() {
                   !std::is_aggregate_v<T> || std::is_empty_v<T>)
         return IntegerOrString<T>;
     else
-        return decltype(node::with_fields(std::declval<T&>(), AreIntegersOrStrings()))::value;
+        return decltype(detail::with_fields(std::declval<T&>(), AreIntegersOrStrings()))::value;
 }
 
 /// For bytes that were written for a T.
@@ -360,6 +329,29 @@ bool decodes(std::string_view bytes) {
 }
 
 }  // namespace detail
+
+/// Appends to_bytes(value) to `bytes`, which is no part of the value. If it throws, `bytes` is as
+/// before.
+template <class T>
+void append_bytes(std::string& bytes, const T& value) {
+    const std::size_t size_before = bytes.size();
+    try {
+        detail::Writer out(bytes);
+        detail::codec::put(out, value, 0);
+    } catch (...) {
+        bytes.resize(size_before);
+        throw;
+    }
+}
+
+/// Never empty. Throws std::length_error for a value that could not be read again.
+template <class T>
+std::string to_bytes(const T& value) {
+    std::string bytes;
+    detail::Writer out(bytes);
+    detail::codec::put(out, value, 0);
+    return bytes;
+}
 
 /// Nothing if these bytes are no T.
 template <class T>

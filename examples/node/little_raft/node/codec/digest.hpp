@@ -80,7 +80,7 @@ class Digest {
         } else if constexpr (codec::Tuple<T>) {
             std::apply(add_all, value);
         } else if (depth < depth_max) {
-            node::with_fields(value, add_all);
+            detail::with_fields(value, add_all);
         } else {
             is_partial = true;
         }

@@ -65,7 +65,7 @@ struct Encodable {
         else if constexpr (codec::Tuple<T>)
             return decltype(std::apply(Inner(), std::declval<T&>()))::value;
         else if constexpr (is_reflectable<T>())
-            return decltype(node::with_fields(std::declval<T&>(), Inner()))::value;
+            return decltype(detail::with_fields(std::declval<T&>(), Inner()))::value;
         else
             return std::is_aggregate_v<T> && std::is_empty_v<T>;
     }

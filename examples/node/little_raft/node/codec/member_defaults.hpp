@@ -29,7 +29,7 @@ class MemberDefaults {
         } else if constexpr (codec::Tuple<T>) {
             std::apply(add_all, value);
         } else {
-            node::with_fields(value, [&](const auto&... member) {
+            detail::with_fields(value, [&](const auto&... member) {
                 merge(&type_tag<T>, {Digest().add(member).value()...});
                 add_all(member...);
             });

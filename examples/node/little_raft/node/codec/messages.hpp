@@ -11,6 +11,8 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
 /// More than any cluster needs.
 inline constexpr std::size_t members_max = 100;
 /// Of the text of an address: a name of 255 bytes, two ports, and what stands between.
@@ -50,10 +52,10 @@ Config take_config(Reader& in) {
 template <class T>
 struct TransitionFormat {
     static void put(Writer& out, const T& transition) {
-        node::put_as_bytes(out, detail::to_encodable(transition));
+        node::detail::put_as_bytes(out, detail::to_encodable(transition));
     }
     static std::size_t least_size(const T& transition) {
-        if constexpr (detail::UsesListedFields<T>)
+        if constexpr (UsesListedFields<T>)
             return 0;
         else
             return detail::least_size(transition);
@@ -97,8 +99,6 @@ std::vector<Entry<T, Config>> take_entries(Reader& in) {
     return entries;
 }
 
-namespace detail {
-
 /// A string that grows later would copy the entries that it has by then.
 template <class T, class Config>
 void reserve_for_entries(Writer& out, const std::vector<Entry<T, Config>>& entries) {
@@ -111,8 +111,6 @@ void reserve_for_entries(Writer& out, const std::vector<Entry<T, Config>>& entri
         out.reserve(size);
     }
 }
-
-}  // namespace detail
 
 namespace wire {
 
@@ -238,25 +236,27 @@ bool is_within_limits(const Message<T, D, Config>& message) {
     return !install || is_within_limits(install->membership);
 }
 
+}  // namespace detail
+
 /// Appends to `out`.
 template <class T, class D, class Config>
 void encode_message(const Message<T, D, Config>& message, std::string& out) {
-    Writer writer(out);
+    detail::Writer writer(out);
     writer.number(message.body.index()).number(message.from.value).number(message.to.value);
     writer.number(message.term.value);
-    std::visit([&](const auto& body) { wire::put(writer, body); }, message.body);
+    std::visit([&](const auto& body) { detail::wire::put(writer, body); }, message.body);
 }
 
 /// Nothing if these bytes are no message. Fields that a later version adds at the end are skipped.
 template <class Message>
 std::optional<Message> decode_message(std::string_view bytes) {
-    Reader reader(bytes);
+    detail::Reader reader(bytes);
     Message message{};
     std::uint64_t kind = reader.number_below(std::variant_size_v<decltype(message.body)>);
     message.from = {reader.number()};
     message.to = {reader.number()};
     message.term = {reader.number()};
-    wire::take_kind(reader, kind, message);
+    detail::wire::take_kind(reader, kind, message);
     reader.skip_rest();
     return reader.complete() ? std::optional(std::move(message)) : std::nullopt;
 }

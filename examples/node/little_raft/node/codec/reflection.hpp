@@ -8,11 +8,9 @@
 #include <cstdlib>
 #include <type_traits>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
-namespace detail {
 inline constexpr std::size_t fields_max = 24;
-}
 
 struct AnyField {
     template <class T>
@@ -36,7 +34,7 @@ template <class T, class Use>
 auto with_fields(T& value, [[maybe_unused]] Use use) {
     constexpr std::size_t count = count_fields<std::remove_const_t<T>>();
     static_assert(
-        count <= detail::fields_max,
+        count <= fields_max,
         "little_raft: a struct has more than 24 members; group some of them into a nested struct");
     static_assert(count > 0 || std::is_empty_v<T>,
                   "little_raft: a member of this struct has no default value");
@@ -72,6 +70,6 @@ auto with_fields(T& value, [[maybe_unused]] Use use) {
 #undef LITTLE_RAFT_FIELDS
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_REFLECTION_HPP

@@ -190,7 +190,7 @@ class ShapeBuilder {
             using Items = decltype(std::apply(ListTypes(), std::declval<T&>()));
             return {ShapePart::tuple, add_all(std::type_identity<Items>()), std::tuple_size_v<T>};
         } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
-            using Members = decltype(node::with_fields(std::declval<T&>(), ListTypes()));
+            using Members = decltype(detail::with_fields(std::declval<T&>(), ListTypes()));
             return named<T>({ShapePart::plain_struct, add_all(std::type_identity<Members>())});
         } else {
             return named<T>({ShapePart::plain_struct});

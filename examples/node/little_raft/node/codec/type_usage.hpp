@@ -81,7 +81,7 @@ class TypeUsage {
                 [&](const auto&... item) { return (has_new_use(item, *children++) || ...); },
                 value);
         } else {
-            return node::with_fields(value, [&](const auto&... member) {
+            return detail::with_fields(value, [&](const auto&... member) {
                 return members_have_new_use(place, member...);
             });
         }

@@ -20,9 +20,7 @@ struct NodeCodec {
     using LittleRaftUnspecialized = void;
 };
 
-namespace node {
-
-namespace detail {
+namespace node::detail {
 
 template <class T>
 concept HasNodeCodec = !requires {
@@ -66,18 +64,15 @@ std::optional<T> decode_by_user(std::string_view bytes) {
     }
 }
 
-}  // namespace detail
-
 namespace codec {
 
 // Either member is enough here, so that a misspelling of the other member does not compile.
 template <class T>
-concept EncodesItself = detail::HasNodeCodec<T> ||(requires { &T::encode; }) ||
-                        (requires { &T::decode; });
+concept EncodesItself = HasNodeCodec<T> ||(requires { &T::encode; }) || (requires { &T::decode; });
 
 }  // namespace codec
 
-}  // namespace node
+}  // namespace node::detail
 
 }  // namespace little_raft
 

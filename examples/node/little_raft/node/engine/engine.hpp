@@ -14,7 +14,7 @@ namespace asio {
 class io_context;
 }
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 class Engine {
     using LinkCheck = detail::LinkCheck<NodeOptions, NodeStatus, NodeApplyContext, NodeError,
@@ -57,6 +57,6 @@ class Engine {
     Parts* parts_ = nullptr;
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_ENGINE_HPP

@@ -65,7 +65,7 @@ void for_each_part(const T& value, const Visit& visit, const T* initial = nullpt
         in_fields([](const auto& whole, auto use) { std::apply(use, whole); });
     } else if constexpr (std::is_aggregate_v<T>) {
         if (!initial) initial = default_of<T>();
-        in_fields([](const auto& whole, auto use) { node::with_fields(whole, use); });
+        in_fields([](const auto& whole, auto use) { detail::with_fields(whole, use); });
     }
 }
 

@@ -6,9 +6,7 @@
 #include "../codec/codec.hpp"
 #include "posix_disk.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 template <class Disk>
 std::string directory_of(const std::string& file) {
@@ -107,11 +105,9 @@ struct BasicCheckedFile {
     }
 };
 
-}  // namespace detail
+using DirectoryLock = BasicDirectoryLock<PosixDisk>;
+using CheckedFile = BasicCheckedFile<PosixDisk>;
 
-using DirectoryLock = detail::BasicDirectoryLock<detail::PosixDisk>;
-using CheckedFile = detail::BasicCheckedFile<detail::PosixDisk>;
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_FILES_HPP

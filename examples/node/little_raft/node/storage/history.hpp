@@ -4,15 +4,13 @@
 
 #include "../codec/messages.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Where a replica's data end.
 struct History {
     LogPosition last;
     Membership membership;
 };
-
-namespace detail {
 
 /// Returns the last entry and the membership of an OpenSnapshot, which may be null.
 History history_of(const auto& snapshot) {
@@ -45,8 +43,6 @@ History follow_log(History snapshot, const StoredState<T, Membership>& stored) {
     return follow_log(std::move(snapshot), stored, [](const T&, LogPosition) {});
 }
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_HISTORY_HPP

@@ -11,7 +11,7 @@
 #include "files.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// What a replica is told when it starts for the first time, and need not be told again.
 struct Start {
@@ -33,21 +33,21 @@ struct Origin {
     /// A recovery has drawn this identity. No other identity may replace `identity`.
     std::string next_identity;
     // Version 0.1.0b ignores the following, and drops them when it writes the file.
-    detail::BootstrapMark mark = {};
+    BootstrapMark mark = {};
     /// The addresses from which a recovery has moved this replica.
     std::set<std::string> former_addresses = {};
     std::uint64_t session = 0;  ///< The last process's session, if the next process is to close it.
     /// A program needs this cluster version to read the directory.
     std::uint64_t cluster_version = detail::first_cluster_version;
     /// What the replica had acknowledged, if its disk went back in time. See RollbackGuard.
-    std::optional<detail::Acknowledgement> forgotten = {};
+    std::optional<Acknowledgement> forgotten = {};
     /// The version of the user's machine that is in force, once `identity` is known.
     std::uint64_t node_version = detail::first_node_version;
     /// The version of the user's database while that has no position: the node_version_min of the
     /// program that has created it. It is 0 if that version is unknown.
     std::uint64_t empty_database_version = detail::first_node_version;
     /// It is set if the cluster has lost entries that are committed here. See RollbackGuard.
-    std::optional<detail::Contradiction> contradiction = {};
+    std::optional<Contradiction> contradiction = {};
     /// For so long after a start, a leader's lease may count on this replica. See LeaseGuard.
     std::chrono::nanoseconds lease_timeout = {};
 
@@ -58,8 +58,8 @@ struct Origin {
 
     /// Version 0.1.0b refuses the second format, which is written once the directory needs more
     /// than the first cluster version.
-    template <class Disk = detail::PosixDisk>
-    static detail::BasicCheckedFile<Disk> file_in(const std::string& directory) {
+    template <class Disk = PosixDisk>
+    static BasicCheckedFile<Disk> file_in(const std::string& directory) {
         return {directory + "/replica", "little_raft replica 1\n", "little_raft replica 2\n"};
     }
     template <class Disk>
@@ -86,11 +86,11 @@ struct Origin {
 };
 
 /// Whether a replica has ever been started there.
-template <class Disk = detail::PosixDisk>
+template <class Disk = PosixDisk>
 bool has_data(const std::string& directory) {
     return Disk::exists(directory + "/replica") || Disk::exists(directory + "/snapshot");
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_ORIGIN_HPP

@@ -21,16 +21,13 @@
 #include "disk_error.hpp"
 #include "mapped_page.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 static_assert(sizeof(off_t) >= 8,
               "little_raft: the node needs files over 2 GiB; compile with -D_FILE_OFFSET_BITS=64");
 
-namespace detail {
 /// Large files are synced, dropped from the page cache and freed in steps of this size.
 inline constexpr std::uint64_t disk_step_bytes = std::uint64_t{8} << 20;
-}  // namespace detail
-
 /// A file descriptor that closes itself.
 class File {
  public:
@@ -204,7 +201,7 @@ class File {
     int fd_;
     struct stat opened_ {};
     off_t offset_ = 0;
-    std::optional<detail::OwningProcess> locker_;
+    std::optional<OwningProcess> locker_;
     bool bypasses_cache_ = false, is_known_to_sync_ = false;
 };
 
@@ -234,9 +231,7 @@ inline void sync_parents(const std::string& directory) {
     }
 }
 
-namespace detail {
-
-/// A Disk has the members of PosixDisk, and its File behaves like node::File.
+/// A Disk has the members of PosixDisk, and its File behaves like node::detail::File.
 template <class D>
 concept Disk = Host<D> && requires(const std::string& path) {
     typename D::File;
@@ -261,7 +256,7 @@ concept Disk = Host<D> && requires(const std::string& path) {
 
 /// Members throw if the disk refuses, unless they say otherwise.
 struct PosixDisk : SystemHost {
-    using File = node::File;
+    using File = node::detail::File;
     using DirectWriter = AioWriter;
     using MappedPage = detail::MappedPage;
 
@@ -332,7 +327,9 @@ struct PosixDisk : SystemHost {
         fs::permissions(directory, fs::perms::group_all | fs::perms::others_all,
                         fs::perm_options::remove, not_permitted);
     }
-    static void sync_parents(const std::string& directory) { node::sync_parents(directory); }
+    static void sync_parents(const std::string& directory) {
+        node::detail::sync_parents(directory);
+    }
     static void rename(const std::string& from, const std::string& to) {
         if (::rename(from.c_str(), to.c_str()) != 0)
             throw DiskError::of_errno("cannot rename " + from);
@@ -372,8 +369,6 @@ struct PosixDisk : SystemHost {
 template <class D>
 concept RealDisk = std::derived_from<D, PosixDisk>;
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_POSIX_DISK_HPP

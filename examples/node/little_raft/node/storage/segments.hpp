@@ -29,9 +29,7 @@
 #include "spare_segments.hpp"
 #include "synced_size.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 /// With `read_only` no file changes, and only const members may be called.
 enum class LogAccess { read_write, read_only };
@@ -342,10 +340,8 @@ class BasicSegments {
     std::optional<SegmentWriter<Disk>> writer_;
 };
 
-}  // namespace detail
+using Segments = BasicSegments<PosixDisk>;
 
-using Segments = detail::BasicSegments<detail::PosixDisk>;
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_SEGMENTS_HPP

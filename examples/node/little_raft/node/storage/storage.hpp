@@ -17,7 +17,7 @@
 #include "disk_room.hpp"
 #include "history.hpp"
 #include "replica_file.hpp"
-#include "snapshot_file.hpp"
+#include "snapshot_draft.hpp"
 #include "snapshot_store.hpp"
 #include "wal.hpp"
 
@@ -64,7 +64,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         if (this->was_found()) log_size({options.on_event});
         if (this->was_found() && !Disk::exists(directory_ + "/raft.index"))
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
-        log_.emplace(directory_, Logger{options.on_event}, options.segment_bytes);
+        log_.emplace(directory_, detail::Logger{options.on_event}, options.segment_bytes);
         stored_ = log_->load();
         log_allows_direct_appends_ = log_->segments().allows_direct_appends();
         snapshots_.open({options.on_event});
@@ -196,7 +196,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         detail::require_snapshot_before_log(directory_, found_snapshot_index(),
                                             stored_.last_included);
     }
-    History follow_found_log(const auto& on_transition) const {
+    detail::History follow_found_log(const auto& on_transition) const {
         return detail::follow_log(
             detail::history_of(snapshots_.latest()), stored_,
             [&](const T& transition, LogPosition) { on_transition(transition); });
@@ -326,7 +326,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
 
  private:
     /// What one sync writes.
-    struct Job : LogChanges<T, Config> {
+    struct Job : detail::LogChanges<T, Config> {
         std::shared_ptr<const Snapshot> snapshot;
         std::shared_ptr<Draft> received;
         bool uses_log_blocks = false;
@@ -337,7 +337,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     static constexpr std::chrono::milliseconds shortage_pause{100}, file_check_interval{1000};
     static constexpr int syncs_in_mean = 8;
 
-    void log_size(const Logger& log) const {
+    void log_size(const detail::Logger& log) const {
         double of_log = 0, of_snapshot = 0;
         for (const std::string& name : Disk::list(directory_)) {
             const auto size = static_cast<double>(Disk::size_of(directory_ + "/" + name));
@@ -351,7 +351,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     /// This replica's, in the membership that is in force. Empty: it is no member there.
     std::string find_stored_address(ReplicaId id) const {
         if constexpr (std::is_same_v<Config, Membership>) {
-            const History history = follow_found_log([](const T&) {});
+            const detail::History history = follow_found_log([](const T&) {});
             for (const Member& member : history.membership.members)
                 if (member.id == id) return member.address;
         }

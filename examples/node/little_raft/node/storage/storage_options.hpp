@@ -12,9 +12,9 @@ struct StorageOptions {
     std::string directory;
     ReplicaId id = {};  ///< A directory with another id or another `cluster` is refused.
     std::string cluster = "node";
-    Start start = {};
+    detail::Start start = {};
     EventHook on_event = print_event;  ///< Called in the constructor only.
-    std::uint64_t segment_bytes = segment_bytes_default;
+    std::uint64_t segment_bytes = detail::segment_bytes_default;
     bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
     /// A directory that needs a later cluster version is refused.
     std::uint64_t cluster_version_max = detail::first_cluster_version;

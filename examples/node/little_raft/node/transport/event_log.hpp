@@ -11,7 +11,7 @@
 #include "../util/warning_backoff.hpp"
 #include "little_raft.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Logs the same event, for the same reason and replica, once in five seconds at most. Its next
 /// line says how many were left out. A dropped message or refused vote that any election can cause
@@ -28,7 +28,7 @@ class RaftEventLog {
         Seen& seen = seen_[{event.name, event.reason, event.peer}];
         seen.streak.add(now, pause_);
         const Event::Level level = level_of(event, seen.streak);
-        const Duration ends_after = std::max(pause_, detail::WarningBackoff::usual_end);
+        const Duration ends_after = std::max(pause_, WarningBackoff::usual_end);
         if (!ends_logged_snapshot(event) &&
             (level == Event::warning ? !seen.backoff.is_due(now, ends_after)
                                      : now < seen.quiet_until)) {
@@ -74,7 +74,7 @@ class RaftEventLog {
         Time quiet_until;
         std::uint64_t left_out = 0;
         Streak streak;
-        detail::WarningBackoff backoff;
+        WarningBackoff backoff;
     };
 
     /// Without its last line, a snapshot would look as if it hung.
@@ -112,6 +112,6 @@ class RaftEventLog {
     std::map<std::tuple<std::string_view, std::string_view, std::optional<ReplicaId>>, Seen> seen_;
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_EVENT_LOG_HPP

@@ -13,7 +13,7 @@
 #include "../util/host.hpp"
 #include "../util/limits.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// What a replica says of itself to another. In the handshake it stands behind the random bytes of
 /// the nonce, so that the proofs cover it. Later it is a frame of its own, whenever it changes.
@@ -38,7 +38,7 @@ struct Introduction {
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: unknown.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: unknown.
     /// On its disk; while that is `empty`, the one it would write.
-    detail::BootstrapMark mark = {};
+    BootstrapMark mark = {};
     bool answers_pings = false;  ///< See Channel. Set when it is read.
     /// The cluster versions with which it works: from that of its directory to that of its program.
     std::uint64_t version_min = detail::first_cluster_version;
@@ -46,11 +46,11 @@ struct Introduction {
     bool starts_tls = false;      ///< See TransportOptions::starts_tls.
     std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
     /// What the other side has acknowledged to this process. See RollbackGuard.
-    std::optional<detail::Acknowledgement> you_acknowledged = {};
+    std::optional<Acknowledgement> you_acknowledged = {};
     /// Only in a cluster with priorities. See LeaderPlacement.
-    std::optional<detail::PlacementNotice> placement = {};
+    std::optional<PlacementNotice> placement = {};
     /// Only from a program that declares versions, or holds the version back.
-    std::optional<detail::ProgramNotice> program = {};
+    std::optional<ProgramNotice> program = {};
     /// It takes acknowledgements of entries on the connections that it has dialled.
     bool takes_acknowledgements = false;
     /// It takes no part; see Contradiction.
@@ -60,9 +60,9 @@ struct Introduction {
     static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
     static constexpr std::uint64_t vitals_bit = std::uint64_t{1} << 62;
 
-    detail::ProgramNotice program_or_default() const {
+    ProgramNotice program_or_default() const {
         return program.value_or(
-            detail::ProgramNotice{{}, identity.empty() ? 0 : detail::first_node_version});
+            ProgramNotice{{}, identity.empty() ? 0 : detail::first_node_version});
     }
 
     std::string text() const {
@@ -90,7 +90,7 @@ struct Introduction {
         if (bits != 0 || you_acknowledged || writes_flag) Writer(out).number(bits);
         if (you_acknowledged || writes_flag) write(you_acknowledged, out);
         if (writes_flag) Writer(out).number(takes_acknowledgements);
-        if (writes_placement) write(placement.value_or(detail::PlacementNotice{}), out);
+        if (writes_placement) write(placement.value_or(PlacementNotice{}), out);
         if (program) write_program(out);
         return out;
     }
@@ -130,7 +130,7 @@ struct Introduction {
         return sound && !reader.failed() ? std::optional(parsed) : std::nullopt;
     }
 
-    template <class Host = detail::SystemHost>
+    template <class Host = SystemHost>
     std::string nonce() const {
         return Host::random_bytes(random_size) + text();
     }
@@ -143,18 +143,17 @@ struct Introduction {
     static constexpr std::size_t random_size = 32;
 
     /// Term 0 stands for no acknowledgement.
-    static void write(const std::optional<detail::Acknowledgement>& acknowledged,
-                      std::string& out) {
-        const auto [term, index, committed] = acknowledged.value_or(detail::Acknowledgement{});
+    static void write(const std::optional<Acknowledgement>& acknowledged, std::string& out) {
+        const auto [term, index, committed] = acknowledged.value_or(Acknowledgement{});
         Writer(out).number(term.value).number(index.value).number(committed.value);
     }
-    static std::optional<detail::Acknowledgement> read_acknowledgement(Reader& reader) {
-        const detail::Acknowledgement read{
+    static std::optional<Acknowledgement> read_acknowledgement(Reader& reader) {
+        const Acknowledgement read{
             .term = {reader.number()}, .index = {reader.number()}, .committed = {reader.number()}};
         return read.term > Term{} ? std::optional(read) : std::nullopt;
     }
 
-    static void write(const detail::PlacementNotice& notice, std::string& out) {
+    static void write(const PlacementNotice& notice, std::string& out) {
         Writer(out)
             .number(notice.priority)
             .number(notice.condition)
@@ -165,8 +164,8 @@ struct Introduction {
             Writer(out).number(id.value).number(term.value).number(seconds_left);
         Writer(out).number(notice.connected_voters);
     }
-    static detail::PlacementNotice read_placement(Reader& reader) {
-        using Notice = detail::PlacementNotice;
+    static PlacementNotice read_placement(Reader& reader) {
+        using Notice = PlacementNotice;
         Notice notice;
         notice.priority = reader.number_below(detail::priority_max + 1);
         notice.condition = static_cast<Notice::Condition>(reader.number_below(Notice::ready + 1));
@@ -198,12 +197,9 @@ struct Introduction {
     }
 };
 
-namespace detail {
 inline std::string refusal_of_removed(std::uint64_t id) {
     return "replica " + std::to_string(id) + " was removed";
 }
-}  // namespace detail
-
 /// What both ends of a connection say about it, and what follows from that.
 struct Handshake {
     std::string cluster;
@@ -225,6 +221,6 @@ struct Handshake {
     }
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_HANDSHAKE_HPP

@@ -17,7 +17,7 @@ namespace detail {
 inline Member parse_listed_member(std::string_view item) {
     constexpr std::string_view learner_suffix = "/learner";
     const std::size_t equals = item.find('=');
-    const auto id = to_positive(item.substr(0, equals));
+    const auto id = detail::to_positive(item.substr(0, equals));
     std::string_view address = equals == item.npos ? "" : item.substr(equals + 1);
     const bool is_learner = address.ends_with(learner_suffix);
     if (is_learner) address.remove_suffix(learner_suffix.size());
@@ -25,7 +25,7 @@ inline Member parse_listed_member(std::string_view item) {
     if (!id || !parsed)
         throw std::invalid_argument(
             "a member must be written as ID=HOST:PORT or ID=HOST:PORT/learner, not '" +
-            printable(item) + "'");
+            detail::printable(item) + "'");
     return {{*id}, parsed->text(), is_learner};
 }
 
@@ -43,7 +43,7 @@ inline std::vector<Member> parse_member_list(std::string_view text) {
         Member member = detail::parse_listed_member(item);
         for (const Member& other : members)
             if (other.id == member.id || other.address == member.address)
-                throw std::invalid_argument("the id or the address of '" + printable(item) +
+                throw std::invalid_argument("the id or the address of '" + detail::printable(item) +
                                             "' appears twice in the list");
         members.push_back(std::move(member));
     }

@@ -9,7 +9,7 @@
 
 #include "little_raft.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 template <class Address>
 class Roster {
@@ -95,6 +95,6 @@ class Roster {
     bool is_settled_ = false;  // The one in force names all of the last one that was applied.
 };
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_ROSTER_HPP

@@ -13,11 +13,9 @@
 
 #include "../util/owning_process.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 using asio::ip::tcp;
-
-namespace detail {
 
 /// Gives a socket or acceptor the result of socket() or accept4().
 std::error_code adopt_descriptor(auto& socket, asio::ip::tcp protocol, int descriptor) {
@@ -78,8 +76,6 @@ inline std::error_code listen_everywhere(tcp::acceptor& acceptor, std::uint16_t 
     return bind_and_listen(acceptor, {tcp::v4(), port});
 }
 
-}  // namespace detail
-
 /// An empty `bind` stands for all interfaces. A failure throws an error that names the address.
 inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uint16_t port) {
     const std::error_code error =
@@ -90,6 +86,6 @@ inline void listen_on(tcp::acceptor& acceptor, const std::string& bind, std::uin
                                  std::to_string(port) + ": " + error.message());
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_SOCKETS_HPP

@@ -8,7 +8,7 @@
 #include "../util/printable.hpp"
 #include "certificates.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// A context for TLS 1.3 in which both sides prove that they know the secret.
 class SharedKey {
@@ -64,8 +64,6 @@ class SharedKey {
     }
 };
 
-namespace detail {
-
 inline asio::ssl::context make_context_for_certificates() {
     using Context = asio::ssl::context;
     Context context(Context::tls);
@@ -78,8 +76,6 @@ CertificateFiles certificate_files_of(const auto& options) {
     return {.ca = options.tls_ca, .certificate = options.tls_certificate, .key = options.tls_key};
 }
 
-}  // namespace detail
-
 /// For TransportOptions. Throws, and names the file, if one is not what it should be.
 asio::ssl::context make_tls_context(const auto& options) {
     if (!options.tls()) return asio::ssl::context(asio::ssl::context::tls);
@@ -89,6 +85,6 @@ asio::ssl::context make_tls_context(const auto& options) {
     return context;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_TLS_HPP

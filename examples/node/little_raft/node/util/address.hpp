@@ -24,7 +24,7 @@ struct Address {
         std::string_view host = text.substr(0, colon);
         if (host.size() > 2 && host.front() == '[' && host.back() == ']')
             host = host.substr(1, host.size() - 2);
-        auto port = to_positive(text.substr(colon + 1), UINT16_MAX);
+        auto port = detail::to_positive(text.substr(colon + 1), UINT16_MAX);
         if (!port || !is_host(host)) return std::nullopt;
         return Address{std::string(host), static_cast<std::uint16_t>(*port)};
     }

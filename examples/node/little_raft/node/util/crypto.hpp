@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 inline std::string random_bytes(std::size_t count) {
     std::string bytes(count, '\0');
@@ -69,8 +69,6 @@ inline bool equals_secret(std::string_view a, std::string_view b) {
 
 inline constexpr std::size_t sha256_size = 32;
 
-namespace detail {
-
 /// Of all that is added.
 class Sha256 {
  public:
@@ -98,15 +96,13 @@ class Sha256 {
     std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
 };
 
-}  // namespace detail
-
 /// Of the parts, one after the other. It tells what a disk has changed.
 inline std::string sha256(std::initializer_list<std::string_view> parts) {
-    detail::Sha256 hash;
+    Sha256 hash;
     for (std::string_view part : parts) hash.add(part);
     return hash.finish();
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_CRYPTO_HPP

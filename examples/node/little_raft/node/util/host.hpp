@@ -52,8 +52,8 @@ struct SystemHost {
     static std::chrono::system_clock::time_point wall_time() {
         return std::chrono::system_clock::now();
     }
-    static std::string random_bytes(std::size_t count) { return node::random_bytes(count); }
-    static std::uint64_t random_number() { return node::random_number(); }
+    static std::string random_bytes(std::size_t count) { return node::detail::random_bytes(count); }
+    static std::uint64_t random_number() { return node::detail::random_number(); }
     /// The result's destructor waits for the job.
     template <class Work>
     static Job async(Work work) {

@@ -6,14 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Bytes of a cluster's identity.
 inline constexpr std::size_t identity_size = 16;
 
 inline constexpr std::size_t command_bytes_max = std::size_t{16} << 20;
-
-namespace detail {
 
 inline constexpr std::size_t key_bytes_max = 255, advertised_bytes_max = 1024,
                              secret_bytes_min = 16;
@@ -61,8 +59,6 @@ struct Tuning {
     std::chrono::milliseconds claim_time_min = std::chrono::minutes(10);
 };
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_LIMITS_HPP

@@ -53,6 +53,8 @@ inline void print_event(const Event& event) {
     if (event.level != Event::debug) std::fputs(detail::event_line(event).c_str(), stderr);
 }
 
+namespace detail {
+
 /// Formats events for a hook. An empty hook hears nothing.
 struct Logger {
     EventHook hook;
@@ -84,6 +86,8 @@ struct Logger {
         if (hook) hook({.level = level, .text = line, .has_private_detail = true});
     }
 };
+
+}  // namespace detail
 
 }  // namespace little_raft::node
 

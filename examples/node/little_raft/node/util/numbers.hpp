@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Parses a number from 1 to `max`. The text must be digits alone, without a leading zero.
 inline std::optional<std::uint64_t> to_positive(std::string_view text,
@@ -19,6 +19,6 @@ inline std::optional<std::uint64_t> to_positive(std::string_view text,
     return value;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_NUMBERS_HPP

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 inline std::string to_hex(std::string_view bytes) {
     static constexpr std::string_view digits = "0123456789abcdef";
@@ -29,6 +29,6 @@ inline std::string printable(std::string_view text, std::size_t max = 255) {
     return result;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_PRINTABLE_HPP

@@ -8,7 +8,7 @@
 #include <csignal>
 #include <mutex>
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Makes a failed write return an error instead of ending the process. So the log's reader may go
 /// away, and a file that may not grow counts as a full disk.
@@ -22,8 +22,6 @@ inline void open_standard_streams() {
     for (int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
         if (fcntl(standard, F_GETFD) < 0) open("/dev/null", O_RDWR);
 }
-
-namespace detail {
 
 /// Leaves an action alone that the program or its parent has chosen. Unlike SIG_IGN, a handler does
 /// not pass to the programs that this process starts.
@@ -73,8 +71,6 @@ class SavedSignalAction {
     static inline struct sigaction saved_ {};
 };
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_PROCESS_HPP

@@ -6,7 +6,7 @@
 #include "text_file.hpp"
 #include "unavailable_file.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 /// Reads a secret before the start. Throws std::invalid_argument, which is also an UnavailableFile
 /// if the file is missing, unreadable or empty.
@@ -21,10 +21,10 @@ inline std::string read_secret_file(const std::string& path) {
     }
     const std::string why = detail::why_unavailable(path);
     if (why.empty()) throw std::invalid_argument(mistake);
-    throw detail::UnavailableFileError<std::invalid_argument>("cannot read the secret in " + path +
-                                                              ": " + why);
+    throw UnavailableFileError<std::invalid_argument>("cannot read the secret in " + path + ": " +
+                                                      why);
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_SECRET_FILE_HPP

@@ -10,9 +10,7 @@
 
 #include "little_raft.hpp"
 
-namespace little_raft::node {
-
-namespace detail {
+namespace little_raft::node::detail {
 
 inline bool is_high_surrogate(char32_t code) { return code >= 0xd800 && code < 0xdc00; }
 inline bool is_low_surrogate(char32_t code) { return code >= 0xdc00 && code < 0xe000; }
@@ -48,8 +46,6 @@ inline std::size_t first_utf8_size(std::string_view text) {
     return is_character(code) && utf8_size(code) == size ? size : 0;
 }
 
-}  // namespace detail
-
 inline bool is_utf8(const std::string& text) {
     for (std::string_view rest = text; !rest.empty();) {
         const std::size_t size = detail::first_utf8_size(rest);
@@ -83,6 +79,6 @@ inline std::optional<std::string> from_utf16(std::string_view bytes, std::size_t
     return text;
 }
 
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_UNICODE_HPP

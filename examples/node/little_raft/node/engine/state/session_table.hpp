@@ -8,11 +8,9 @@
 #include "../../api/request.hpp"
 #include "proposal.hpp"
 
-namespace little_raft::node {
+namespace little_raft::node::detail {
 
 using Answers = std::vector<Answer>;
-
-namespace detail {
 
 /// The outcome of a session's entry, as the Proposer gets it.
 struct SessionReply {
@@ -197,8 +195,6 @@ class SessionTable {
     session_detail::Table<Answers> table_;
 };
 
-}  // namespace detail
-
-}  // namespace little_raft::node
+}  // namespace little_raft::node::detail
 
 #endif  // LITTLE_RAFT_NODE_SESSION_TABLE_HPP

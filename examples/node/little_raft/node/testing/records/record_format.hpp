@@ -96,7 +96,8 @@ class RecordText {
 
     /// Throws std::runtime_error, whose text calls the file "it" and says what is wrong.
     static ReleaseRecord parse(std::string_view file) {
-        const std::vector<std::string> lines = split_lines(node::to_text(file).value_or(""));
+        const std::vector<std::string> lines =
+            split_lines(node::detail::to_text(file).value_or(""));
         if (lines.empty() || !lines.front().starts_with(title))
             throw std::runtime_error("it was not written by record_node");
         if (const std::string found = lines.front().substr(title.size()); found != format)

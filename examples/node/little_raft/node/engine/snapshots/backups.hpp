@@ -1,2 +1,0 @@
-// The path of version 0.3.0.
-#include "../backups.hpp"  // IWYU pragma: export

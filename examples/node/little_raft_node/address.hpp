@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/address.hpp"  // IWYU pragma: export

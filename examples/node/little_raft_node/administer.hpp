@@ -1,1 +1,0 @@
-#include "../little_raft/node/api/administer.hpp"  // IWYU pragma: export

@@ -1,3 +1,0 @@
-#include "../little_raft/node/engine/backups.hpp"  // IWYU pragma: export
-#include "address.hpp"
-#include "handshake.hpp"

@@ -1,1 +1,0 @@
-#include "../little_raft/node/api/request.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/connection.hpp"  // IWYU pragma: export

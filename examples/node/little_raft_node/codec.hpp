@@ -1,1 +1,0 @@
-#include "../little_raft/node/codec/codec.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/api/command_line.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/engine/calls/proposer.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/crypto.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/storage/files.hpp"  // IWYU pragma: export

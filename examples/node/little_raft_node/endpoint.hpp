@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/endpoint.hpp"  // IWYU pragma: export

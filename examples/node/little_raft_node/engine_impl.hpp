@@ -1,1 +1,0 @@
-#include "../little_raft/node/engine/engine_impl.hpp"  // IWYU pragma: export

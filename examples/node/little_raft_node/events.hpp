@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/logger.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/codec/reflection.hpp"  // IWYU pragma: export

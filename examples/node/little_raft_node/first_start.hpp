@@ -1,1 +1,0 @@
-#include "../little_raft/node/cluster/bootstrap.hpp"  // IWYU pragma: export

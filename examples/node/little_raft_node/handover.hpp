@@ -1,1 +1,0 @@
-#include "../little_raft/node/cluster/leader_transfer.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/handshake.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/cluster/cluster_id.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/dialer.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/listener.hpp"  // IWYU pragma: export

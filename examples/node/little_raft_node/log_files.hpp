@@ -1,2 +1,0 @@
-#include "../little_raft/node/storage/wal.hpp"  // IWYU pragma: export
-#include "address.hpp"

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/resolver.hpp"  // IWYU pragma: export

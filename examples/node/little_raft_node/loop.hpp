@@ -1,2 +1,0 @@
-#include "../little_raft/node/engine/loop.hpp"  // IWYU pragma: export
-#include "mailbox.hpp"

@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/mailbox.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/cluster/membership_change.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/api/options.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/cluster/outcome.hpp"  // IWYU pragma: export

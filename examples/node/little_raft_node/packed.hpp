@@ -1,1 +1,0 @@
-#include "../little_raft/node/codec/msgpack_io.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/printable.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/process.hpp"  // IWYU pragma: export

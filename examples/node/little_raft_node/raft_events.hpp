@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/event_log.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/roster.hpp"  // IWYU pragma: export

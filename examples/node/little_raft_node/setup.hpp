@@ -1,1 +1,0 @@
-#include "../little_raft/node/engine/setup.hpp"  // IWYU pragma: export

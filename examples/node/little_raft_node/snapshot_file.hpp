@@ -1,1 +1,0 @@
-#include "../little_raft/node/storage/snapshot_file.hpp"  // IWYU pragma: export

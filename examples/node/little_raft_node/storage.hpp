@@ -1,2 +1,0 @@
-#include "../little_raft/node/storage/storage.hpp"  // IWYU pragma: export
-#include "address.hpp"

@@ -1,1 +1,0 @@
-#include "../little_raft/node/util/text_file.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/tls.hpp"  // IWYU pragma: export

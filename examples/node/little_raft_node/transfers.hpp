@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/snapshot_log.hpp"  // IWYU pragma: export

@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/transport.hpp"  // IWYU pragma: export

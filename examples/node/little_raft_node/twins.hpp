@@ -1,1 +1,0 @@
-#include "../little_raft/node/transport/duplicate_id.hpp"  // IWYU pragma: export

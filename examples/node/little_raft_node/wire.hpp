@@ -1,1 +1,0 @@
-#include "../little_raft/node/codec/messages.hpp"  // IWYU pragma: export

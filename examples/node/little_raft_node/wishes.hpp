@@ -1,1 +1,0 @@
-#include "../little_raft/node/engine/admin_requests.hpp"  // IWYU pragma: export
